@@ -24,10 +24,15 @@ let release = [ "-c"; "Release" ]
 let runtime =
     Environment.GetEnvironmentVariable "RUNTIME" |> Option.ofObj |> Option.defaultValue Runtime.InteropServices.RuntimeInformation.RuntimeIdentifier
 
+let packed = Path.Combine("artifacts", "hyperspace")
+let released = Path.GetFullPath(Path.Combine("artifacts", "release"))
+
+// Only the restore for one platform includes its runtime pack, so it has a lock file of its own. The analyzers belong to the target 'build'.
+let packaging = release @ [ "-p:NuGetLockFilePath=obj/pack.lock.json"; "-p:RunAnalyzers=false" ]
+
 let publish runtime (folder: string) options =
     if Directory.Exists folder then Directory.Delete(folder, true)
-    // Use a separate lock file, because only this restore includes the platform's runtime pack.
-    dotnet ([ "publish"; "Hyperspace.Host"; "-p:NuGetLockFilePath=obj/pack.lock.json"; "--self-contained"; "-r"; runtime; "-o"; folder ] @ release @ options)
+    dotnet ([ "publish"; "Hyperspace.Host"; "--self-contained"; "-r"; runtime; "-o"; folder ] @ packaging @ options)
 
 let targets: (string * string * string list * (unit -> unit)) list =
     [ "restore", "Restore packages from the lock files.", [],
@@ -69,29 +74,39 @@ let targets: (string * string * string list * (unit -> unit)) list =
       fun () ->
           // Composite ReadyToRun compiles the app and .NET into one image. It has been tested only on Linux.
           let readyToRun = [ "-p:PublishReadyToRun=true"; "-p:PublishReadyToRunComposite=" + string (runtime.StartsWith "linux") ]
-          publish runtime (Path.Combine("artifacts", "hyperspace")) readyToRun
+          publish runtime packed readyToRun
+      "install", "Install the hyperspace command for the current user.", [ (if OperatingSystem.IsWindows() then "tool" else "pack") ],
+      fun () ->
+          if OperatingSystem.IsWindows() then
+              dotnet [ "tool"; "install"; "--global"; "hyperspace"; "--source"; released ]
+          else
+              run "sh" [ Path.Combine("packaging", "install.sh"); "--from"; packed ]
       "smoke", "Run the smoke tests of win-x64 under Wine and of linux-arm64 under QEMU. See docs/platforms.md.", [],
       fun () ->
           for emulated in [ "win-x64"; "linux-arm64" ] do
               let folder = Path.Combine("artifacts", "smoke", emulated)
-              publish emulated folder [ "-p:RunAnalyzers=false" ]
+              publish emulated folder []
               run (Path.Combine("packaging", "smoke", "emulate.sh")) [ emulated; folder ]
-      "tool", "Pack the .NET tool as a NuGet package in artifacts/release.", [],
-      fun () -> dotnet ([ "pack"; "Hyperspace.Host"; "-o"; Path.Combine("artifacts", "release") ] @ release)
+      "tool", "Pack the .NET tool in artifacts/release: one platform's package, and the package that points to it.", [],
+      fun () ->
+          dotnet ([ "pack"; "Hyperspace.Host"; "-r"; runtime; "-o"; released ] @ packaging)
+          dotnet ([ "pack"; "Hyperspace.Host"; "--no-build"; "-p:CreateRidSpecificToolPackages=false"; "-o"; released ] @ packaging)
       "libraries", "Pack Hyperspace.Contracts and Hyperspace.Client as NuGet packages in artifacts/release.", [],
       fun () ->
           for project in [ "Hyperspace.Contracts"; "Hyperspace.Client" ] do
-              dotnet ([ "pack"; project; "-o"; Path.Combine("artifacts", "release") ] @ release)
+              dotnet ([ "pack"; project; "-o"; released ] @ packaging)
       "npm", "Pack @hyperspace/sdk and @hyperspace/bridge in artifacts/release.", [],
       fun () ->
-          let output = Directory.CreateDirectory(Path.Combine(__SOURCE_DIRECTORY__, "artifacts", "release")).FullName
+          let output = Directory.CreateDirectory(released).FullName
           for package in [ "./sdk/typescript"; "./sdk/bridge" ] do
               run "npm" [ "--prefix"; package; "ci"; "--no-audit"; "--no-fund"; "--ignore-scripts" ]
               run "npm" [ "pack"; package; "--pack-destination"; output ]
-      "release", "Build the release files in artifacts/release. Set DOWNLOAD_URL to the URL that will serve them.", [ "tool"; "libraries"; "npm"; "pack" ],
+      "wheel", "Pack the Python SDK in artifacts/release.", [],
+      fun () -> run "python3" [ "-m"; "pip"; "wheel"; "--no-deps"; "--wheel-dir"; released; "./sdk/python" ]
+      "release", "Build the release files in artifacts/release. Set DOWNLOAD_URL to the URL that will serve them.", [ "tool"; "libraries"; "npm"; "wheel"; "pack" ],
       fun () ->
           let url = Environment.GetEnvironmentVariable "DOWNLOAD_URL" |> Option.ofObj |> Option.defaultValue ""
-          run (Path.Combine("packaging", "release.sh")) [ Path.Combine("artifacts", "hyperspace"); runtime; Path.Combine("artifacts", "release"); url ]
+          run (Path.Combine("packaging", "release.sh")) [ packed; runtime; released; url ]
       "demo", "Run the end-to-end demo with three local peers.", [], fun () -> dotnet [ "run"; "--project"; "Hyperspace.Host"; "--"; "demo" ]
       "ci", "Check formatting and run the tests.", [ "check-format"; "test" ], ignore ]
 

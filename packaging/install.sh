@@ -2,6 +2,7 @@
 # Installs Hyperspace for the current user. Does not require root.
 #   curl -fsSL @URL@/install.sh | sh
 #   curl -fsSL @URL@/install.sh | sh -s -- --uninstall
+#   sh install.sh --from artifacts/hyperspace
 # Files are installed in ~/.local/share/hyperspace and linked from ~/.local/bin. Peer data (~/.hyperspace) is kept.
 set -eu
 
@@ -13,28 +14,21 @@ link=$bin/hyperspace
 
 main() {
     case ${1:-} in
-        "") install ;;
+        "") install_release ;;
+        --from) install_folder "${2:-}" ;;
         --uninstall) uninstall ;;
-        *) fail "Unknown option '$1'. Run with no options to install, or with --uninstall to uninstall." ;;
+        *) fail "Unknown option '$1'. Run with no options to install, with --from FOLDER to install a local build, or with --uninstall to uninstall." ;;
     esac
 }
 
-install() {
+install_release() {
     url=${HYPERSPACE_DOWNLOAD_URL:-@URL@}
     case $url in
         *://*) ;;
         *) fail "No download URL. Set HYPERSPACE_DOWNLOAD_URL to the URL of the directory that contains SHA256SUMS and the archives." ;;
     esac
     runtime=$(runtime)
-    if { [ -e "$link" ] || [ -L "$link" ]; } && ! is_our_link; then
-        fail "$link already exists and was not created by this script. Remove it first."
-    fi
-
-    if ! { mkdir -p "$programs" "$bin" 2>/dev/null && [ -w "$programs" ] && [ -w "$bin" ]; }; then
-        fail "Cannot write to $programs or $bin. Make them writable for $(id -un); sudo is not needed."
-    fi
-    temporary=$(mktemp -d "$programs/.new.XXXXXX")
-    trap 'rm -rf "$temporary"' EXIT
+    prepare
     fetch SHA256SUMS
     entry=$(grep -- "hyperspace-.*[0-9]-$runtime\.tar\.gz\$" "$temporary/SHA256SUMS" | tail -n 1)
     [ -n "$entry" ] || fail "No build for $runtime at $url. Install with the .NET 10 SDK instead: dotnet tool install --global hyperspace"
@@ -50,11 +44,42 @@ install() {
         [ "$(sha256 "$temporary/$name.tar.gz")" = "$sum" ] ||
             fail "The checksum of $name.tar.gz does not match SHA256SUMS: the download is corrupt or was modified. Nothing was installed. Try again."
         tar -xzf "$temporary/$name.tar.gz" -C "$temporary"
-        "$temporary/$name/hyperspace" --version >"$temporary/output" 2>&1 ||
-            fail "hyperspace failed to start on this system: $(head -n 3 "$temporary/output")"
-        mv "$temporary/$name" "$new"
+        keep "$temporary/$name"
+    fi
+    activate
+}
+
+install_folder() {
+    [ -x "$1/hyperspace" ] || fail "The folder '$1' holds no build. Create one with: dotnet fsi build.fsx -- pack"
+    prepare
+    name=hyperspace-local
+    new=$programs/$name-$(find "$1/" -type f -exec cat {} + | sha256 - | cut -c 1-8)
+    if [ ! -d "$new" ]; then
+        cp -R "$1/." "$temporary/$name"
+        keep "$temporary/$name"
+    fi
+    activate
+}
+
+prepare() {
+    if { [ -e "$link" ] || [ -L "$link" ]; } && ! is_our_link; then
+        fail "$link already exists and was not created by this script. Remove it first."
     fi
 
+    if ! { mkdir -p "$programs" "$bin" 2>/dev/null && [ -w "$programs" ] && [ -w "$bin" ]; }; then
+        fail "Cannot write to $programs or $bin. Make them writable for $(id -un); sudo is not needed."
+    fi
+    temporary=$(mktemp -d "$programs/.new.XXXXXX")
+    trap 'rm -rf "$temporary"' EXIT
+}
+
+# Moves a build to $new, if it starts.
+keep() {
+    "$1/hyperspace" --version >"$temporary/output" 2>&1 || fail "hyperspace failed to start on this system: $(head -n 3 "$temporary/output")"
+    mv "$1" "$new"
+}
+
+activate() {
     old=$(readlink "$link" || true)
     ln -s "$new/hyperspace" "$temporary/link"
     mv -f "$temporary/link" "$link"

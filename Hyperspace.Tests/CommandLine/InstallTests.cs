@@ -68,6 +68,19 @@ public sealed class InstallTests : IAsyncLifetime
     }
 
     [SkippableFact]
+    public async Task Local_build_replaces_the_installed_version_and_outlives_its_folder()
+    {
+        var build = Path.Combine(_directory.FullName, "program");
+        foreach (var version in (string[])["first", "second"])
+        {
+            await ReleaseAsync(version);
+            await Shell.OutputAsync($"sh {Root()}/packaging/install.sh --from {build}", _environment);
+            Directory.Delete(build, recursive: true);
+            Assert.Equal($"{version}\n", await Shell.OutputAsync($"{Command} --version", _environment));
+        }
+    }
+
+    [SkippableFact]
     public async Task Upgrade_retains_the_previous_version_for_a_running_peer()
     {
         foreach (var version in (string[])["first", "second", "third"])
