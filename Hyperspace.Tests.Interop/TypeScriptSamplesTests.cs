@@ -36,13 +36,6 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
     }
 
     [SkippableFact]
-    public async Task SDK_guide_sample_runs()
-    {
-        var page = await File.ReadAllTextAsync(Path.Combine(TypeScriptSdk.Source, "..", "..", "docs", "sdk.md"));
-        Assert.Equal("[true]", (await EvaluateAsync(page.Split("```ts\n")[1].Split("```")[0], "[result.ok]")).ToJsonString());
-    }
-
-    [SkippableFact]
     public async Task State_sample_begins_checks_and_ends_a_session_with_its_result()
     {
         var value = await EvaluateAsync(

@@ -27,6 +27,9 @@ public class GuideLengthTests
     [Fact]
     public void All_guides_together_have_at_most_24000_words() => Assert.InRange(GetGuides().Sum(CountWords), 1, 24_000);
 
+    [Fact]
+    public void Guides_name_no_commit() => Assert.All(GetGuides(), guide => Assert.DoesNotMatch(@"(?i)commit\W+[0-9a-f]{7,}\b", File.ReadAllText(guide)));
+
     private static IEnumerable<string> GetGuides() =>
         Directory
             .EnumerateFiles(Path.Combine(Root(), "docs"), "*.md")

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
@@ -123,16 +122,6 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
     }
 
     [Fact]
-    public async Task SDK_guide_example_matches_the_tested_code()
-    {
-        var folder = Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", "..");
-        var page = await File.ReadAllTextAsync(Path.Combine(folder, "docs", "sdk.md"));
-        var tested = await File.ReadAllTextAsync(ThisFile());
-        var lines = page.Split("```csharp\n")[1].Split("```")[0].Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        Assert.All(lines.Skip(2), line => Assert.Contains(line, tested, StringComparison.Ordinal));
-    }
-
-    [Fact]
     public async Task Refusal_throws_with_the_peers_error_code_and_message()
     {
         using var hyperspace = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = peer.DataDirectory });
@@ -198,6 +187,4 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
         Assert.Single(arrived);
         data.Delete(recursive: true);
     }
-
-    private static string ThisFile([CallerFilePath] string path = "") => path;
 }

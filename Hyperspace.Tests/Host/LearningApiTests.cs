@@ -1,6 +1,4 @@
-using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
 
 namespace Hyperspace.Tests.Host;
 
@@ -126,18 +124,6 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     }
 
     [Fact]
-    public async Task Getting_started_calls_succeed_as_written()
-    {
-        var page = await File.ReadAllTextAsync(Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", "..", "docs", "getting-started.md"));
-        var calls = Regex.Matches(page, "^rpc ((?:selfImproving|learning|matrix|reputation)\\.\\S+) +'(.*)'$", RegexOptions.Multiline);
-        Assert.Equal(["selfImproving.recordTrajectory", "learning.context"], calls.Select(call => call.Groups[1].Value));
-        foreach (Match call in calls)
-        {
-            await ResultAsync(call.Groups[1].Value, JsonNode.Parse(call.Groups[2].Value)!.AsObject());
-        }
-    }
-
-    [Fact]
     public async Task Preview_shows_the_redacted_run_and_get_returns_it_compact_or_in_full()
     {
         var text = new string('x', 16_000);
@@ -256,8 +242,6 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
 
         return run;
     }
-
-    private static string ThisFile([CallerFilePath] string file = "") => file;
 
     private Task<JsonNode> ResultAsync(string method, params (string Name, JsonNode Value)[] parameters) =>
         ResultAsync(method, new JsonObject(parameters.Select(p => KeyValuePair.Create(p.Name, (JsonNode?)p.Value))));

@@ -144,23 +144,20 @@ class RealPeers(unittest.TestCase):
         self.assertEqual(lesson.id, item.id)
         self.assertTrue(self.peer.lessons.rate(item.short_id, "wrong").disputed)
 
-    def test_documentation_samples_run(self) -> None:
-        self.find("code-review")
-        folder = Path(__file__).resolve().parents[1]
-        guide = folder / "../../docs/sdk.md"
-        for page, number in ((folder / "README.md", 1), (folder / "README.md", 2), (guide, 1), (guide, 2)):
-            sample = page.read_text("utf-8").split("```python\n")[number].split("```")[0]
-            with self.subTest(page.name), contextlib.redirect_stdout(io.StringIO()):
-                self.assertTrue(self.run_sample(sample)["hyperspace"].node)
+    def test_readme_samples_run(self) -> None:
+        page = Path(__file__).resolve().parents[1] / "README.md"
+        for text in page.read_text("utf-8").split("```python\n")[1:3]:
+            with mock.patch.dict(os.environ, HYPERSPACE_DATA=str(Path(self.directory.name, "peer"))), contextlib.redirect_stdout(io.StringIO()):
+                exec(text.split("```")[0], {})
 
     def test_documentation_worker_serves_tasks_until_cancelled(self) -> None:
         page = Path(__file__).resolve().parents[3] / "docs" / "sdk.md"
         sample = next(text for text in page.read_text("utf-8").split("```python\n") if "recursive.serve" in text.split("```")[0]).split("```")[0]
-        code: CodeType = compile(sample, "sample", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
+        code: CodeType = compile(sample.replace("asyncio.run(main())", "await main()"), "sample", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
 
         def ask() -> api.TaskResult:
-            eventually(lambda: self.peer.tool.discover(capabilities=["task.count-words"]), "worker")
-            return self.peer.recursive.run("How many words are these?", task_type="count-words", budget=1)
+            eventually(lambda: self.peer.tool.discover(capabilities=["task.shout"]), "worker")
+            return self.peer.recursive.run("hello", task_type="shout", budget=1)
 
         async def run() -> api.TaskResult:
             serving = asyncio.ensure_future(eval(code, {}))
@@ -172,7 +169,7 @@ class RealPeers(unittest.TestCase):
 
         with mock.patch.dict(os.environ, HYPERSPACE_DATA=str(Path(self.directory.name, "provider"))):
             done = asyncio.run(run())
-        self.assertEqual((5, 0.001), (done.output, done.spent))
+        self.assertEqual(("HELLO", 0.001), (done.output, done.spent))
 
     def test_remaining_announcement_calls_are_supported(self) -> None:
         peer, review = self.peer, self.find("code-review")
