@@ -50,10 +50,11 @@ public static class EngineExtensions
             .AddHocon(Settings, HoconAddMode.Prepend)
             // Add the defaults up front. Otherwise the extension adds them itself, which recreates all serializers while other threads are using them.
             .AddHocon(Akka.Persistence.Persistence.DefaultConfig(), HoconAddMode.Append)
+            .WithRoots(options)
             .WithCluster(options)
             .WithJournals(options)
             .WithKnownTypesOnly()
-            .WithActors((system, _) => system.ActorOf(ActorProps.Create(() => new JournalFailureActor()), "stopped-actors"));
+            .WithActors((system, _) => system.StartChild(Primitive.Storage, ActorProps.Create(() => new JournalFailureActor()), "journal-failures"));
 
     private static AkkaConfigurationBuilder WithJournals(this AkkaConfigurationBuilder builder, PeerOptions options) =>
         options.Database is { } database

@@ -59,7 +59,8 @@ public static class PeerExtensions
     {
         services.TryAddSingleton<TimeProvider>(new SteadyClock(RealTime.Clock));
         services.AddSingleton(options);
-        services.AddSingleton(new PeerStorage(options, getStores ?? (() => new StoreManifest())));
+        getStores ??= () => new StoreManifest();
+        services.AddSingleton(new PeerStorage(options, getStores));
         services.AddSingleton(s => IdentityStore.LoadForPeer(options, s.GetRequiredService<TimeProvider>()));
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>(), new HybridTime(options.Database?.SignedUntilMs ?? 0, 0)));
         services.AddSingleton<ToolSales>();
@@ -111,6 +112,7 @@ public static class PeerExtensions
             .AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) =>
                 builder
                     .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>(), provider.GetRequiredService<TimeProvider>())
+                    .WithActors((system, _) => StoreCheck.AddAll(system, getStores(), options))
                     .WithTransport()
                     .WithCircles()
                     .WithSessions()
@@ -128,15 +130,16 @@ public static class PeerExtensions
                     .WithTools()
                     .WithInference()
                     .WithLearning()
+                    .WithSkills()
                     .WithMemory()
                     .WithTasks()
                     .WithRetention()
                     .WithBootstrap()
+                    .WithPublicExchange()
             )
             .AddPublicExchange(kinds)
             .AddSingleton<SkillLibrary>()
-            .AddSingleton<SkillService>()
-            .AddHostedService(s => s.GetRequiredService<SkillService>());
+            .AddSingleton<SkillService>();
     }
 
     private static void StartSearch(ActorSystem system, IServiceProvider services)

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -36,7 +37,7 @@ public static class ChainExtensions
     internal static AkkaConfigurationBuilder WithChains(this AkkaConfigurationBuilder builder, ChainPollingOptions times) =>
         builder
             .WithJournalFormat("hyperspace-chain", SerializerIds.Chain, ChainJournal.Format)
-            .WithLocalSingleton<ActorKeys.Chain>("chain", (system, _, resolver) =>
+            .WithLocalSingleton<ActorKeys.Chain>(Primitive.Payments, "chain", (system, _, resolver) =>
                 Supervision.RestartAfterStop(
                     system,
                     ActorProps.Create(() =>

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Circles.Membership;
 using Hyperspace.Actors.Circles.Sync;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -51,7 +52,7 @@ public static class CirclesExtensions
                     directory.Changed += PeerCluster.For(system)?.Circles.Publish(system, () => directory.Copy.ToEntries());
 
                     var props = Supervision.RestartAfterStop(system, ActorProps.Create(() => new CirclesActor(services)), "log", CirclesActor.JournalFailed);
-                    registry.Register<ActorKeys.Circles>(system.ActorOf(props, "circles"));
+                    registry.Register<ActorKeys.Circles>(system.StartChild(Primitive.Circles, props, "circles"));
                     await Supervision
                         .WaitForRecoveryAsync<ActorKeys.Circles>(system, registry, new CircleCommands.List(), "every peer is a stranger")
                         .ConfigureAwait(false);
@@ -64,7 +65,7 @@ public static class CirclesExtensions
                     services.Records.Serve();
                     // The actor reads the store when it starts, so immediate restarts would spin while the disk is full.
                     var sync = ActorProps.Create(() => new CircleSyncActor(services));
-                    system.ActorOf(Supervision.RestartAfterStop(system, sync, "sync", replyWhileStopped: null), "circle-sync");
+                    system.StartChild(Primitive.Circles, Supervision.RestartAfterStop(system, sync, "sync", replyWhileStopped: null), "circle-sync");
                     CoordinatedShutdown
                         .Get(system)
                         .AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "stop-circle-feeds", () =>

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Cluster.Sharding;
+using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Engine;
 
@@ -26,6 +27,8 @@ internal sealed class EntityRegion(Func<string, Props> entityProps, Func<object,
     /// </summary>
     public sealed record StopAll;
 
+    protected override SupervisorStrategy SupervisorStrategy() => new ReportingStrategy(Akka.Actor.SupervisorStrategy.DefaultDecider.Decide);
+
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -47,6 +50,10 @@ internal sealed class EntityRegion(Func<string, Props> entityProps, Func<object,
                 break;
             case ShardRegion.StartEntity start when _stopAllSender is null:
                 Deliver(start.EntityId, message: null, Sender);
+                break;
+            // A region with a single entity lets that entity answer.
+            case HealthProbe when getEntityId(message) is null:
+                Sender.Tell(new HealthProbeResult());
                 break;
             default:
                 if (getEntityId(message) is not { Length: > 0 } id)

@@ -1,11 +1,12 @@
 using Akka.Actor;
+using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Engine;
 
 /// <summary>
 /// An actor that registers its message handlers in the constructor with <see cref="Receive{T}"/>. Each message goes to the first matching handler. This class
 /// replaces Akka's <see cref="ReceiveActor"/>, which compiles the handlers of each actor type at run time. That compilation took a tenth of a peer's startup
-/// time.
+/// time. An actor without a handler for <see cref="HealthProbe"/> reports that it is healthy.
 /// </summary>
 public abstract class HandlerActor : UntypedActor
 {
@@ -14,7 +15,16 @@ public abstract class HandlerActor : UntypedActor
     /// <inheritdoc/>
     protected sealed override void OnReceive(object message)
     {
-        if (!_handlers.Handle(message))
+        if (_handlers.Handle(message))
+        {
+            return;
+        }
+
+        if (message is HealthProbe)
+        {
+            Sender.Tell(new HealthProbeResult());
+        }
+        else
         {
             Unhandled(message);
         }

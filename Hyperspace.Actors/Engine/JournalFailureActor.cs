@@ -57,11 +57,11 @@ internal sealed class JournalFailureActor : HandlerActor, IWithTimers
         }
     }
 
-    // Entity paths are /user/entities-REGION/ENTITY, or /system/sharding/REGION/SHARD/ENTITY in a cluster.
+    // Entity paths are /user/PRIMITIVE/entities-REGION/ENTITY, or /system/sharding/REGION/SHARD/ENTITY in a cluster.
     private static ICanTell? FindRegion(ActorPath path) =>
         path.Elements switch
         {
-            ["user", var region, _] when region.StartsWith(EntityRegion.NamePrefix, StringComparison.Ordinal) => Context.ActorSelection(path.Parent),
+            ["user", _, var region, _] when region.StartsWith(EntityRegion.NamePrefix, StringComparison.Ordinal) => Context.ActorSelection(path.Parent),
             ["system", "sharding", var region, _, _] => ClusterSharding.Get(Context.System).ShardRegion(Uri.UnescapeDataString(region)),
             _ => null,
         };

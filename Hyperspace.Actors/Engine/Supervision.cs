@@ -37,12 +37,14 @@ internal static class Supervision
     /// supervisor starts a new one after a delay. This keeps a lasting fault, such as a corrupt file, from flooding the log. Akka's own restart limit is not
     /// used, because it would also keep the backoff supervisor from starting a new actor.
     /// </summary>
-    private static OneForOneStrategy CreateRestartStrategy(TimeProvider time)
+    private static ReportingStrategy CreateRestartStrategy(TimeProvider time)
     {
-        var (last, consecutiveFailures) = (0L, 0);
-        return new OneForOneStrategy(exception =>
+        var last = 0L;
+        var consecutiveFailures = 0;
+        return new ReportingStrategy(exception =>
         {
-            (consecutiveFailures, last) = (time.GetElapsedTime(last) < MinBackoff ? consecutiveFailures + 1 : 1, time.GetTimestamp());
+            consecutiveFailures = time.GetElapsedTime(last) < MinBackoff ? consecutiveFailures + 1 : 1;
+            last = time.GetTimestamp();
             return consecutiveFailures > MaxImmediateRestarts ? Directive.Stop : SupervisorStrategy.DefaultDecider.Decide(exception);
         });
     }

@@ -1,5 +1,6 @@
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Inference.Buying;
 using Hyperspace.Actors.Inference.Checks;
@@ -37,7 +38,7 @@ internal static class InferenceExtensions
             (system, registry, resolver) =>
             {
                 var (tools, time) = (registry.Get<ActorKeys.Tools>(), resolver.GetService<TimeProvider>());
-                registry.Register<ActorKeys.Models>(system.ActorOf(ActorProps.Create(() => new ModelsActor(tools, time)), "models"));
+                registry.Register<ActorKeys.Models>(system.StartChild(Primitive.Models, ActorProps.Create(() => new ModelsActor(tools, time)), "models"));
                 var handler = new Lazy<ModelRpc>(() => new(resolver.GetService<ToolsRuntime>().Components.Seller, resolver.GetService<ModelHost>()));
                 resolver.GetService<IRpc>().Handle(RpcMethods.ModelRequest, (call, cancellationToken) => handler.Value.ServeAsync(call, cancellationToken));
             }

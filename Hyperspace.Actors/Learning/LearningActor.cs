@@ -88,7 +88,6 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
                 .ForEach(taskTypes.Tell);
         });
         Receive<IFollowMessage>(_followed.Tell);
-        Receive<HealthProbe>(_followed.Forward);
         Receive<FindUnfinishedTaskTypes>(_ => _store.GetUnfinishedTaskTypesAsync().PipeTo(Self, success: found => new UnfinishedTaskTypesFound(found)));
         Receive<UnfinishedTaskTypesFound>(found =>
         {

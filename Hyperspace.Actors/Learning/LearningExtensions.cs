@@ -39,6 +39,7 @@ public static class LearningExtensions
         return builder
             .WithJournalFormat("hyperspace-learning", SerializerIds.Learning, LearningJournal.Format)
             .WithEntities<TaskTypes>(
+                Primitive.Learning,
                 "task-types",
                 (system, registry, resolver) =>
                 {
@@ -78,7 +79,11 @@ public static class LearningExtensions
                     system.CloseAfterTermination(lessons.Dispose);
                     var runEntries = new RunEntries(trajectories, catalog, log);
                     catalog.SetUpdaters(lessons.WaitAsync, () => runEntries.UpdateAsync());
-                    var workingSets = system.ActorOf(ActorProps.Create(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)), "working-sets");
+                    var workingSets = system.StartChild(
+                        Primitive.Learning,
+                        ActorProps.Create(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)),
+                        "working-sets"
+                    );
                     var ranker = new BulletRanker(trajectories.Vectors);
                     services = new LearningServices(
                         trajectories,
@@ -96,6 +101,7 @@ public static class LearningExtensions
                 EntityExtensions.CreateIdExtractor<ITaskTypeMessage>(message => message.TaskType)
             )
             .WithEntities<FollowedTaskTypes>(
+                Primitive.Learning,
                 "followed-task-types",
                 (_, registry, resolver) =>
                     _ =>
@@ -110,7 +116,7 @@ public static class LearningExtensions
                     var taskTypes = registry.Get<TaskTypes>();
                     var followed = registry.Get<FollowedTaskTypes>();
                     registry.Register<ActorKeys.Learning>(
-                        system.ActorOf(ActorProps.Create(() => new LearningActor(taskTypes, followed, services!)), "learning")
+                        system.StartChild(Primitive.Learning, ActorProps.Create(() => new LearningActor(taskTypes, followed, services!)), "learning")
                     );
                 }
             );

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Persistence;
 
@@ -8,5 +9,8 @@ public static class LearningStores
 {
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
-        new(new DataFile(ExperienceFile.FileName, DataFileUses.None, DataFileKind.Database)) { JournalFormats = [("learning", () => LearningJournal.Format)] };
+        new(new DataFile(ExperienceFile.FileName, DataFileUses.None, DataFileKind.Database) { Owner = Primitive.Learning })
+        {
+            JournalFormats = [("learning", () => LearningJournal.Format)],
+        };
 }

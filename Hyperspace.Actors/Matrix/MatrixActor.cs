@@ -59,7 +59,6 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 
         _comparison = Context.ActorOf(ActorProps.Create(() => new AuthorComparisonActor(self, registry, services)), "author-comparison");
 
-        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<MatrixCommands.Search>(search =>
         {
             if (MatrixValidation.Validate(search) is { } refusal)

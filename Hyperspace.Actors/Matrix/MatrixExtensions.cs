@@ -1,6 +1,7 @@
 using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -36,7 +37,8 @@ public static class MatrixExtensions
                     Directory = resolver.GetService<IPeerDirectory>(),
                     RowWriterFactory = MatrixStore.Shared.GetWriterFactory(resolver.GetService<PeerOptions>(), Logging.GetLogger(system, typeof(MatrixStore))),
                 };
-                var matrix = system.ActorOf(
+                var matrix = system.StartChild(
+                    Primitive.Matrix,
                     Supervision.RestartAfterStop(
                         system,
                         ActorProps.Create(() => new MatrixActor(services, registry)),

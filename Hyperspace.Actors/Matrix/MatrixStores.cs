@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Persistence;
 
 namespace Hyperspace.Actors.Matrix;
@@ -7,5 +8,7 @@ public static class MatrixStores
 {
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
-        new(new DataFile(MatrixStore.FileName, DataFileUses.Backup, DataFileKind.Database) { SharedTables = () => MatrixStore.Shared });
+        new(
+            new DataFile(MatrixStore.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Primitive.Matrix, SharedTables = () => MatrixStore.Shared }
+        );
 }

@@ -105,7 +105,6 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
             var decision = Decide(forget);
             PersistAndReply(decision, _ => new MemoriesForgotten(decision.Forgotten.Count));
         });
-        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<MemoryCommands.GetKey>(_ => Sender.Tell(new MemoryKey(_services.Encryption.ExportedKey)));
         RegisterRestoreHandlers();
         RegisterQueryHandlers();

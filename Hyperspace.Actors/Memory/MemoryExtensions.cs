@@ -76,10 +76,11 @@ public static class MemoryExtensions
                     store.Dispose();
                     secret.Dispose();
                 });
-                var replicaHost = system.ActorOf(ActorProps.Create(() => new ReplicaHostActor(services)), "memory-holder");
+                var replicaHost = system.StartChild(Primitive.Memory, ActorProps.Create(() => new ReplicaHostActor(services)), "replicas");
                 registry.Register<ActorKeys.MemoryHolder>(replicaHost);
                 registry.Register<ActorKeys.Memory>(
-                    system.ActorOf(
+                    system.StartChild(
+                        Primitive.Memory,
                         Supervision.RestartAfterStop(
                             system,
                             ActorProps.Create(() => new MemoryActor(services, replicaHost)),

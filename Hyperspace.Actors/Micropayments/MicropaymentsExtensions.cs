@@ -37,6 +37,7 @@ public static class MicropaymentsExtensions
                 return (peer, method, payload, deadline) => rpc.CallUnaryAsync(peer, method, payload, deadline);
             })
             .WithEntities<ActorKeys.Channels>(
+                Primitive.Payments,
                 "channel-list",
                 (_, registry, resolver) =>
                     _ =>
@@ -86,6 +87,7 @@ public static class MicropaymentsExtensions
         builder
             .WithJournalFormat("hyperspace-micropayments", SerializerIds.Micropayments, ChannelJournal.Format)
             .WithShardedEntities<ActorKeys.PayerChannels>(
+                Primitive.Payments,
                 "payer-channels",
                 (system, registry, resolver) =>
                 {
@@ -112,6 +114,7 @@ public static class MicropaymentsExtensions
                 rebalances: false
             )
             .WithShardedEntities<ActorKeys.PayeeChannels>(
+                Primitive.Payments,
                 "payee-channels",
                 (system, registry, resolver) =>
                 {

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Bridge;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
@@ -18,9 +19,9 @@ public static class MicropaymentsStores
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
         new(
-            new DataFile(LedgerFile.FileName, DataFileUses.None, DataFileKind.Database) { SharedTables = () => LedgerFile.Shared },
-            new DataFile(LedgerAuditor.FileName, DataFileUses.None, DataFileKind.Database),
-            new DataFile(LedgerCompaction.FileName, DataFileUses.None, DataFileKind.Database),
+            new DataFile(LedgerFile.FileName, DataFileUses.None, DataFileKind.Database) { Owner = Primitive.Payments, SharedTables = () => LedgerFile.Shared },
+            new DataFile(LedgerAuditor.FileName, DataFileUses.None, DataFileKind.Database) { Owner = null },
+            new DataFile(LedgerCompaction.FileName, DataFileUses.None, DataFileKind.Database) { Owner = null },
             new DataFile(ChallengeKey.FileName, DataFileUses.Backup | DataFileUses.Export) { EnsureCreated = directory => ChallengeKey.LoadOrCreate(directory) }
         )
         {

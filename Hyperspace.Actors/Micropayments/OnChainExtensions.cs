@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -33,7 +34,7 @@ public static class OnChainExtensions
     {
         builder
             .WithJournalFormat("hyperspace-bridge", SerializerIds.Bridge, TransferJournal.Format)
-            .WithLocalSingleton<ActorKeys.Transfers>("channel-transfers", (system, registry, resolver) =>
+            .WithLocalSingleton<ActorKeys.Transfers>(Primitive.Payments, "channel-transfers", (system, registry, resolver) =>
                 Supervision.RestartAfterStop(
                     system,
                     ActorProps.Create(() =>
@@ -49,7 +50,7 @@ public static class OnChainExtensions
                     JournalRefusals.Payments
                 )
             );
-        return builder.WithLocalSingleton<ActorKeys.ChannelWatch>("channel-watch", (_, registry, resolver) =>
+        return builder.WithLocalSingleton<ActorKeys.ChannelWatch>(Primitive.Payments, "channel-watch", (_, registry, resolver) =>
         {
             var identity = resolver.GetService<PeerIdentity>();
             var escrows = Escrows.Get(resolver);

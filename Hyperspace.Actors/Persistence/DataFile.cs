@@ -1,4 +1,6 @@
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Actors.Persistence.SharedTables;
 using Hyperspace.Actors.Persistence.Sqlite;
 
@@ -73,6 +75,9 @@ public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None
     /// <summary>The size above which a log file is rotated, in bytes, or 0 if the file is not a log. One previous file is kept.</summary>
     public long MaxLogBytes { get; init; }
 
+    /// <summary>The primitive whose health includes this database, or null for a scratch file, which its only user keeps locked.</summary>
+    public Primitive? Owner { get; init; } = Primitive.Storage;
+
     /// <summary>Whether the entry is a SQLite database.</summary>
     public bool IsSqlite => Kind is DataFileKind.Database or DataFileKind.Journal;
 
@@ -91,6 +96,19 @@ public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None
         from.BackupDatabase(to);
         to.Execute("PRAGMA journal_mode=DELETE");
         return copy;
+    }
+
+    /// <summary>Returns the reason why this database cannot be written now, or null if it is writable. Waits up to one second for a lock.</summary>
+    internal string? GetWriteError(PeerOptions options)
+    {
+        var path = Path.Combine(options.DataDirectory, Name);
+        if (Kind == DataFileKind.Journal)
+        {
+            return options.Database is { } database ? PostgresJournals.WhyNotWritable(database) : SqliteFile.GetWriteError(path);
+        }
+
+        // A store creates its file on first use.
+        return new FileInfo(path) is { Exists: true, Length: > 0 } ? SqliteFile.GetWriteError(path) : null;
     }
 
     /// <summary>Returns the size of the entry in bytes, including a database's write-ahead log and a log's previous file.</summary>

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Persistence.Postgres;
@@ -11,19 +12,18 @@ public static class JournalAccess
 {
     /// <summary>Declares the journal files, which all components of the peer share.</summary>
     public static StoreManifest Manifest =>
-        new([.. SqliteJournals.Files.Select(journal => new DataFile(journal.File, DataFileUses.Backup, DataFileKind.Journal))]);
+        new([
+            .. SqliteJournals.Files.Select(journal => new DataFile(journal.File, DataFileUses.Backup, DataFileKind.Journal)
+            {
+                Owner = GetOwner(journal.Journal),
+            }),
+        ]);
 
     /// <summary>
     /// Returns whether a data directory contains SQLite journal files. The first time that the peer starts with PostgreSQL configured, these files are migrated
     /// to PostgreSQL.
     /// </summary>
     public static bool HasJournalFiles(string dataDirectory) => SqliteJournals.Files.Any(journal => File.Exists(Path.Combine(dataDirectory, journal.File)));
-
-    /// <summary>
-    /// Returns the reason why a journal cannot be written right now, or null if it is writable. Waits up to one second if another program holds a lock.
-    /// </summary>
-    public static string? GetWriteError(PeerOptions options, string journal) =>
-        options.Database is { } database ? PostgresJournals.WhyNotWritable(database) : SqliteJournals.GetWriteError(GetFilePath(options, journal));
 
     /// <summary>
     /// Compiles the queries of Akka.Persistence.Sql by running them once, without changing the database. Otherwise a failover would wait for the compilation.
@@ -42,6 +42,8 @@ public static class JournalAccess
     /// <summary>Returns the size of each PostgreSQL table in bytes. The result is empty if the peer has no database or cannot reach it.</summary>
     internal static IReadOnlyList<(string Name, long Bytes)> MeasureDatabase(PeerOptions options) =>
         options.Database is { } database ? PostgresJournals.MeasureTables(database) : [];
+
+    private static Primitive GetOwner(string journal) => journal == Journals.Payments ? Primitive.Payments : Primitive.Storage;
 
     private static string GetFilePath(PeerOptions options, string journal) =>
         Path.Combine(options.DataDirectory, journal == Journals.Payments ? SqliteJournals.PaymentsFile : SqliteJournals.DefaultFile);

@@ -1,14 +1,15 @@
 using System.Collections.Immutable;
 using System.Threading.Channels;
 using Akka.Actor;
+using Akka.Hosting;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 namespace Hyperspace.Actors.Records;
 
@@ -16,7 +17,7 @@ namespace Hyperspace.Actors.Records;
 /// The public half of the <see cref="RecordExchange"/>. It sends this peer's stored public records to the index and to gossip as their <see cref="RecordKind"/>
 /// describes, and delivers other peers' public records about the subjects that features want. It stores nothing. This type is thread-safe.
 /// </summary>
-internal sealed class PublicExchange : BackgroundService
+internal sealed class PublicExchange : IDisposable
 {
     private const int BatchSize = 64;
     private static readonly TimeSpan PruneInterval = TimeSpan.FromMinutes(1);
@@ -83,15 +84,14 @@ internal sealed class PublicExchange : BackgroundService
         return new Releaser(() => ImmutableInterlocked.Update(ref _subscribers, list => list.Remove((types, handler))));
     }
 
-    /// <inheritdoc/>
-    public override async Task StopAsync(CancellationToken cancellationToken)
-    {
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await base.StopAsync(cancellationToken).ConfigureAwait(false);
-    }
+    /// <summary>Republishes this peer's stored records, and then delivers arriving records until the token is canceled.</summary>
+    public Task RunAsync(CancellationToken cancellationToken) => Task.WhenAll(_routes.Values.Select(route => RunAsync(route, cancellationToken)));
+
+    /// <summary>Cancels all reads and publications.</summary>
+    public Task StopAsync() => _stopping.CancelAsync();
 
     /// <inheritdoc/>
-    public override void Dispose()
+    public void Dispose()
     {
         _stopping.Cancel();
         _pruning.Dispose();
@@ -102,12 +102,7 @@ internal sealed class PublicExchange : BackgroundService
             route.Writer.Dispose();
             route.Reader?.Dispose();
         }
-
-        base.Dispose();
     }
-
-    /// <inheritdoc/>
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(_routes.Values.Select(route => RunAsync(route, stoppingToken)));
 
     private Route CreateRoute(RecordKind kind)
     {
@@ -214,9 +209,27 @@ internal static class ExchangeExtensions
                 s.GetRequiredService<RecordExchange>(),
                 s.GetRequiredService<RecordStore>(),
                 s.GetRequiredService<PublicNetwork>()
-            ))
-            .AddHostedService(s => s.GetRequiredService<PublicExchange>());
+            ));
     }
+
+    /// <summary>Starts the exchange. Call this method after registering the actors that subscribe to it.</summary>
+    public static AkkaConfigurationBuilder WithPublicExchange(this AkkaConfigurationBuilder builder) =>
+        builder.WithActors(
+            (system, _, resolver) =>
+            {
+                var exchange = resolver.GetService<PublicExchange>();
+                var props = Supervision.RestartAfterStop(system, ActorProps.Create(() => new ExchangeActor(exchange)), "public", replyWhileStopped: null);
+                var actor = system.StartChild(Primitive.Records, props, "exchange");
+                CoordinatedShutdown
+                    .Get(system)
+                    .AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "stop-exchange", async () =>
+                    {
+                        system.Stop(actor);
+                        await exchange.StopAsync().ConfigureAwait(false);
+                        return Akka.Done.Instance;
+                    });
+            }
+        );
 
     /// <summary>Sends a subscription's records to an actor, and waits for any reply.</summary>
     /// <exception cref="IOException">The actor refused the records, so the subscription must deliver them again.</exception>

@@ -122,11 +122,14 @@ internal sealed partial class RecordExchange : IDisposable
         ImmutableInterlocked.Update(ref _feeds, feeds => feeds.RemoveAll(old => old.IsStopped).Add(feed));
         using (ExecutionContext.SuppressFlow())
         {
-            _ = Task.Run(feed.RunAsync);
+            Task.Run(feed.RunAsync).LogFailure(_logger, $"deliver records of type {types[0]}");
         }
 
         return feed;
     }
+
+    /// <summary>Returns the envelope types for which a view is behind the store, because its last delivery failed.</summary>
+    public IReadOnlyList<string> ListFailingTypes() => [.. _feeds.Select(feed => feed.FailingType).OfType<string>().Distinct()];
 
     /// <summary>Waits until every view has received the changes so far, or has failed to.</summary>
     public Task WaitForViewsAsync() => Task.WhenAll(_feeds.Select(feed => feed.WaitAsync()));
@@ -135,7 +138,7 @@ internal sealed partial class RecordExchange : IDisposable
     public void SetCircles(IEnumerable<CircleAuthors> circles)
     {
         _store.SetCircles(circles);
-        _ = WaitForViewsAsync();
+        WaitForViewsAsync().LogFailure(_logger, "update the views");
     }
 
     /// <summary>Stops the delivery to all views.</summary>

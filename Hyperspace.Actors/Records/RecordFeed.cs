@@ -36,6 +36,10 @@ internal sealed partial class RecordFeed(
     private readonly HashSet<string> _failed = [];
     private TaskCompletionSource<bool> _nextPass = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _position;
+    private volatile bool _isFailing;
+
+    /// <summary>The feed's first envelope type if its last delivery failed, or null.</summary>
+    public string? FailingType => _isFailing && !IsStopped ? types[0] : null;
 
     /// <summary>Whether the feed has been stopped.</summary>
     public bool IsStopped => _stopping.IsCancellationRequested;
@@ -80,6 +84,7 @@ internal sealed partial class RecordFeed(
                 backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
             }
 
+            _isFailing = !isComplete;
             pass.SetResult(isComplete);
         } while (await _signal.Reader.WaitToReadAsync().ConfigureAwait(false) && _signal.Reader.TryRead(out _) && !IsStopped);
 

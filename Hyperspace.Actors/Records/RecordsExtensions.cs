@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence;
@@ -15,6 +16,7 @@ public static partial class RecordsExtensions
         new(
             new DataFile(RecordStore.FileName, DataFileUses.Backup, DataFileKind.Database)
             {
+                Owner = Primitive.Records,
                 SharedTables = () => RecordTable.Shared,
                 Salvage = RecordTable.Salvage,
             }

@@ -49,7 +49,11 @@ public static class ReputationExtensions
                         )
                     );
                     registry.Register<ActorKeys.Reputation>(
-                        system.ActorOf(Supervision.RestartAfterStop(system, actor, "peers", ReputationActor.JournalFailed), "reputation")
+                        system.StartChild(
+                            Primitive.Reputation,
+                            Supervision.RestartAfterStop(system, actor, "peers", ReputationActor.JournalFailed),
+                            "reputation"
+                        )
                     );
 
                     CoordinatedShutdown

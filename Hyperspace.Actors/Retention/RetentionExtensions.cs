@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.Journal;
@@ -22,6 +23,7 @@ public static class RetentionExtensions
         builder
             .WithJournalFormat("hyperspace-retention", SerializerIds.Retention, Format)
             .WithEntities<RetentionActor>(
+                Primitive.Storage,
                 "retention",
                 (_, registry, resolver) =>
                 {

@@ -68,7 +68,7 @@ public sealed class VectorStore : IDisposable
     }
 
     /// <inheritdoc cref="StoreManifest"/>
-    public static StoreManifest Manifest => new(new DataFile(FileName, DataFileUses.None, DataFileKind.Database));
+    public static StoreManifest Manifest => new(new DataFile(FileName, DataFileUses.None, DataFileKind.Database) { Owner = Primitive.Matrix });
 
     internal TextEmbedder Model { get; }
 

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Persistence;
 
 namespace Hyperspace.Actors.Sharing;
@@ -6,5 +7,6 @@ namespace Hyperspace.Actors.Sharing;
 public static class SharingStores
 {
     /// <inheritdoc cref="StoreManifest"/>
-    public static StoreManifest Manifest => new(new DataFile(SharedLogStore.FileName, DataFileUses.Backup, DataFileKind.Database));
+    public static StoreManifest Manifest =>
+        new(new DataFile(SharedLogStore.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Primitive.Records });
 }

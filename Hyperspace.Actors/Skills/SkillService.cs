@@ -1,4 +1,3 @@
-using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
@@ -10,8 +9,6 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Wire;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Skills;
 
@@ -31,14 +28,12 @@ public sealed record SkillSnapshot(
 /// Runs the operations on skills one at a time, and keeps the search index and the followed folders current. The methods throw <see cref="SkillException"/>
 /// or a file system's exception. This type is thread-safe.
 /// </summary>
-public sealed partial class SkillService(IServiceProvider services, PeerOptions options, IReadOnlyActorRegistry registry, ILogger<SkillService> logger)
-    : BackgroundService
+public sealed class SkillService(IServiceProvider services, PeerOptions options, IReadOnlyActorRegistry registry) : IDisposable
 {
     private readonly SkillLibrary _library = services.GetRequiredService<SkillLibrary>();
     private readonly SkillInstaller _installer = new(services.GetRequiredService<SkillLibrary>());
     private readonly LocalSkills _local = new(services.GetRequiredService<SkillLibrary>().Self, options.SkillFolders.Indexed);
     private readonly SemaphoreSlim _turn = new(1);
-    private readonly Channel<bool> _changed = Channel.CreateBounded<bool>(1);
     private List<Skill>? _indexed;
 
     /// <summary>Returns the skills of a scope. A search that starts later finds them.</summary>
@@ -118,35 +113,10 @@ public sealed partial class SkillService(IServiceProvider services, PeerOptions 
     public Task FollowAsync(Audience circle, IReadOnlyList<string> parents) => ChangeAsync(() => _installer.FollowAsync(circle, parents));
 
     /// <inheritdoc/>
-    public override Task StartAsync(CancellationToken cancellationToken)
-    {
-        _library.Start(() => _changed.Writer.TryWrite(true));
-        return base.StartAsync(cancellationToken);
-    }
+    public void Dispose() => _turn.Dispose();
 
-    /// <inheritdoc/>
-    public override void Dispose()
-    {
-        base.Dispose();
-        _turn.Dispose();
-    }
-
-    /// <inheritdoc/>
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
-    {
-        do
-        {
-            try
-            {
-                await ChangeAsync(() => Task.CompletedTask).ConfigureAwait(false);
-            }
-            catch (Exception e)
-            {
-                // An unhandled exception would stop the peer.
-                LogUpdateFailed(logger, RecordStore.IsFailure(e) ? null : e, e.Message);
-            }
-        } while (await _changed.Reader.ReadAsync(stoppingToken).ConfigureAwait(false));
-    }
+    /// <summary>Applies the stored skills to the followed folders and the search index.</summary>
+    internal Task UpdateAsync() => ChangeAsync(() => Task.CompletedTask);
 
     // Sharing a skill replaces its private version wherever both are visible. This peer's clock dated both.
     private static List<Skill> RetireDrafts(List<Skill> visible)
@@ -204,7 +174,4 @@ public sealed partial class SkillService(IServiceProvider services, PeerOptions 
 
         return _indexed = all;
     }
-
-    [LoggerMessage(EventId = 3190, Level = LogLevel.Warning, Message = "Failed to update the skills: {Error} The next change or restart retries.")]
-    private static partial void LogUpdateFailed(ILogger logger, Exception? exception, string error);
 }

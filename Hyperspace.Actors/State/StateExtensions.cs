@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts.State;
@@ -29,6 +30,7 @@ public static class StateExtensions
         builder
             .WithJournalFormat("hyperspace-state", SerializerIds.State, SessionJournal.Format)
             .WithShardedEntities<ActorKeys.Sessions>(
+                Primitive.Sessions,
                 "sessions",
                 (_, registry, services) =>
                 {

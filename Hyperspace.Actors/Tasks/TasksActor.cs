@@ -57,7 +57,6 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
                 );
         });
         Receive<TaskCommands.List>(list.Forward);
-        Receive<HealthProbe>(list.Forward);
         Receive<TaskListMessages.ResumeAll>(list.Tell);
     }
 

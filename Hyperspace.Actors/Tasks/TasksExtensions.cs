@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -39,11 +40,13 @@ public static class TasksExtensions
         return builder
             .WithJournalFormat("hyperspace-tasks", SerializerIds.Tasks, TasksJournal.Format)
             .WithEntities<TaskActorKeys.TaskLists>(
+                Primitive.Tasks,
                 "task-lists",
                 (_, registry, _) => _ => ActorProps.Create(() => new TaskListActor(registry)),
                 _ => TaskListActor.EntityId
             )
             .WithEntities<TaskActorKeys.TaskRegion>(
+                Primitive.Tasks,
                 "tasks",
                 (_, registry, resolver) =>
                 {
@@ -82,9 +85,11 @@ public static class TasksExtensions
                     var planner = resolver.GetService<PeerOptions>().Learning.Planner is { } model
                         ? new ModelPlanner(ModelClients.CreateChatClient(model, resolver.GetService<IInference>), services)
                         : null;
-                    registry.Register<ActorKeys.Tasks>(system.ActorOf(ActorProps.Create(() => new TasksActor(tasks, list, planner)), "tasks"));
+                    registry.Register<ActorKeys.Tasks>(
+                        system.StartChild(Primitive.Tasks, ActorProps.Create(() => new TasksActor(tasks, list, planner)), "tasks")
+                    );
                     registry.Register<ActorKeys.Workers>(
-                        system.ActorOf(ActorProps.Create(() => new WorkersActor(services, network!, Random.Shared)), "workers")
+                        system.StartChild(Primitive.Tasks, ActorProps.Create(() => new WorkersActor(services, network!, Random.Shared)), "workers")
                     );
                     network!.RegisterHandlers();
                 }

@@ -1,5 +1,6 @@
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence.Journal;
 
@@ -12,7 +13,7 @@ internal static class TokensExtensions
     public static AkkaConfigurationBuilder WithScopedTokens(this AkkaConfigurationBuilder builder) =>
         builder
             .WithJournalFormat("hyperspace-inference-keys", SerializerIds.ScopedTokens, TokensJournal.Format)
-            .WithLocalSingleton<TokensActor>(TokensActor.Id, (system, _, resolver) =>
+            .WithLocalSingleton<TokensActor>(Primitive.Api, TokensActor.Id, (system, _, resolver) =>
             {
                 var tokens = resolver.GetService<ScopedTokens>();
                 return Supervision.RestartAfterStop(system, ActorProps.Create(() => new TokensActor(tokens.Publish)), "tokens", TokensActor.JournalFailed);

@@ -40,6 +40,7 @@ internal sealed class ToolsActor : HandlerActor
         Receive<ToolCommands.Discover>(discovery.Forward);
         Receive<ToolCommands.LoadProviders>(discovery.Forward);
         Receive<ToolCommands.GetAgentCard>(get => cards.FindAsync(get.ToolId, get.Scope).PipeTo(Sender, success: reply => reply.ToMessage()));
+        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         ReceiveAny(registry.Forward);
     }
 

@@ -206,10 +206,14 @@ public static class ToolsExtensions
         var publisher =
             peer.Options.Profile != PeerProfile.Full
                 ? null
-                : system.ActorOf(ActorProps.Create(() => new CapabilityPublisherActor(peer, localRecord, followers, exchange)), "capability-publisher");
+                : system.StartChild(
+                    Primitive.Tools,
+                    ActorProps.Create(() => new CapabilityPublisherActor(peer, localRecord, followers, exchange)),
+                    "publisher"
+                );
         var providers = new ProviderSearch(peer, store, fetcher, follower.IsCurrent, traffic, BitConverter.ToUInt32(RandomNumberGenerator.GetBytes(4)));
         var search = new ToolDiscovery(peer, catalog, store, follower, providers, matrix);
-        var discovery = system.ActorOf(ActorProps.Create(() => new DiscoveryActor(search, peer, follower, prices)), "tool-discovery");
+        var discovery = system.StartChild(Primitive.Tools, ActorProps.Create(() => new DiscoveryActor(search, peer, follower, prices)), "discovery");
         var projections = new RegistryProjections(catalog, cluster?.Tools.Publish(system, () => ReplicatedTools.ToEntries(catalog.State)), feed, publisher);
         var tools = Supervision.RestartAfterStop(
             system,
@@ -217,13 +221,15 @@ public static class ToolsExtensions
             "tools",
             ToolRegistryActor.JournalFailed
         );
-        var toolRegistry = system.ActorOf(tools, "tool-registry");
+        var toolRegistry = system.StartChild(Primitive.Tools, tools, "registry");
         var cards = new AgentCardResolver(peer, catalog, fetcher, store);
-        registry.Register<ActorKeys.Tools>(system.ActorOf(ActorProps.Create(() => new ToolsActor(services, toolRegistry, discovery, cards)), "tools"));
+        registry.Register<ActorKeys.Tools>(
+            system.StartChild(Primitive.Tools, ActorProps.Create(() => new ToolsActor(services, toolRegistry, discovery, cards)), "calls")
+        );
 
         var historyFile = Path.Combine(peer.Options.DataDirectory, CallHistoryStore.FileName);
         var history = ActorProps.Create(() => new CallHistoryActor(historyFile, peer.Options.Retention.Traces, peer.Directory, peer.Time));
-        registry.Register<ActorKeys.CallHistory>(system.ActorOf(history, "call-history"));
+        registry.Register<ActorKeys.CallHistory>(system.StartChild(Primitive.Tools, history, "call-history"));
         system.EventStream.Subscribe<CallServed>(registry.Get<ActorKeys.CallHistory>());
 
         var handler = new ToolRpc(seller);

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Tools.Invocation;
@@ -13,8 +14,8 @@ public static class ToolsStores
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
         new(
-            new DataFile(PriceQuotes.FileName, DataFileUses.Backup, DataFileKind.Database) { SharedTables = () => PriceQuotes.Shared },
-            new DataFile(CallHistoryStore.FileName, Kind: DataFileKind.Database),
+            new DataFile(PriceQuotes.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Primitive.Tools, SharedTables = () => PriceQuotes.Shared },
+            new DataFile(CallHistoryStore.FileName, Kind: DataFileKind.Database) { Owner = Primitive.Tools },
             new DataFile(McpLoginStore.FileName, DataFileUses.Backup | DataFileUses.Failover)
         )
         {

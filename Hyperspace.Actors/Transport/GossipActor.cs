@@ -29,7 +29,6 @@ internal sealed partial class GossipActor : HandlerActor
         _pubSub = pubSub;
         _topics = topics;
         _logger = loggers.CreateLogger<GossipActor>();
-        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<GossipCommands.Publish>(m => IfValid(m.Topic, () => Publish(m)));
         Receive<GossipCommands.Subscribe>(m => IfValid(m.Topic, () => Subscribe(m)));
         Receive<GossipCommands.Unsubscribe>(m => Leave(m.Topic, Sender));

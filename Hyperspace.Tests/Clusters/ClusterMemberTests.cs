@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Quotas;
@@ -145,12 +146,26 @@ public class ClusterMemberTests(PostgresServer server)
     }
 
     [ThoroughFact]
+    public async Task Every_root_is_healthy_on_the_gateway_and_on_a_member()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var member = await cluster.JoinAsync();
+        foreach (
+            var root in Enum.GetValues<Primitive>()
+                .SelectMany(primitive => new[] { cluster.Gateway.System.GetRoot(primitive), member.System.GetRoot(primitive) })
+        )
+        {
+            await Eventually.PollAsync(() => root.Ask<PrimitiveHealth>(new HealthProbe(), HangGuard.Timeout), health => health.Faults.Count == 0);
+        }
+    }
+
+    [ThoroughFact]
     public async Task Unhandled_message_does_not_cause_further_unhandled_messages()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var (system, unhandled) = (cluster.Gateway.System, new ConcurrentQueue<UnhandledMessage>());
         system.EventStream.Subscribe<UnhandledMessage>(system.ActorOf(ActorProps.Create(() => new Collector<UnhandledMessage>(unhandled))));
-        system.ActorSelection("/user/gateway").Tell("nothing");
+        system.ActorSelection("/user/cluster/gateway").Tell("nothing");
         await Eventually.TrueAsync(() => !unhandled.IsEmpty);
         await cluster.SellerAtAsync(await cluster.JoinAsync());
         Assert.DoesNotContain(unhandled, message => message.Message is AllDeadLetters);

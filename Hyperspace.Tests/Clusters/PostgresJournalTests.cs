@@ -39,7 +39,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
         }
 
         Assert.Equal([ids[2], ids[1]], SessionList.GetNewest(peer.Engine.Options, 2));
-        Assert.Null(JournalAccess.GetWriteError(peer.Engine.Options, Journals.Payments));
+        Assert.All(JournalAccess.Manifest.Files, journal => Assert.Null(journal.GetWriteError(peer.Engine.Options)));
     }
 
     [ThoroughFact]

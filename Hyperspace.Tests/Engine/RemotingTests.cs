@@ -94,7 +94,7 @@ public class RemotingTests
         static PeerOptions Listening(PeerOptions options) => options with { Cluster = new ClusterEndpoint("127.0.0.1", 0) };
         await using var engine = await EngineFixture.StartAsync(_ => { }, options: Listening);
         await using var stranger = await EngineFixture.StartAsync(_ => { }, options: Listening);
-        var there = engine.System.ActorSelection($"{Cluster.Get(stranger.System).SelfAddress}/user/members");
+        var there = engine.System.ActorSelection($"{Cluster.Get(stranger.System).SelfAddress}/user/cluster/members");
         await Assert.ThrowsAsync<ActorNotFoundException>(() => there.ResolveOne(StrangersTimeout));
         Assert.Null(CoordinatedShutdown.Get(engine.System).ShutdownReason);
     }

@@ -10,6 +10,7 @@ using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -79,7 +80,7 @@ internal sealed class LearningPeer : IAsyncDisposable
     {
         var peer = new LearningPeer(author, network ?? new LoopbackNetwork(), index);
         peer.Engine = await EngineFixture.StartAsync(
-            builder => (withReputation ? builder.WithReputation() : builder).WithLearning(),
+            builder => (withReputation ? builder.WithReputation() : builder).WithLearning().WithPublicExchange(),
             services =>
                 (withReputation ? services.AddTrust() : services)
                     .AddSingleton(peer.Identity)

@@ -284,7 +284,7 @@ public sealed class ReputationActorTests
 
     private Task<EngineFixture> StartAsync(PeerIdentity? identity = null) =>
         EngineFixture.StartAsync(
-            builder => builder.WithReputation(),
+            builder => builder.WithReputation().WithPublicExchange(),
             services =>
                 services
                     .AddSingleton(identity ?? Me)

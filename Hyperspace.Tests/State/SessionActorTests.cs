@@ -334,7 +334,7 @@ public class SessionActorTests
     }
 
     private static Task<IActorRef> Find(EngineFixture engine, string session) =>
-        engine.System.ActorSelection($"/user/entities-sessions/{session}").ResolveOne(EngineFixture.Timeout);
+        engine.System.ActorSelection($"/user/sessions/entities-sessions/{session}").ResolveOne(EngineFixture.Timeout);
 
     private static Task<SessionView> EventuallyView(EngineFixture engine, Func<SessionView, bool> condition) =>
         Eventually.PollAsync(() => Ask<SessionView>(engine, new SessionCommands.Get(Id)), condition, what: "the session is settled");

@@ -16,7 +16,7 @@ namespace Hyperspace.Actors.Cluster.Membership;
 /// </summary>
 internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
 {
-    /// <summary>The actor's name under <c>/user</c> in every process.</summary>
+    /// <summary>The actor's name under <c>/user/cluster</c> in every process.</summary>
     public const string Name = "members";
 
     // A busy shard coordinator can still direct a resent request to the removed member, so the resend is repeated.
@@ -136,7 +136,7 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
         {
             _log.Info("Cluster member {0} joined", process.HostPort());
             _resolving.Add(process);
-            Context.ActorSelection(new RootActorPath(process) / "user" / OutboundCalls.WorkerName).Tell(new Identify(null));
+            Context.ActorSelection(process.GetChildPath(Primitive.Cluster, OutboundCalls.WorkerName)).Tell(new Identify(null));
         }
         else if (!_cluster.IsGateway && process == _akka.SelfAddress)
         {
@@ -179,7 +179,7 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
     {
         Task[] others =
         [
-            .. members.Select(member => system.ActorSelection(new RootActorPath(member) / "user" / Name).AskAsync<object>(new Shutdown(), ShutdownTimeout)),
+            .. members.Select(member => system.ActorSelection(member.GetChildPath(Primitive.Cluster, Name)).AskAsync<object>(new Shutdown(), ShutdownTimeout)),
         ];
         Task[] local = [.. _cluster.EntitiesWithPendingEvents.Keys.Select(entity => entity.GracefulStop(ShutdownTimeout, StopEntity.Instance))];
         await Task.WhenAll(local).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Telemetry;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
 using Hyperspace.Contracts.Money;
 
@@ -68,6 +69,7 @@ internal sealed class ReporterActor : HandlerActor, IWithTimers
     {
         _cluster = cluster;
         Receive<Flush>(_ => Send());
+        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         ReceiveAny(Add);
     }
 

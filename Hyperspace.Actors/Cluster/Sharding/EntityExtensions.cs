@@ -22,17 +22,19 @@ internal static class EntityExtensions
     /// not passivated automatically. When an entity can safely stop, it requests passivation with <c>Passivate(StopEntity.Instance)</c>.
     /// </summary>
     /// <param name="builder">The actor system's configuration builder.</param>
+    /// <param name="primitive">The primitive whose root supervises the region.</param>
     /// <param name="name">The name of the region.</param>
     /// <param name="createProps">Creates the function that returns the props for an entity id.</param>
     /// <param name="getEntityId">Returns the id of the entity that a message is addressed to. Messages without an id are dropped.</param>
     public static AkkaConfigurationBuilder WithEntities<TKey>(
         this AkkaConfigurationBuilder builder,
+        Primitive primitive,
         string name,
         Func<ActorSystem, IActorRegistry, IDependencyResolver, Func<string, Props>> createProps,
         Func<object, string?> getEntityId
     ) =>
         builder.WithActors(
-            (system, registry, resolver) => registry.Register<TKey>(StartLocal(system, name, createProps(system, registry, resolver), getEntityId))
+            (system, registry, resolver) => registry.Register<TKey>(StartLocal(system, primitive, name, createProps(system, registry, resolver), getEntityId))
         );
 
     /// <summary>
@@ -42,6 +44,7 @@ internal static class EntityExtensions
     /// </summary>
     public static AkkaConfigurationBuilder WithShardedEntities<TKey>(
         this AkkaConfigurationBuilder builder,
+        Primitive primitive,
         string name,
         Func<ActorSystem, IActorRegistry, IDependencyResolver, Func<string, Props>> createProps,
         Func<object, string?> getEntityId,
@@ -53,8 +56,8 @@ internal static class EntityExtensions
                 var entityProps = createProps(system, registry, resolver);
                 registry.Register<TKey>(
                     PeerCluster.For(system) is { } cluster
-                        ? StartSharded(system, name, entityProps, getEntityId, cluster.Placements[typeof(TKey)] = new ShardPlacement(rebalances))
-                        : StartLocal(system, name, entityProps, getEntityId)
+                        ? StartSharded(system, primitive, name, entityProps, getEntityId, cluster.Placements[typeof(TKey)] = new ShardPlacement(rebalances))
+                        : StartLocal(system, primitive, name, entityProps, getEntityId)
                 );
             }
         );
@@ -62,17 +65,27 @@ internal static class EntityExtensions
     /// <summary>Starts a single actor in this process and registers it under <typeparamref name="TKey"/>.</summary>
     public static AkkaConfigurationBuilder WithLocalSingleton<TKey>(
         this AkkaConfigurationBuilder builder,
+        Primitive primitive,
         string name,
         Func<ActorSystem, IActorRegistry, IDependencyResolver, Props> createProps
-    ) => builder.WithActors((system, registry, resolver) => registry.Register<TKey>(StartLocal(system, name, createProps(system, registry, resolver))));
+    ) =>
+        builder.WithActors(
+            (system, registry, resolver) => registry.Register<TKey>(StartLocal(system, primitive, name, createProps(system, registry, resolver)))
+        );
 
     /// <summary>Creates an entity id extractor that returns the id for messages of one type and null for all other messages.</summary>
     public static Func<object, string?> CreateIdExtractor<TMessage>(Func<TMessage, string> id)
         where TMessage : class => message => message is TMessage known ? id(known) : null;
 
-    private static IActorRef StartLocal(ActorSystem system, string name, Func<string, Props> entityProps, Func<object, string?> getEntityId)
+    private static IActorRef StartLocal(
+        ActorSystem system,
+        Primitive primitive,
+        string name,
+        Func<string, Props> entityProps,
+        Func<object, string?> getEntityId
+    )
     {
-        var region = system.ActorOf(ActorProps.Create(() => new EntityRegion(entityProps, getEntityId)), EntityRegion.NamePrefix + name);
+        var region = system.StartChild(primitive, ActorProps.Create(() => new EntityRegion(entityProps, getEntityId)), EntityRegion.NamePrefix + name);
         CoordinatedShutdown
             .Get(system)
             .AddTask(CoordinatedShutdown.PhaseClusterShardingShutdownRegion, region.Path.Name, () =>
@@ -81,9 +94,9 @@ internal static class EntityExtensions
         return region;
     }
 
-    private static IActorRef StartLocal(ActorSystem system, string name, Props props)
+    private static IActorRef StartLocal(ActorSystem system, Primitive primitive, string name, Props props)
     {
-        var singleton = system.ActorOf(props, name);
+        var singleton = system.StartChild(primitive, props, name);
         CoordinatedShutdown
             .Get(system)
             .AddTask(CoordinatedShutdown.PhaseClusterExiting, name, async () =>
@@ -97,6 +110,7 @@ internal static class EntityExtensions
 
     private static IActorRef StartSharded(
         ActorSystem system,
+        Primitive primitive,
         string name,
         Func<string, Props> entityProps,
         Func<object, string?> getEntityId,
@@ -107,7 +121,10 @@ internal static class EntityExtensions
         var settings = ClusterShardingSettings.Create(system);
         var extractor = HashCodeMessageExtractor.Create(ClusterLimits.ShardCount, getEntityId, message => message);
         var region = sharding.Start(name, entityProps, settings, extractor, placement, StopEntity.Instance);
-        system.ActorOf(ActorProps.Create(() => new DroppedMessagesActor(region, getEntityId)), $"dropped-{name}");
+        system.StartChild(primitive, ActorProps.Create(() => new DroppedMessagesActor(region, getEntityId)), $"dropped-{name}");
+
+        // Akka supervises shard regions under /system. The probe reaches no entity, because the peer does not depend on any one member.
+        system.GetRoot(primitive).Tell(new RootActor.Monitor(region, GetCurrentRegions.Instance));
         return region;
     }
 }

@@ -38,7 +38,7 @@ internal sealed record CallsEnded(IReadOnlyList<string> ReservationIds) : IInter
 /// </summary>
 internal sealed class GatewayActor : HandlerActor
 {
-    /// <summary>The actor's name under <c>/user</c>.</summary>
+    /// <summary>The actor's name under <c>/user/cluster</c>.</summary>
     public const string Name = "gateway";
 
     public GatewayActor(PeerCluster cluster, IReadOnlyActorRegistry registry)

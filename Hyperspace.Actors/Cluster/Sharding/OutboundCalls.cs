@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Akka.Actor;
 using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
@@ -16,7 +17,7 @@ namespace Hyperspace.Actors.Cluster.Sharding;
 /// </summary>
 internal sealed class OutboundCalls
 {
-    /// <summary>The name, under <c>/user</c>, of the actor that receives a process's calls and responses.</summary>
+    /// <summary>The name, under <c>/user/cluster</c>, of the actor that receives a process's calls and responses.</summary>
     public const string WorkerName = "worker";
 
     private readonly ConcurrentDictionary<long, (IActorRef Target, ChannelWriter<ICallEvent> Events)> _pending = new();
@@ -31,7 +32,8 @@ internal sealed class OutboundCalls
     public ImmutableList<IActorRef> Members => Volatile.Read(ref _members);
 
     /// <summary>Starts this process's worker actor.</summary>
-    public void Start(ActorSystem system, InboundCalls inbound) => Self = system.ActorOf(ActorProps.Create(() => new WorkerActor(this, inbound)), WorkerName);
+    public void Start(ActorSystem system, InboundCalls inbound) =>
+        Self = system.StartChild(Primitive.Cluster, ActorProps.Create(() => new WorkerActor(this, inbound)), WorkerName);
 
     /// <summary>Adds the worker actor of a member that has joined.</summary>
     public void AddMember(IActorRef worker) => ImmutableInterlocked.Update(ref _members, members => members.Add(worker));

@@ -22,7 +22,6 @@ internal sealed class ModelsActor : HandlerActor
                 .PipeTo(Self, Sender, found => found.ToMessage(), e => new Refusal(ErrorCodes.Internal, $"Could not list the models: {e.Message}"))
         );
         Receive<Refusal>(refusal => Sender.Tell(refusal));
-        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<AddModels>(registry.Forward);
         Receive<ModelCommands.Remove>(registry.Forward);
         Receive<ModelCommands.List>(registry.Forward);

@@ -34,7 +34,6 @@ internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
         _services = services;
         _repair = new ReplicaRepair(services);
         _quota = new StorageQuota(services.LocalPeerId.ToString(), services.Options, services.Directory);
-        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<ShardStopped>(stopped => _shards.Remove(stopped.Vnode));
         Receive<ShardMessages.Put>(OnPut);
         Receive<MemoryCommands.GrantQuota>(command =>

@@ -3,6 +3,7 @@ using Akka.DependencyInjection;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -26,6 +27,7 @@ public static class LedgerExtensions
         builder
             .WithJournalFormat("hyperspace-ledger", SerializerIds.Ledger, LedgerJournal.Format)
             .WithEntities<ActorKeys.Ledger>(
+                Primitive.Payments,
                 "ledger",
                 (_, registry, resolver) =>
                 {
@@ -40,7 +42,7 @@ public static class LedgerExtensions
                     var ledger = registry.Get<ActorKeys.Ledger>();
                     var services = CreateServices(resolver);
                     services.Rpc.Handle(RpcMethods.SettlementPut, new SettlementReceiver(services, ledger).ServeAsync);
-                    system.ActorOf(ActorProps.Create(() => new LedgerTimer(ledger)), "ledger-waker");
+                    system.StartChild(Primitive.Payments, ActorProps.Create(() => new LedgerTimer(ledger)), "ledger-waker");
                 }
             );
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence.Journal;
 
@@ -14,6 +15,7 @@ internal static class QuotaExtensions
         builder
             .WithJournalFormat("hyperspace-quotas", SerializerIds.Quotas, QuotaState.Format)
             .WithEntities<ActorKeys.Quotas>(
+                Primitive.Payments,
                 "quotas",
                 (_, _, resolver) =>
                 {

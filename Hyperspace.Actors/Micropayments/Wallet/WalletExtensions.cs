@@ -2,6 +2,7 @@ using Akka.Hosting;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
@@ -17,7 +18,7 @@ internal static class WalletExtensions
     public static AkkaConfigurationBuilder WithTokenTransfers(this AkkaConfigurationBuilder builder) =>
         builder
             .WithJournalFormat("hyperspace-wallet", SerializerIds.Wallet, TokenTransferState.Format)
-            .WithLocalSingleton<ActorKeys.TokenTransfers>(TokenTransferActor.Id, (system, registry, resolver) =>
+            .WithLocalSingleton<ActorKeys.TokenTransfers>(Primitive.Payments, TokenTransferActor.Id, (system, registry, resolver) =>
             {
                 var chains = resolver.GetService<IChains>();
                 var nodes = resolver.GetService<IEvmNodes>();

@@ -50,6 +50,24 @@ internal static class SqliteFile
     /// <summary>Opens an existing file for reading concurrently with its writer.</summary>
     public static SqliteConnection OpenReadOnly(string path) => Connect(path, SqliteOpenMode.ReadOnly, SqliteJournals.BusyTimeoutPragma);
 
+    /// <summary>Returns the reason why a file cannot be written now, or null if it is writable. Waits up to one second for a lock.</summary>
+    public static string? GetWriteError(string path)
+    {
+        try
+        {
+            using var connection = Connect(path, SqliteOpenMode.ReadWrite, "PRAGMA busy_timeout=1000");
+            connection.DefaultTimeout = 1;
+
+            // Acquire and release the write lock.
+            using var transaction = connection.BeginTransaction();
+            return null;
+        }
+        catch (SqliteException e)
+        {
+            return e.Message;
+        }
+    }
+
     /// <summary>Returns whether an exception indicates that the file is corrupt or is not a database.</summary>
     public static bool IsCorruption(SqliteException e) => e.SqliteErrorCode is 11 or 26;
 

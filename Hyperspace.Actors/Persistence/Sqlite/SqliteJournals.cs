@@ -72,25 +72,6 @@ internal static class SqliteJournals
         return new SqliteDatabase(file.DataSource, isPayments ? "PRAGMA secure_delete=OFF" : "") { IsSynced = isPayments };
     }
 
-    /// <summary>
-    /// Returns the reason why a file cannot be written right now, or null if it is writable. Waits up to one second if another program holds a lock.
-    /// </summary>
-    public static string? GetWriteError(string path)
-    {
-        try
-        {
-            using var connection = SqliteFile.OpenExisting(path);
-            connection.DefaultTimeout = 1;
-            // Acquire and release the write lock.
-            using var transaction = connection.BeginTransaction();
-            return null;
-        }
-        catch (SqliteException e)
-        {
-            return e.Message;
-        }
-    }
-
     private sealed class Stores(SqliteDatabase payments, SqliteDatabase others) : Setup
     {
         public SqliteDatabase Get(string pluginId) => pluginId is Journals.Payments or Journals.PaymentsSnapshots ? payments : others;

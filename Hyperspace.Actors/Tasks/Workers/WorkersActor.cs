@@ -67,7 +67,6 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         Receive<SessionBegun>(OnSessionBegun);
         Receive<Terminated>(terminated => OnAgentDisconnected(terminated.ActorRef));
         Receive<ReconnectTimedOut>(timedOut => WithdrawTaskType(timedOut.TaskType));
-        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult(null)));
         Receive<FindOrphanedTools>(_ =>
         {
             _services.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), RegisterTimeout).PipeTo(Self, success: reply => reply.ToMessage());

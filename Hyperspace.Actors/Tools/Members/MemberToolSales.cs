@@ -5,6 +5,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Forwarding;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
@@ -113,7 +114,7 @@ public sealed class MemberToolSales(ActorSystem system)
         if (shop is not null)
         {
             cluster.Inbound.Handle<LockChannel>(HoldAsync);
-            var recorder = system.ActorOf(ActorProps.Create(() => new RecorderActor(shop, traffic)), "member-sales");
+            var recorder = system.StartChild(Primitive.Tools, ActorProps.Create(() => new RecorderActor(shop, traffic)), "member-sales");
             system.EventStream.Subscribe(recorder, typeof(HttpResponseSent));
             system.EventStream.Subscribe(recorder, typeof(VoucherCharged));
         }

@@ -37,14 +37,14 @@ internal sealed class PeerDiagnosis(
     private static readonly TimeSpan SlowStartThreshold = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan McpCheckTimeout = TimeSpan.FromSeconds(8);
 
-    // These components have dedicated checks below, so their health results are skipped.
-    private static readonly string[] SeparatelyChecked = ["disk", "tools", "neighbors"];
+    // These sources have dedicated checks below, so their faults are skipped. The tool registry reports the MCP servers.
+    private static readonly string[] SeparatelyChecked = ["disk", "registry", "neighbors"];
     private readonly string _build = SelfProcess.IdentifyInstalledBuild();
 
     /// <summary>Runs all checks and returns the problems found.</summary>
     public async Task<Client.Api.Diagnosis> DiagnoseAsync(CancellationToken cancellationToken)
     {
-        var parts = health.CheckAsync();
+        var faults = health.ListFaultsAsync();
         var report = storage.CreateAsync(cancellationToken);
         var servers = CheckMcpServersAsync(cancellationToken);
         var models = ModelFindings.CheckAsync(actors, cancellationToken);
@@ -54,8 +54,8 @@ internal sealed class PeerDiagnosis(
         var chains = ChainFindings.CheckAsync(options with { Chains = chainSettings.All }, identity.Wallet.Address, cancellationToken);
         var channels = CheckChannelsAsync(cancellationToken);
         var (clocks, state) = (network.GetClockSkews(), monitor.GetSnapshot());
-        var failing = (await parts).Parts!.Where(component => component.Value.Reason is not null && !SeparatelyChecked.Contains(component.Key)).ToList();
-        var isJournalDown = failing.Exists(component => component.Key is "journal" or "payments");
+        var failing = (await faults).Where(found => !SeparatelyChecked.Contains(found.Fault.Source)).ToList();
+        var isStoreFailing = failing.Exists(found => found.Fault.IsStore);
         string[] alwaysChecked = ["parts", "disk", "permission", "mcp", "keys", Program];
         var (disk, retention) = await report;
         var diagnosis = Findings.ToDiagnosis(
@@ -78,7 +78,7 @@ internal sealed class PeerDiagnosis(
                 SelfProcess.IdentifyInstalledBuild() == _build
                     ? null
                     : Findings.Broken(Program, "The program was upgraded or deleted after the peer started.", "Restart the peer, or run 'hyperspace setup'."),
-                .. failing.Select(component => ToFinding(component, isJournalDown)),
+                .. failing.Select(found => ToFinding(found.Component, found.Fault, isStoreFailing)),
                 NetworkFindings.CheckClockSkew([.. clocks.Values]),
                 .. NetworkFindings.CheckBootstrap(options, identity.PeerId, neighbours.ConnectedPeers, network.GetLastDialFailure),
                 .. ConnectivityFindings.Check(state),
@@ -130,12 +130,12 @@ internal sealed class PeerDiagnosis(
             _ => null,
         };
 
-    private static Finding ToFinding(KeyValuePair<string, PartHealth> component, bool isJournalDown)
+    private static Finding ToFinding(string component, HealthFault fault, bool isStoreFailing)
     {
-        var problem = $"Component '{component.Key}' is {component.Value.Status}: {component.Value.Reason}";
+        var problem = $"Component '{component}' is {(fault.IsDown ? "down" : "degraded")}: {fault}";
 
-        // If a journal is down, the other components are blocked on it and a restart would not help.
-        return isJournalDown
+        // If a database is failing, the actors are blocked on it and a restart would not help.
+        return isStoreFailing
             ? Findings.Broken(
                 "parts",
                 problem,

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Engine;
 using Hyperspace.Client.Api;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -21,7 +22,7 @@ internal sealed class PeerHealth(IServiceProvider services, TimeProvider time)
     private readonly Lock _lock = new();
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _startedAt;
-    private Task<Client.Api.Health>? _cachedCheck;
+    private Task<HealthReport>? _cachedCheck;
     private long _checkedAt;
 
     /// <summary>Whether the peer has started.</summary>
@@ -56,33 +57,48 @@ internal sealed class PeerHealth(IServiceProvider services, TimeProvider time)
             return new Client.Api.Health("starting");
         }
 
-        Task<Client.Api.Health> check;
+        var report = await GetReportAsync();
+        var parts = report.Entries.ToDictionary(entry => entry.Key, entry => ToPart(entry.Value));
+        return new Client.Api.Health(ToStatusName(report.Status), parts);
+    }
+
+    /// <summary>Returns the faults behind the report of a started peer, each with the name of its component.</summary>
+    public async Task<IReadOnlyList<(string Component, HealthFault Fault)>> ListFaultsAsync()
+    {
+        var failing = (await GetReportAsync()).Entries.Where(entry => entry.Value.Status != HealthStatus.Healthy);
+        return [.. failing.SelectMany(entry => GetFaults(entry.Key, entry.Value), (entry, fault) => (entry.Key, fault))];
+    }
+
+    private static IReadOnlyList<HealthFault> GetFaults(string component, HealthReportEntry entry) =>
+        entry.Data.GetValueOrDefault(nameof(PrimitiveHealth)) is PrimitiveHealth health
+            ? health.Faults
+            : [new HealthFault(component, entry.Description ?? "", IsDown: entry.Status == HealthStatus.Unhealthy)];
+
+    private static PartHealth ToPart(HealthReportEntry entry) =>
+        new(ToStatusName(entry.Status), entry.Status == HealthStatus.Healthy ? null : entry.Description);
+
+    private Task<HealthReport> GetReportAsync()
+    {
         lock (_lock)
         {
             if (_cachedCheck is null || (_cachedCheck.IsCompleted && time.GetElapsedTime(_checkedAt) > CacheDuration))
             {
-                (_cachedCheck, _checkedAt) = (RunChecksAsync(), time.GetTimestamp());
+                _cachedCheck = RunChecksAsync();
+                _checkedAt = time.GetTimestamp();
             }
 
-            check = _cachedCheck;
+            return _cachedCheck;
         }
-
-        return await check;
     }
 
-    private async Task<Client.Api.Health> RunChecksAsync()
+    private async Task<HealthReport> RunChecksAsync()
     {
         if (time.GetElapsedTime(_startedAt) is var age && age < StartupDelay)
         {
             await Task.Delay(StartupDelay - age, time);
         }
 
-        var report = await services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
-        var parts = report.Entries.ToDictionary(
-            entry => entry.Key,
-            entry => new PartHealth(ToStatusName(entry.Value.Status), entry.Value.Status == HealthStatus.Healthy ? null : entry.Value.Description)
-        );
-        return new Client.Api.Health(ToStatusName(report.Status), parts);
+        return await services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
     }
 
     private static string ToStatusName(HealthStatus status) =>

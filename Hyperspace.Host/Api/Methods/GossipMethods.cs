@@ -49,7 +49,10 @@ internal static class GossipMethods
     private static async Task<IDisposable> RelayAsync(ActorSystem system, IActorRef gossip, string topic, INotificationSink client)
     {
         var subscribed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var relay = new Relay(system.ActorOf(ActorProps.Create(() => new GossipRelayActor(gossip, topic, client, subscribed))), client.Closed);
+        var relay = new Relay(
+            system.StartTemporaryChild(Primitive.Api, ActorProps.Create(() => new GossipRelayActor(gossip, topic, client, subscribed))),
+            client.Closed
+        );
         try
         {
             await subscribed.Task.WaitAsync(SubscribeTimeout, system.GetClock(), client.Closed);

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Akka.Actor;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tasks;
@@ -259,7 +260,9 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
     {
         var taskId = task.Id;
         var tasks = await actors.GetAsync<ActorKeys.Tasks>(cancellationToken);
-        var watcher = client is null ? null : system.ActorOf(ActorProps.Create(() => new TaskProgressRelay(tasks, taskId, client, ToApi)));
+        var watcher = client is null
+            ? null
+            : system.StartTemporaryChild(Primitive.Api, ActorProps.Create(() => new TaskProgressRelay(tasks, taskId, client, ToApi)));
         try
         {
             // The task enforces its deadline. A timer of similar length would expire first if this process is suspended, and hide the paid result.

@@ -51,7 +51,10 @@ internal static class TaskWorkers
         await client.Subscriptions.RemoveAsync(topic);
         await client.Subscriptions.AddAsync(topic, async () =>
         {
-            var relay = new Relay(system.ActorOf(ActorProps.Create(() => new WorkerRelay(workers, serve, client, lessons, served))), client.Closed);
+            var relay = new Relay(
+                system.StartTemporaryChild(Primitive.Api, ActorProps.Create(() => new WorkerRelay(workers, serve, client, lessons, served))),
+                client.Closed
+            );
             try
             {
                 await served.Task.WaitAsync(Timeout, system.GetClock(), cancellationToken);

@@ -38,7 +38,7 @@ internal static class ToolStreams
         var ended = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
         var tools = await actors.GetAsync<ActorKeys.Tools>(cancellationToken);
         Func<StreamedTokens, bool> onTokens = OnTokens;
-        var receiver = system.ActorOf(ActorProps.Create(() => new StreamReceiverActor(tools, stream, onTokens, ended)));
+        var receiver = system.StartTemporaryChild(Primitive.Api, ActorProps.Create(() => new StreamReceiverActor(tools, stream, onTokens, ended)));
         try
         {
             return await ended.Task.WaitAsync(stream.Timeout + TimeoutMargin, system.GetClock(), cancellationToken) switch

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
@@ -24,7 +25,7 @@ internal sealed class TaskStateWatcher(PeerActors actors, ActorSystem system)
         var watch = actors.Outside.Watch();
         var tasks = await actors.GetAsync<ActorKeys.Tasks>(cancellationToken);
         var views = Channel.CreateBounded<TaskView>(new BoundedChannelOptions(MaxBufferedUpdates) { FullMode = BoundedChannelFullMode.DropOldest });
-        var relay = system.ActorOf(ActorProps.Create(() => new Relay(tasks, id, views.Writer)));
+        var relay = system.StartTemporaryChild(Primitive.Api, ActorProps.Create(() => new Relay(tasks, id, views.Writer)));
         try
         {
             await foreach (var view in views.Reader.ReadAllAsync(cancellationToken))

@@ -40,7 +40,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
 
     public async Task InitializeAsync() =>
         _engine = await EngineFixture.StartAsync(
-            builder => builder.WithMicropayments().WithLedger(),
+            builder => builder.WithMicropayments().WithLedger().WithPublicExchange(),
             services =>
             {
                 services.AddSingleton(ChannelPair.Payee);

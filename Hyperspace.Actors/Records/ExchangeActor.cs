@@ -1,0 +1,40 @@
+using Akka.Actor;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts;
+
+namespace Hyperspace.Actors.Records;
+
+/// <summary>
+/// Runs the background work of the <see cref="PublicExchange"/>, and reports the views that fail to follow the store. Records bypass the mailbox, which is
+/// unbounded: strangers control how many arrive.
+/// </summary>
+internal sealed class ExchangeActor : HandlerActor
+{
+    private readonly PublicExchange _exchange;
+    private readonly CancellationTokenSource _stopping = new();
+
+    public ExchangeActor(PublicExchange exchange)
+    {
+        _exchange = exchange;
+        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult(DescribeFailingViews())));
+        Receive<Status.Failure>(failure =>
+        {
+            // A restart cancels the previous instance's work.
+            if (failure.Cause is not OperationCanceledException)
+            {
+                throw new InvalidOperationException("The exchange of public records failed.", failure.Cause);
+            }
+        });
+    }
+
+    protected override void PreStart() => _exchange.RunAsync(_stopping.Token).PipeTo(Self);
+
+    protected override void PostStop()
+    {
+        _stopping.Cancel();
+        _stopping.Dispose();
+    }
+
+    private string? DescribeFailingViews() =>
+        _exchange.Records.ListFailingTypes() is [_, ..] types ? $"Some records of type {string.Join(", ", types)} could not be processed yet." : null;
+}
