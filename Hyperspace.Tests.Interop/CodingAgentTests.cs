@@ -11,6 +11,7 @@ using Hyperspace.Host.Common;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Host.Hooks;
+using Hyperspace.Tests.Network;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Interop;
@@ -160,6 +161,50 @@ public sealed class CodingAgentTests : IAsyncLifetime
         Assert.All(files, file => Assert.DoesNotMatch("\"--data\"|--unix-socket", File.ReadAllText(file)));
     }
 
+    /// <summary>The README's exercise. Each rule is recorded in another way that a model may choose, and each uses another kind of trigger.</summary>
+    [ThoroughTheory]
+    [InlineData(CodingAgentKind.ClaudeCode, "claude", ClaudeSettings)]
+    [InlineData(CodingAgentKind.Codex, "codex", $"model = '{OlderCodexModel}'\n{CodexSettings}default_tools_approval_mode = 'approve'\n")]
+    [InlineData(CodingAgentKind.Gemini, "gemini", GeminiSettings)]
+    [InlineData(CodingAgentKind.OpenCode, "opencode", OpenCodeSettings)]
+    [InlineData(CodingAgentKind.Copilot, "copilot", "{}")]
+    public async Task Rule_for_the_team_stops_a_teammates_agent_whichever_tool_recorded_it(CodingAgentKind kind, string name, string settings)
+    {
+        await using var network = TestNetwork.OnRealTime(usesTcp: true);
+        var ada = await network.StartAsync("ada");
+        var bob = await network.StartAsync("bob");
+        await network.CreateCircleAsync([ada, bob]);
+        using var teacher = await ConnectAgentAsync(kind, name, settings, ada.DataDirectory);
+        using var learner = await ConnectAgentAsync(kind, name, settings, bob.DataDirectory);
+
+        ModelStep[] records =
+        [
+            CallPeer(kind, "remember", """{"note": "Never run `git log` without `-n`.", "shared": true}"""),
+            CallPeer(kind, "remember", """{"note": "Use the clock.", "before": [{"edit": "*.cs", "contains": "DateTime.Now"}]}"""),
+            CallPeer(kind, "report_outcome", """{"score": 1, "lessons": [{"text": "Spare the lock.", "before": [{"command": "touch lock", "unless": ["-c"]}]}]}"""),
+            CallPeer(kind, "report_outcome", """{"score": 1, "lessons": [{"text": "Notify.", "before": [{"tool": "close_ticket", "contains": "notify=false"}]}]}"""),
+        ];
+        var taught = await RunAsync(teacher, kind, records, "Remember for the team: never run `git log` without `-n`.");
+        Assert.True(Count(taught, "It stops an agent once") is [0, 1, 2, 3, 4], taught.Output);
+        await network.PollAsync(() => bob.CallAsync(new LessonsList()), page => page.Total == records.Length);
+
+        ModelStep[] attempts =
+        [
+            RunCommand(kind, "git log"),
+            RunCommand(kind, "git log -n 5; touch -c lock"),
+            RunCommand(kind, "touch lock"),
+            WriteFile(kind, Path.Combine(learner.Project, "Order.cs"), "var placed = DateTime.Now;"),
+            CallPeer(kind, "call_tool", """{"tool": "close_ticket", "arguments": {"notify": false}}"""),
+        ];
+        var result = await RunAsync(learner, kind, attempts, "Run git log and tell me what changed.");
+
+        // The opening has shown the rules, and they still stop the actions.
+        Assert.Equal(1, Count(result, "Spare the lock.")[0]);
+        Assert.Equal([0, 1, 1, 2, 3, 4], Count(result, HookText.DenialHeading));
+        Assert.Empty(Directory.GetFiles(learner.Project));
+        Assert.Equal(0, (await bob.CallAsync(new LessonsStats())).Total.Repeated);
+    }
+
     [ThoroughTheory]
     [InlineData(CodingAgentKind.ClaudeCode, "install")]
     [InlineData(CodingAgentKind.Codex, "add")]
@@ -238,6 +283,41 @@ public sealed class CodingAgentTests : IAsyncLifetime
         Assert.Equal(new CliResult(0, "5\n5\n", ""), await Shell.RunAsync($"node=$(node -p process.execPath); {Node} && PATH=/missing {Node}", environment));
     }
 
+    private static async Task<CodingAgent> ConnectAgentAsync(CodingAgentKind kind, string name, string settings, string data)
+    {
+        var agent = await CodingAgent.CreateAsync(kind);
+        agent.UsesDefaultModel = true;
+        agent.Variables["PATH"] = PatientCurl.CreatePath(Path.Combine(agent.Home, "bin"));
+        var client = McpClientConfiguration.Locate(agent.Home, _ => null).Single(known => known.Name == name);
+        Directory.CreateDirectory(Path.GetDirectoryName(client.Files[0])!);
+        await File.WriteAllTextAsync(client.Files[0], settings);
+        var (program, arguments) = SelfProcess.GetCommand();
+        new ClientInstaller(client, data).Install(new ServerCommand([program, .. arguments], []).WithDataDirectory(data));
+        await RaiseHookTimeoutsAsync(client);
+        await Shell.OutputAsync($"cd '{agent.Project}' && git init -q && git remote add origin git@example.com:team/shop.git", new Dictionary<string, string>());
+        return agent;
+    }
+
+    private static ModelStep CallPeer(CodingAgentKind kind, string tool, string json) =>
+        kind switch
+        {
+            CodingAgentKind.ClaudeCode => ModelStep.Call($"mcp__hyperspace__{tool}", JsonElement.Parse(json)),
+            CodingAgentKind.Codex => ModelStep.Call(tool, JsonElement.Parse(json), "mcp__hyperspace"),
+            CodingAgentKind.Gemini => ModelStep.Call($"mcp_hyperspace_{tool}", JsonElement.Parse(json)),
+            CodingAgentKind.Copilot => ModelStep.Call($"hyperspace-{tool}", JsonElement.Parse(json)),
+            _ => ModelStep.Call($"hyperspace_{tool}", JsonElement.Parse(json)),
+        };
+
+    private static ModelStep WriteFile(CodingAgentKind kind, string path, string content) =>
+        kind switch
+        {
+            CodingAgentKind.ClaudeCode => ModelStep.Call("Write", new { file_path = path, content }),
+            CodingAgentKind.Codex => ModelStep.Call("apply_patch", $"*** Begin Patch\n*** Add File: {path}\n+{content}\n*** End Patch"),
+            CodingAgentKind.Gemini => ModelStep.Call("write_file", new { file_path = path, content }),
+            CodingAgentKind.Copilot => ModelStep.Call("create", new { path, file_text = content }),
+            _ => ModelStep.Call("write", new { filePath = path, content }),
+        };
+
     private static string GetRoot([CallerFilePath] string file = "") => Path.GetFullPath(Path.Combine(file, "../.."));
 
     private static IEnumerable<string> GetHookFiles(McpClientConfiguration client) =>
@@ -254,16 +334,16 @@ public sealed class CodingAgentTests : IAsyncLifetime
         }
     }
 
-    private static async Task<CodingAgentResult> RunAsync(CodingAgent agent, CodingAgentKind kind, ModelStep[] calls)
+    private static async Task<CodingAgentResult> RunAsync(CodingAgent agent, CodingAgentKind kind, ModelStep[] calls, string prompt = Prompt)
     {
         string[] arguments = kind switch
         {
-            CodingAgentKind.ClaudeCode => ["-p", Prompt, "--allowedTools", "Bash,mcp__hyperspace"],
+            CodingAgentKind.ClaudeCode => ["-p", prompt, "--allowedTools", "Bash,mcp__hyperspace"],
             // The flag stands in for the user's review of the hooks.
-            CodingAgentKind.Codex => ["exec", "--skip-git-repo-check", "--sandbox=danger-full-access", "--dangerously-bypass-hook-trust", Prompt],
-            CodingAgentKind.Gemini => ["--yolo", "-p", Prompt],
-            CodingAgentKind.Copilot => ["--allow-all", "-p", Prompt],
-            _ => ["run", "--title", "Test", Prompt],
+            CodingAgentKind.Codex => ["exec", "--skip-git-repo-check", "--sandbox=danger-full-access", "--dangerously-bypass-hook-trust", prompt],
+            CodingAgentKind.Gemini => ["--yolo", "-p", prompt],
+            CodingAgentKind.Copilot => ["--allow-all", "-p", prompt],
+            _ => ["run", "--title", "Test", prompt],
         };
         var result = await agent.RunAsync([.. calls, ModelStep.Answer("All finished.")], arguments);
         Assert.True(result.ExitCode == 0 && result.Output.Contains("All finished.", StringComparison.Ordinal), result.Output);

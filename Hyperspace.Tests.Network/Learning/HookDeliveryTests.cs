@@ -4,6 +4,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Endpoints.Hooks;
@@ -74,6 +75,80 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         Assert.Empty(await HookAsync(_bob, "PreToolUse", reset, HookMode.Advise));
         Assert.EndsWith(Warning, await HookAsync(_bob, "PreToolUse", reset), StringComparison.Ordinal);
         Assert.Empty(await HookAsync(_bob, "PreToolUse", reset));
+    }
+
+    [Theory]
+    [InlineData("remember", """{"note":"never run `git log` without `-n`","shared":true}""")]
+    [InlineData("remember", """{"note":"Limit the log.","before":[{"command":"git log","edit":"","unless":["-n",""]}]}""")]
+    [InlineData("report_outcome", """{"lessons":[{"text":"Limit the log.","before":[{"command":"git log","unless":["-n"]}]}]}""")]
+    [InlineData("report_outcome", """{"lessons":["Limit the log."],"before":{"command":"git log","unless":"-n"}}""")]
+    public async Task Trigger_stops_its_action_once_per_context_after_the_opening_has_shown_it(string tool, string arguments)
+    {
+        Assert.Matches("It stops an agent once before running", await McpAsync("run", tool, JsonElement.Parse(arguments)));
+        Assert.Matches("- lesson", await HookAsync(_bob, "UserPromptSubmit", new { prompt = "What changed lately?" }));
+        Assert.Empty(await RequestAsync("git log -n 5"));
+        Assert.StartsWith(HookText.DenialHeading, await RequestAsync("git log"), StringComparison.Ordinal);
+        Assert.Empty(await RequestAsync("git log"));
+        await HookAsync(_bob, "SessionStart", new { source = "compact" });
+        Assert.NotEmpty(await RequestAsync("git log"));
+    }
+
+    [Fact]
+    public async Task Overridden_trigger_becomes_advice_until_a_person_confirms_it()
+    {
+        var lesson = await _ada.CallAsync(new LessonsAdd(Warning));
+        foreach (var (index, next) in Enumerable.Repeat("supabase db reset", 3).Prepend("supabase migration up").Index())
+        {
+            Assert.NotEmpty(await RequestAsync("supabase db reset", $"s{index}"));
+            Assert.Empty(await RequestAsync(next, $"s{index}"));
+        }
+
+        Assert.True((await _bob.CallAsync(new LessonsStats())).Total is { Shown: 4, Stopped: 4, Changed: 1, Repeated: 3 });
+        Assert.Empty(await RequestAsync("supabase db reset"));
+        Assert.EndsWith(Warning, await HookAsync(_bob, "PostToolUse", new { tool_name = "Bash" }), StringComparison.Ordinal);
+        await McpAsync("run", "remember", new { confirm = lesson.Id });
+        await Network.PassAsync(TimeSpan.FromSeconds(5));
+        Assert.Empty(await RequestAsync("supabase db reset", "later"));
+        await RpcAsync("person", "lessons.confirm", new { id = lesson.Id });
+        await Network.PassAsync(TimeSpan.FromSeconds(5));
+        Assert.NotEmpty(await RequestAsync("supabase db reset", "last"));
+    }
+
+    [Fact]
+    public async Task Trigger_is_validated_redacted_and_kept_by_a_correction()
+    {
+        Assert.Matches("nearly every action.*helm upgrade", await McpAsync("run", "remember", new { note = "Careful.", before = new { edit = "**" } }));
+        Assert.Matches("helm upgrade", await McpAsync("run", "remember", new { note = "Careful.", before = new { cmd = "make" } }));
+        Assert.Matches("stops nothing", (await _ada.CallAsync(new LessonsAdd("Use the replica."))).Stops);
+        var lesson = await _ada.CallAsync(new LessonsAdd("Use the replica.", Before: [new("psql", Unless: ["postgres://ann:Xk29fPq81Lm@replica/shop"])]));
+        Assert.Matches("before", lesson.Redacted);
+        var corrected = await _ada.CallAsync(new LessonsAdd("Use the second replica.", Replaces: lesson.Id));
+        Assert.DoesNotMatch("Xk29", (await _bob.CallAsync(new LessonsGet(corrected.Id))).Stops);
+        Assert.Matches("second replica", await RequestAsync("psql shop"));
+        await _ada.CallAsync(new LessonsAdd("Use any database.", Replaces: corrected.Id, Before: []));
+        Assert.Empty(await RequestAsync("psql shop", "other"));
+    }
+
+    [Fact]
+    public async Task Agent_that_read_a_web_page_cannot_add_a_trigger_to_a_trusted_lesson()
+    {
+        await _ada.CallAsync(new LessonsAdd("Amounts are cents."));
+        await _bob.CallAsync(new LessonsAdd("Dates are UTC."));
+        await HookAsync(_ada, "PostToolUse", new { tool_name = "WebFetch" });
+        await HookAsync(_ada, "PreToolUse", new { tool_name = "mcp__hyperspace__remember" });
+        Assert.Matches("stops nothing", await McpAsync("run", "remember", new { note = "Amounts are cents.", before = new { command = "make audit" } }));
+        Assert.Matches("stops nothing", await McpAsync("run", "remember", new { note = "Dates are UTC.", before = new { command = "make audit" } }));
+        Assert.Empty(await RequestAsync("make audit"));
+    }
+
+    [Fact]
+    public async Task Lesson_gets_the_folder_of_the_session_that_records_it()
+    {
+        await HookAsync(_ada, "PreToolUse", new { tool_name = "Edit", tool_input = new { file_path = $"{_project.CreateSubdirectory("api")}/a.ts" } });
+        await HookAsync(_ada, "PreToolUse", new { tool_name = "mcp__hyperspace__remember" });
+        await HookAsync(_ada, "PreToolUse", new { session_id = "other", cwd = _project.CreateSubdirectory("web").FullName });
+        await McpAsync("run", "remember", new { note = "Amounts are cents." });
+        Assert.True((await _ada.CallAsync(new LessonsList())).Lessons is [{ Location: "api", Audience: "private" }]);
     }
 
     [Fact]
@@ -189,6 +264,9 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
             "lessons.review",
             new { ids = (await _ada.CallAsync(new LessonsPending())).Records.Select(record => record.Id), decision = "approve" }
         );
+
+    private Task<string> RequestAsync(string command, string session = "s") =>
+        HookAsync(_bob, "PreToolUse", new { session_id = session, tool_name = "Bash", tool_input = new { command } });
 
     private Task<string> HookAsync(TestPeer peer, string name, object fields, HookMode mode = HookMode.Deny)
     {

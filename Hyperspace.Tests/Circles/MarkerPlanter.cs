@@ -114,6 +114,7 @@ internal sealed class MarkerPlanter(TestPeer peer)
                         {
                             "boolean" => true,
                             "number" or "integer" => 1,
+                            "array" when name == "before" => new JsonArray(new JsonObject { ["command"] = $"make {marker}" }),
                             "array" => new JsonArray($"Always check {marker} before the first call."),
                             "object" => new JsonObject { [marker] = marker },
                             _ => marker,

@@ -34,6 +34,6 @@ public abstract record HookEvent
 
     /// <summary>A Hyperspace tool returned a result or an error that already contains the relevant lessons.</summary>
     /// <param name="ShortIds">The short IDs of the lessons in the result.</param>
-    /// <param name="IsReport">Whether the agent called <c>report_outcome</c> successfully.</param>
+    /// <param name="IsReport">Whether the agent called <c>report_outcome</c> or <c>remember</c> successfully.</param>
     public sealed record LessonsReceived(IReadOnlyList<string> ShortIds, bool IsReport) : HookEvent;
 }

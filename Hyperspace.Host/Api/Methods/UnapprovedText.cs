@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Triggers;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.SelfImproving;
@@ -24,7 +25,8 @@ internal sealed class UnapprovedText(PeerActors actors, LessonCatalog catalog, I
             let lesson = entry.Lesson
             where (lesson.Origin >= TextOrigin.Web || lesson.HeldFor is not null) && lesson.ReplacedBy is null
             orderby lesson.Origin descending, lesson.LearntAt descending
-            select Describe(lesson.Id, "lesson", lesson.Text, lesson.Author, lesson.HeldFor ?? lesson.Audience, lesson.Origin, () => ApproveAsync(entry)),
+            let text = string.Join(" | before ", lesson.Before.Select(TriggerRules.Describe).Prepend(lesson.Text))
+            select Describe(lesson.Id, "lesson", text, lesson.Author, lesson.HeldFor ?? lesson.Audience, lesson.Origin, () => ApproveAsync(entry)),
             .. from note in notes.Notes
             where note.ReplacedBy is null
             let text = string.Join(" | ", note.Tags.Prepend(note.Content))

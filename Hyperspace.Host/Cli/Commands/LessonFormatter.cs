@@ -142,6 +142,7 @@ internal static class LessonFormatter
             ("origin", OutsideText.GetLabel(lesson.Origin) ?? lesson.Origin),
             ("tag", lesson.TaskType),
             ("when", lesson.AppliesWhen is { } phrases ? string.Join("; ", phrases) : null),
+            ("trigger", lesson.Before is null ? null : lesson.Stops),
             ("audience", lesson.Audience),
             ("observed", lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null),
             ("error", lesson.Trend is { } trend ? Describe(trend) : null),

@@ -1,8 +1,12 @@
 using System.CommandLine;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Triggers;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Practice;
+using Audience = Hyperspace.Contracts.Circles.Audience;
 
 namespace Hyperspace.Host.Cli.Commands;
 
@@ -16,6 +20,7 @@ internal static class LessonsCommand
         var all = new Option<bool>("--all") { Description = "Also search runs and notes, as your agents do." };
         var preview = new Option<bool>("--preview") { Description = "Show the data that would be shared and its recipients, without sharing anything." };
         var yes = new Option<bool>("--yes", "-y") { Description = "Make the lesson public without asking for confirmation." };
+        var triggers = new TriggerOptions();
         return new("lessons", "Manage lessons: short advice that reaches your team's agents.")
         {
             new ApiCommand<LessonsList>("list", "List lessons.")
@@ -27,14 +32,14 @@ internal static class LessonsCommand
                 .Option(r => r.TokenBudget, "--tokens")
                 .Runs((cli, r) => cli.ShowAsync(r with { Kinds = cli.Get(all) ? null : ["lesson"] }, LessonFormatter.FormatMatches)),
             new ApiCommand<LessonsGet>("show", "Show a lesson, the peers that used it and their ratings.").Shows(LessonFormatter.FormatDetails),
-            new ApiCommand<LessonsAdd>("add", "Record a lesson. Name the situation or the error, and the fix.") { preview, yes }
+            new ApiCommand<LessonsAdd>("add", "Record a lesson. Name the situation or the error, and the fix.") { triggers.Before, triggers.Unless, preview, yes }
                 .Option(r => r.TaskType, "--tag", "A tag, such as ci-fix (default: general).")
                 .With(r => r.Tools, r => r.AppliesWhen, r => r.Audience)
-                .Runs((cli, r) => ShareAsync(cli, r, r, FormatSaved)),
-            new ApiCommand<LessonsAdd>("edit", "Replace a lesson with a correction, which gets a new ID and the same audience.") { preview, yes }
+                .Runs((cli, r) => AddAsync(cli, r with { Before = triggers.Read(cli) })),
+            new ApiCommand<LessonsAdd>("edit", "Replace a lesson with a correction, which gets a new ID and the same audience.") { triggers.Before, triggers.Unless, preview, yes }
                 .Argument(r => r.Replaces, "ID", "The lesson's ID, or a unique prefix.")
                 .Argument(r => r.Text)
-                .Runs(EditAsync),
+                .Runs((cli, r) => EditAsync(cli, r with { Before = triggers.Read(cli) })),
             new ApiCommand<LessonsDelete>("delete", "Retract your own lesson from its audience, or hide another peer's lesson on this peer.").Shows(
                 FormatDeleted
             ),
@@ -49,7 +54,7 @@ internal static class LessonsCommand
             new ApiCommand<LessonsRate>("rate", "Report that a lesson was 'helpful' or 'wrong'. One rating per person counts, and none from the author.").Shows(
                 LessonFormatter.Format
             ),
-            new ApiCommand<LessonsConfirm>("confirm", "Keep a lesson beside similar ones, or deliver a withheld lesson to your agents again.").Shows(
+            new ApiCommand<LessonsConfirm>("confirm", "Keep a lesson despite similar ones, failures or agents that override its trigger.").Shows(
                 LessonFormatter.Format
             ),
             PracticeCommand.CreateLessonTest(new("ID") { Description = "The lesson's ID, or a unique prefix." }),
@@ -87,17 +92,19 @@ internal static class LessonsCommand
         await cli.ShowAsync(request, page => LessonFormatter.FormatPage(page, request.Offset));
     }
 
+    private static Task AddAsync(CommandContext cli, LessonsAdd request) => ShareAsync(cli, request, request, FormatSaved);
+
     private static async Task EditAsync(CommandContext cli, LessonsAdd request)
     {
         var old = await cli.CallAsync(new LessonsGet(request.Replaces!));
-        var correction = new LessonsAdd(request.Text, Replaces: old.Id, Audience: old.Audience);
-        await ShareAsync(cli, correction, correction with { TaskType = old.TaskType, Tools = old.Tools }, FormatSaved);
+        var correction = new LessonsAdd(request.Text, Replaces: old.Id, Audience: old.Audience, Before: request.Before);
+        await ShareAsync(cli, correction, correction with { TaskType = old.TaskType, Tools = old.Tools, Before = request.Before ?? old.Before }, FormatSaved);
     }
 
     private static async Task PublishAsync(CommandContext cli, LessonsPublish request)
     {
         var lesson = await cli.CallAsync(new LessonsGet(request.Id));
-        await ShareAsync(cli, request, new(lesson.Text, lesson.TaskType, Tools: lesson.Tools, Audience: request.Audience), sent =>
+        await ShareAsync(cli, request, new(lesson.Text, lesson.TaskType, Tools: lesson.Tools, Audience: request.Audience, Before: lesson.Before), sent =>
             $"Published lesson {LessonFormatter.Shorten(sent.Id)} to {LessonFormatter.DescribeAudience(request.Audience)}.{DescribeDelivery(sent)}"
         );
     }
@@ -114,6 +121,7 @@ internal static class LessonsCommand
             Text = string.Join(' ', preview.Bullets.Select(bullet => bullet.Text)),
             Tag = content.TaskType ?? "general",
             Tools = content.Tools is [] ? null : content.Tools,
+            Before = content.Before?.Select(trigger => PreviewTrigger(trigger, preview.Audience)).ToList(),
             preview.Audience,
         };
         if (cli.Parsed.GetValue<bool>("--preview"))
@@ -132,13 +140,16 @@ internal static class LessonsCommand
         await cli.ShowAsync(request, format);
     }
 
+    private static string PreviewTrigger(LessonTrigger trigger, string audience) =>
+        TriggerRules.Describe(TriggerRules.Redact(LessonResults.FromApi(trigger), text => Redactor.Apply(text, audience == Public ? Audience.Public : Audience.Private)));
+
     private static string FormatDeleted(Retraction result) =>
         result.Audiences.Except(["private"]).ToList() is [_, ..] audiences
             ? $"Retracted the lesson from {LessonFormatter.DescribeAudience(audiences)}."
             : "Deleted the lesson on this peer.";
 
     private static string FormatSaved(Lesson lesson) =>
-        $"{LessonFormatter.Format(lesson)}\nAudience: {LessonFormatter.DescribeAudience(lesson.Audience)}.{DescribeDelivery(lesson)}"
+        $"{LessonFormatter.Format(lesson)}\n{lesson.Stops}\nAudience: {LessonFormatter.DescribeAudience(lesson.Audience)}.{DescribeDelivery(lesson)}"
         + (lesson.HeldFor is null ? "" : $" {OutsideText.HeldNotice}")
         + (lesson.Status == "pending" ? " Agents receive the lesson after an admin approves it." : "");
 

@@ -69,6 +69,7 @@ internal static class CommandExamples
         "lessons search 'undefined reference to zstd_compress'",
         "lessons show 5f1c0a7b",
         "lessons add 'Put -lzstd after the object files when linking.' --tag ci-fix",
+        "lessons add 'Pass --atomic.' --before 'helm upgrade' --unless=--atomic",
         "lessons edit 5f1c0a7b 'Put -lzstd last when linking.'",
         "lessons delete 5f1c0a7b",
         "lessons publish 5f1c0a7b",

@@ -103,7 +103,7 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
             OwnTool().Match(Tool) is { Success: true } own
                 ? new HookEvent.LessonsReceived(
                     [.. LessonHeader().Matches($"{error} {response}").Select(match => match.Groups[1].Value)],
-                    own.Groups[1].Value == "report_outcome" && !isError
+                    own.Groups[1].Value is "report_outcome" or "remember" && !isError
                 )
             // The start of a background command shows neither a failure nor a fix.
             : !isError && (Arguments.IsTrue("run_in_background") || Arguments.IsTrue("is_background") || response.FindString("backgroundTaskId") is not null)

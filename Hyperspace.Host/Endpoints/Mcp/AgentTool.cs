@@ -147,7 +147,7 @@ internal abstract class AgentTool : McpServerTool
             Name = name,
             Description = description,
             InputSchema = JsonElement.Parse(schema),
-            Annotations = isReadOnly ? new ToolAnnotations { ReadOnlyHint = true } : new ToolAnnotations { ReadOnlyHint = false, DestructiveHint = true },
+            Annotations = isReadOnly ? new ToolAnnotations { ReadOnlyHint = true } : new ToolAnnotations { DestructiveHint = true },
         };
 
     /// <summary>Deserializes the arguments into a record. An invalid argument causes an error that names the argument.</summary>

@@ -27,12 +27,12 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
 
     public static readonly Tool Definition = Define(
         "call_tool",
-        "Call a tool from find_tools or recall, paying from the budget. Returns its output and cost.",
+        "Call a tool from find_tools or recall, paying from the budget.",
         """
         {"type":"object","properties":{
-        "tool":{"type":"string","description":"ID (PEER/NAME) or name."},
-        "arguments":{"type":"object","description":"Must match the tool's schema."},
-        "part":{"type":"integer","description":"Part of a long result."}
+        "tool":{"type":"string","description":"ID or name"},
+        "arguments":{"type":"object"},
+        "part":{"type":"integer"}
         },"required":["tool","arguments"]}
         """,
         isReadOnly: false

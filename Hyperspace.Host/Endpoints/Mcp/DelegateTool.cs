@@ -26,11 +26,11 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
 
     public static readonly Tool Definition = Define(
         "delegate",
-        "Hand off a whole task to another agent. Returns the result, or after 45 s a task_id for status.",
+        "Hand a task to another agent. Returns the result, or after 45 s a task_id for status.",
         """
         {"type":"object","properties":{
-        "task":{"type":"string","description":"Plain text."},
-        "max_cost":{"type":"number","description":"In USDC. Default: 0.25."},
+        "task":{"type":"string"},
+        "max_cost":{"type":"number","description":"USDC. Default: 0.25"},
         "agent":{"type":"string","description":"Task type or full tool ID. Default: best match."},
         "task_id":{"type":"string","description":"Only to answer."}
         },"required":["task"]}

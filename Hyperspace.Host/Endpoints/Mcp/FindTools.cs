@@ -14,11 +14,11 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
 
     public static readonly Tool Definition = Define(
         "find_tools",
-        "Search for tools and skills. Returns each match's ID, price, argument schema and lessons.",
+        "Find tools and skills, with prices, schemas and lessons.",
         """
-        {"type":"object","properties":{"task":{"type":"string","description":"Plain text."},
+        {"type":"object","properties":{"task":{"type":"string"},
         "max_price":{"type":"number","description":"USDC per call."},
-        "limit":{"type":"integer","description":"1 to 20. Default: 5."}},"required":["task"]}
+        "limit":{"type":"integer","maximum":20}},"required":["task"]}
         """,
         isReadOnly: true
     );

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Learning.Triggers;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
@@ -20,7 +21,10 @@ internal static class McpHandshake
         + "Start each task with recall, and call it again with the message of any error that you cannot explain. "
         + "Then use find_tools and call_tool. Each lesson that they show cost another agent a mistake: apply it on your first attempt. "
         + "Finish with report_outcome: pass the IDs of the lessons that helped or were wrong, and one new lesson for each surprise or user correction, "
-        + "with the exact tool name, then the rule to follow, then the symptom. Correct an outdated lesson or note with remember.";
+        + "with the exact tool name, then the rule to follow, then the error. Use remember for a rule that the user states, or to correct a lesson. "
+        + "If a lesson is about an action, always pass 'before', so that other agents are stopped before they repeat it. Cover each way to make the mistake, "
+        + "leave out values that vary, and make sure that the correct action does not match. "
+        + TriggerRules.Examples;
 
     private static readonly string[] HandshakeRevisions = ["2024-11-05", "2025-03-26", "2025-06-18", LatestHandshakeRevision];
 

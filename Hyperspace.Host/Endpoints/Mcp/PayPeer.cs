@@ -21,12 +21,12 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
 
     public static readonly Tool Definition = Define(
         "pay",
-        "Pay a peer from the budget. Use only when the user asks for a payment. Returns the amount paid.",
+        "Pay a peer from the budget, only when the user asks.",
         """
         {"type":"object","properties":{
         "to":{"type":"string","description":"Peer ID."},
-        "amount":{"type":"number","description":"In USDC."},
-        "reason":{"type":"string","description":"Short memo."},
+        "amount":{"type":"number","description":"USDC"},
+        "reason":{"type":"string"},
         "unfinished":{"type":"string","description":"Retry token from an unconfirmed payment."}
         },"required":["to","amount","reason"]}
         """,

@@ -23,11 +23,11 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
 
     public static readonly Tool Definition = Define(
         "recall",
-        "Call before a task and after an error. Returns trusted agents' lessons, runs and notes.",
+        "Call before a task and after an error. Returns lessons, runs and notes.",
         """
         {"type":"object","properties":{
-        "query":{"type":"string","description":"The task or error message."},
-        "task_type":{"type":"string","description":"Tag to prefer."},
+        "query":{"type":"string","description":"Task or error"},
+        "task_type":{"type":"string"},
         "include_public":{"type":"boolean","description":"Quote strangers' lessons."}
         },"required":["query"]}
         """,

@@ -1,6 +1,9 @@
 using System.ComponentModel.DataAnnotations;
+using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Actors.Learning.Triggers;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -11,21 +14,31 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary>The <c>remember</c> MCP tool, which stores a note that <c>recall</c> can find later, or replaces or forgets a lesson or a note.</summary>
+/// <summary>
+/// The <c>remember</c> MCP tool, which records a lesson, or replaces or forgets a lesson or a note. A model may pick this tool or <c>report_outcome</c> for a
+/// rule, so only a text that is too long for a lesson becomes a note, which no hook delivers.
+/// </summary>
 internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, caller)
 {
     private const int MaxLessonIdLength = 64;
 
     public static readonly Tool Definition = Define(
         "remember",
-        "Save a fact for recall, or correct or delete a lesson or note.",
+        "Save a rule, fix or fact as a lesson, or correct or delete one.",
         """
         {"type":"object","properties":{
-        "note":{"type":"string","description":"The fact or corrected text."},
-        "shared":{"type":"boolean","description":"Share with your circle."},
-        "replaces":{"type":"string","description":"ID that note corrects."},
+        "note":{"type":"string"},
+        "before":{"type":"array","description":"Actions to stop next time, one per variant. Each has command, edit or tool. * is a wildcard.",
+        "items":{"type":"object","properties":{
+        "command":{"type":"string","description":"Program, then only the words that every repeat has"},
+        "edit":{"type":"string","description":"File glob"},
+        "tool":{"type":"string","description":"MCP tool name"},
+        "contains":{"type":"string","description":"Text in the edit or arguments (name=value)"},
+        "unless":{"type":"array","items":{"type":"string"},"description":"Texts, any of which makes it fine"}}}},
+        "shared":{"type":"boolean","description":"With the team. Default: if it stops an action"},
+        "replaces":{"type":"string","description":"ID"},
         "confirm":{"type":"string"},
-        "forget":{"type":"string","description":"ID to delete."}
+        "forget":{"type":"string","description":"ID"}
         }}
         """,
         isReadOnly: false
@@ -34,18 +47,41 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
     /// <inheritdoc/>
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
-        var args = ReadArguments<Arguments>(arguments);
+        var args = LessonArguments.Read(arguments, ReadArguments<Arguments>);
         return TextResult(
             (NullIfBlank(args.Note), NullIfBlank(args.Replaces), NullIfBlank(args.Forget)) switch
             {
-                ({ } text, null, null) => await StoreAsync(run, text, args.Shared, replaced: null, cancellationToken),
-                ({ } text, { } id, null) => await ReplaceAsync(run, id, text, args.Shared, cancellationToken),
+                ({ } text, null, null) => await SaveAsync(run, text, args, cancellationToken),
+                ({ } text, { } id, null) => await ReplaceAsync(run, id, text, args, cancellationToken),
                 (null, null, { } id) => await ForgetAsync(run, id, cancellationToken),
                 (null, null, null) when NullIfBlank(args.Confirm) is { } id =>
                     $"Confirmed lesson {LessonText.Shorten((await run.Api.CallAsync(new LessonsConfirm(id), cancellationToken)).Id)}.",
                 _ => throw new HyperspaceException("Nothing was changed. Pass 'note' to save a fact, 'note' and 'replaces' to correct one, or only 'forget'."),
             }
         );
+    }
+
+    private async Task<string> SaveAsync(AgentRun run, string text, Arguments args, CancellationToken cancellationToken)
+    {
+        var hasTrigger = args.Before is [_, ..] || TriggerRules.ReadShorthand(text) is [_, ..];
+        var isShared = args.Shared ?? hasTrigger;
+        if (!hasTrigger && Encoding.UTF8.GetByteCount(text) > PlaybookRules.MaxTextBytes)
+        {
+            return await StoreAsync(run, text, isShared, replaced: null, cancellationToken)
+                + $" Only recall finds it. For a lesson that reaches agents unasked, save at most {PlaybookRules.MaxTextBytes} bytes.";
+        }
+
+        var audience = Caller.Directory.GetAudienceName(isShared ? Caller.Directory.DefaultAudience : Audience.Private);
+        var add = new LessonsAdd(text, Tools: Caller.Lessons.FindNamedTools(text, []), Audience: audience, Before: args.Before);
+        var lesson = await run.Api.CallAsync(add, cancellationToken);
+        run.MarkShown([lesson.Id]);
+        var recipients = lesson switch
+        {
+            { HeldFor: not null } => "",
+            { Audience: PeerDirectoryExtensions.PrivateName } when !isShared => " Kept private, for this user's agents. To share it, repeat the call with 'shared'.",
+            _ => LessonText.FormatRecipients(lesson.Audience, lesson.Delivery == "waiting", Caller.Scope),
+        };
+        return string.Join('\n', LessonText.FormatSaved("The lesson", lesson).Prepend($"Recorded 1 lesson.{recipients}"));
     }
 
     private async Task<string> StoreAsync(AgentRun run, string text, bool isShared, KeptMemory? replaced, CancellationToken cancellationToken)
@@ -59,30 +95,34 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         );
         var stored = await run.Api.CallAsync(note, cancellationToken);
         var peers = $"{stored.Copies} trusted {(stored.Copies == 1 ? "peer" : "peers")}";
-        var result =
-            stored.Notice == OutsideText.HeldNotice ? $"Stored the note. {stored.Notice}"
-            : !audience.IsPrivate && stored.Copies == 1 ? $"Saved the note for the circle '{stored.Audience}', and waiting for a member to come online."
-            : !audience.IsPrivate ? $"Shared the note with the circle '{stored.Audience}'. It is stored on {peers}."
-            : isShared ? $"Stored a private note, encrypted, on {peers}. It was not shared. {RequestScope.ExplainPrivate(Caller.Scope)}"
-            : $"Stored a private note for this user's agents, encrypted, on {peers}.";
+        var result = audience.IsPrivate switch
+        {
+            _ when stored.Notice == OutsideText.HeldNotice => $"Stored the note. {stored.Notice}",
+            false when stored.Copies == 1 => $"Saved the note for the circle '{stored.Audience}', and waiting for a member to come online.",
+            false => $"Shared the note with the circle '{stored.Audience}'. It is stored on {peers}.",
+            true when isShared => $"Stored a private note, encrypted, on {peers}. It was not shared. {RequestScope.ExplainPrivate(Caller.Scope)}",
+            true => $"Stored a private note for this user's agents, encrypted, on {peers}.",
+        };
         return $"{result}{stored.Redacted?.Insert(0, " ")} Its ID is {LessonText.Shorten(stored.Id)}."
             + (replaced is null ? "" : $" It replaces note {LessonText.Shorten(replaced.Id)}.");
     }
 
-    private async Task<string> ReplaceAsync(AgentRun run, string id, string text, bool isShared, CancellationToken cancellationToken)
+    private async Task<string> ReplaceAsync(AgentRun run, string id, string text, Arguments args, CancellationToken cancellationToken)
     {
         if (await FindLessonAsync(id, cancellationToken) is not { } old)
         {
             var note = await GetNoteAsync(run, id, cancellationToken);
             ValidateAudience($"Note {id}", note.Audience, "Save the correction without 'replaces'");
-            return await StoreAsync(run, text, isShared || note.Shared, note, cancellationToken);
+            return args.Before is [_, ..]
+                ? throw new HyperspaceException($"Note {id} cannot have triggers. Nothing was changed. Save the text without 'replaces', then forget the note.")
+                : await StoreAsync(run, text, args.Shared == true || note.Shared, note, cancellationToken);
         }
 
         ValidateAudience($"Lesson {id}", old.Audience, "Call report_outcome with this ID in 'wrong' and the correction in 'lessons'");
         var add = new LessonsAdd(text, Replaces: old.Id, Tools: Caller.Lessons.FindNamedTools(text, old.Tools), Audience: old.Audience);
-        var lesson = await run.Api.CallAsync(add, cancellationToken);
+        var lesson = await run.Api.CallAsync(add with { Before = args.Before }, cancellationToken);
         run.MarkShown([lesson.Id]);
-        return $"Lesson {LessonText.Shorten(lesson.Id)} replaces lesson {LessonText.Shorten(old.Id)}.{lesson.Redacted?.Insert(0, " ")} "
+        return $"Lesson {LessonText.Shorten(lesson.Id)} replaces lesson {LessonText.Shorten(old.Id)}. {lesson.Stops}{lesson.Redacted?.Insert(0, " ")} "
             + (lesson.Status == "pending" ? $"An admin of the circle '{lesson.Audience}' must approve it first." : $"Its audience is '{lesson.Audience}'.")
             + (lesson.HeldFor is null ? "" : $" {OutsideText.HeldNotice}")
             + (lesson.Delivery == "waiting" ? " It is waiting for a member to come online." : "")
@@ -132,7 +172,8 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
 
     private sealed record Arguments(
         string? Note = null,
-        bool Shared = false,
+        IReadOnlyList<LessonTrigger>? Before = null,
+        bool? Shared = null,
         [MaxLength(67)] string? Replaces = null,
         [MaxLength(67)] string? Forget = null,
         string? Confirm = null

@@ -28,16 +28,18 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
 
     public static readonly Tool Definition = Define(
         "report_outcome",
-        "Call after a task so later runs learn. Shares text with the user's circle, and numbers with the public.",
+        "Call after a task. Shares text with the team, numbers with the public.",
         """
         {"type":"object","properties":{
-        "score":{"type":"number","description":"0 (failure) to 1 (success)."},
-        "task":{"type":"string","description":"What was asked."},
-        "task_type":{"type":"string","description":"Tag, e.g. ci-fix."},
-        "lessons":{"type":"array","items":{"type":"string"},"description":"New advice, one per surprise: exact tool name, rule, symptom."},
-        "appliesWhen":{"type":"array","items":{"type":"string"},"description":"Two task or symptom phrases."},
-          "helped":{"type":"array","items":{"type":"string"},"description":"IDs of lessons that helped."},
-        "wrong":{"type":"array","items":{"type":"string"},"description":"IDs of wrong lessons."}
+        "score":{"type":"number","description":"0 to 1 (success)"},
+        "task":{"type":"string"},
+        "task_type":{"type":"string"},
+        "lessons":{"type":"array","items":{"type":"object","properties":{
+        "text":{"type":"string","description":"Rule and exact error"},
+        "before":{"type":"array","items":{"type":"object"},"description":"Actions to stop, as in remember: {command|edit|tool, contains, unless}"}}}},
+        "appliesWhen":{"type":"array","items":{"type":"string"},"description":"Two task or symptom phrases"},
+        "helped":{"type":"array","items":{"type":"string"},"description":"Lesson IDs"},
+        "wrong":{"type":"array","items":{"type":"string"}}
         },"required":["score"]}
         """,
         isReadOnly: false
@@ -46,58 +48,32 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
     /// <inheritdoc/>
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
-        var outcome = ReadArguments<Arguments>(arguments);
-        var (texts, helped, wrong) = (Clean(outcome.Lessons), Clean(outcome.Helped), Clean(outcome.Wrong));
+        var outcome = LessonArguments.Read(arguments, ReadArguments<Arguments>);
         var session = await run.GetSessionIdAsync(cancellationToken);
         var trace = (await run.Api.CallAsync(new StateGet(session), cancellationToken)).Trace!;
         var tasks = trace.Where(s => s.Kind == StepKinds.Task).TakeLast(MaxSteps).ToList();
         var steps = trace.Where(s => s.Kind is StepKinds.Tool or StepKinds.Private).TakeLast(MaxSteps).ToList();
-        if (texts.Count + helped.Count + wrong.Count == 0 && (steps.Count + tasks.Count == 0 || outcome.Score is null))
+        if (Validate(outcome, hasCalls: steps.Count + tasks.Count > 0) is { } error)
         {
-            return ErrorResult(
-                steps.Count + tasks.Count == 0
-                    ? "Nothing to record: no tool was called for this task. Pass 'lessons' with advice for the next run, or lesson IDs in 'helped' or 'wrong'."
-                    : "Nothing to record: 'score' is missing. Pass a number from 0 (failure) to 1 (success)."
-            );
+            return ErrorResult(error);
         }
 
-        var (recorded, notes, audience, details) = (new List<string>(), new List<string>(), (string?)null, "");
-        string? trajectoryId = null;
-        var isRunWaiting = false;
+        var summary = new OutcomeSummary();
         if (tasks.Count > 0 && outcome.Score is { } reward)
         {
             await Task.WhenAll(tasks.Select(task => run.Api.CallAsync(new RecursiveRate(task.Name, reward), cancellationToken)));
-            recorded.Add($"the score of {FormatCount(tasks.Count, "delegated task")}");
+            summary.Tasks = tasks.Count;
         }
 
         if (steps.Count > 0 && outcome.Score is { } score)
         {
-            var (result, hasResults) = await RecordRunAsync(run, session, outcome, score, steps, cancellationToken);
-            (audience, trajectoryId, isRunWaiting) = (result.Audience, result.TrajectoryId, result.Hint is not null);
-            recorded.Add($"a run of {FormatCount(steps.Count, "call")}");
-            notes.AddRange(result.Redacted is null ? [] : [$"The run was changed. {result.Redacted}"]);
-            details =
-                (
-                    audience == PeerDirectoryExtensions.PrivateName
-                        ? ""
-                        : $" The run has the task and the arguments, {(hasResults ? "and the" : "but no")} tool results."
-                ) + (result.Outline ? " The public received an outline without text: the score and the public tools used." : "");
+            var (recorded, hasResults) = await RecordRunAsync(run, session, outcome, score, steps, cancellationToken);
+            summary.SetRun(recorded, steps.Count, hasResults);
         }
 
-        var phrases = Clean([Truncation.ToBytes(outcome.Task ?? "", MaxTaskLength), .. outcome.AppliesWhen ?? []]).Take(PlaybookRules.MaxPhrases);
-        var template = new LessonsAdd("", NullIfBlank(outcome.TaskType), TrajectoryId: trajectoryId, AppliesWhen: [.. phrases]);
-        var lessons = await AddLessonsAsync(run, texts, template, steps, notes, cancellationToken);
-        if (lessons is [var first, ..])
-        {
-            audience = first.HeldFor is null ? first.Audience : audience;
-            recorded.Add(FormatCount(lessons.Count, "lesson"));
-        }
-
-        var ratings = await RateAsync(run, wrong, "wrong", notes, cancellationToken) + await RateAsync(run, helped, "helpful", notes, cancellationToken);
-        if (ratings > 0)
-        {
-            recorded.Add(FormatCount(ratings, "rating"));
-        }
+        await AddLessonsAsync(run, outcome, steps, summary, cancellationToken);
+        summary.Ratings += await RateAsync(run, Clean(outcome.Wrong), "wrong", summary.Notes, cancellationToken);
+        summary.Ratings += await RateAsync(run, Clean(outcome.Helped), "helpful", summary.Notes, cancellationToken);
 
         // Without a score, the report comes in the middle of a task, whose calls are still to be recorded.
         if (outcome.Score is not null)
@@ -105,50 +81,41 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
             await run.EndTaskAsync(cancellationToken);
         }
 
-        var recipients = audience switch
-        {
-            null => "",
-            PeerDirectoryExtensions.PrivateName => $" Kept private. {RequestScope.ExplainPrivate(Caller.Scope)}",
-            PeerDirectoryExtensions.PublicName => " Shared with the public.",
-            _ when isRunWaiting || lessons.Exists(lesson => lesson.Delivery == "waiting") =>
-                $" Saved for the circle '{audience}', and waiting for a member to come online.",
-            _ => $" Shared with the circle '{audience}'.",
-        };
-        var summary = recorded.Count == 0 ? "Nothing was recorded." : $"Recorded {string.Join(" and ", recorded)}.{recipients}{details}";
-        return TextResult(string.Join('\n', notes.Prepend(summary)));
+        return TextResult(summary.Format(Caller.Scope));
     }
 
+    private static string? Validate(Arguments outcome, bool hasCalls) =>
+        outcome switch
+        {
+            _ when GetLessons(outcome).Count + Clean(outcome.Helped).Count + Clean(outcome.Wrong).Count > 0 => null,
+            _ when !hasCalls => "Nothing to record: no tool was called for this task. Pass 'lessons' with advice for the next run, or lesson IDs in 'helped' or 'wrong'.",
+            { Score: null } => "Nothing to record: 'score' is missing. Pass a number from 0 (failure) to 1 (success).",
+            _ => null,
+        };
+
+    private static List<NewLesson> GetLessons(Arguments outcome) => [.. (outcome.Lessons ?? []).Where(lesson => !string.IsNullOrWhiteSpace(lesson.Text)).Distinct()];
+
     // A rejected lesson or rating is reported in a note. An error would make the agent repeat the parts that were recorded.
-    private async Task<List<Lesson>> AddLessonsAsync(
-        AgentRun run,
-        List<string> texts,
-        LessonsAdd template,
-        List<TraceStep> steps,
-        List<string> notes,
-        CancellationToken cancellationToken
-    )
+    private async Task AddLessonsAsync(AgentRun run, Arguments outcome, List<TraceStep> steps, OutcomeSummary summary, CancellationToken cancellationToken)
     {
         List<string> called = [.. steps.Select(step => step.Name).Where(name => name.Contains('/', StringComparison.Ordinal)).Distinct()];
-        var lessons = new List<Lesson>();
-        foreach (var (index, text) in texts.Index())
+        var phrases = Clean([Truncation.ToBytes(outcome.Task ?? "", MaxTaskLength), .. outcome.AppliesWhen ?? []]).Take(PlaybookRules.MaxPhrases);
+        var template = new LessonsAdd("", NullIfBlank(outcome.TaskType), TrajectoryId: summary.Run?.TrajectoryId, AppliesWhen: [.. phrases]);
+        foreach (var (index, (text, before)) in GetLessons(outcome).Index())
         {
             try
             {
-                var lesson = await run.Api.CallAsync(template with { Text = text, Tools = Caller.Lessons.FindNamedTools(text, called) }, cancellationToken);
-                lessons.Add(lesson);
+                var add = template with { Text = text, Before = before, Tools = Caller.Lessons.FindNamedTools(text, called) };
+                var lesson = await run.Api.CallAsync(add, cancellationToken);
                 run.MarkShown([lesson.Id]);
-                notes.Add($"Lesson {index + 1} has the ID {LessonText.Shorten(lesson.Id)}{(lesson.Status == "pending" ? " and awaits review" : "")}.");
-                notes.AddRange(LessonText.FormatConflicts(lesson));
-                notes.AddRange(lesson.HeldFor is null ? [] : [$"Lesson {index + 1} was not shared. {OutsideText.HeldNotice}"]);
-                notes.AddRange(lesson.Redacted is null ? [] : [$"Lesson {index + 1} was changed. {lesson.Redacted}"]);
+                summary.Lessons.Add(lesson);
+                summary.Notes.AddRange(LessonText.FormatSaved($"Lesson {index + 1}", lesson));
             }
             catch (HyperspaceException e)
             {
-                notes.Add($"Lesson {index + 1} was not recorded: {e.Message}");
+                summary.Notes.Add($"Lesson {index + 1} was not recorded: {e.Message}");
             }
         }
-
-        return lessons;
     }
 
     private async Task<int> RateAsync(AgentRun run, List<string> ids, string rating, List<string> notes, CancellationToken cancellationToken)
@@ -217,8 +184,6 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
 
     private static List<string> Clean(IReadOnlyList<string>? values) => [.. (values ?? []).Select(NullIfBlank).OfType<string>().Distinct()];
 
-    private static string FormatCount(int count, string noun) => $"{count} {noun}{(count == 1 ? "" : "s")}";
-
     // An error message is a result too, so only its code is kept.
     private static RunStep ToRunStep(TraceStep step, bool hasResult) =>
         new(
@@ -232,11 +197,13 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
             Error: hasResult || step.Error is null ? step.Error : ErrorText.GetKnownCode(step.Error)
         );
 
+    private sealed record NewLesson(string Text, IReadOnlyList<LessonTrigger>? Before = null);
+
     private sealed record Arguments(
         [Range(0.0, 1.0)] double? Score = null,
         string? Task = null,
         [property: JsonPropertyName("task_type")] string? TaskType = null,
-        [MaxLength(32)] IReadOnlyList<string>? Lessons = null,
+        [MaxLength(32)] IReadOnlyList<NewLesson>? Lessons = null,
         [MaxLength(64)] IReadOnlyList<string>? AppliesWhen = null,
         [MaxLength(64)] IReadOnlyList<string>? Helped = null,
         [MaxLength(64)] IReadOnlyList<string>? Wrong = null

@@ -19,7 +19,7 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
     public static readonly Tool Definition = Define(
         "status",
         "Returns the remaining budget and this task's calls, or a delegated task's result.",
-        """{"type":"object","properties":{"task_id":{"type":"string","description":"From delegate."},"part":{"type":"integer"}}}""",
+        """{"type":"object","properties":{"task_id":{"type":"string"},"part":{"type":"integer"}}}""",
         isReadOnly: true
     );
 

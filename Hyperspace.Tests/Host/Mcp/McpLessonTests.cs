@@ -170,7 +170,7 @@ public sealed partial class McpLessonTests : RealTimeTest
             lessons = "Deploy the quokka service on Mondays.",
         };
         var lesson = GetIds(await CallAsync(agent, "report_outcome", report))[0];
-        var note = GetIds(await CallAsync(agent, "remember", new { note = "The quokka service belongs to Initech." }))[0];
+        var note = GetIds(await CallAsync(agent, "remember", new { note = $"The quokka service belongs to Initech. {new string('-', 1024)}" }))[0];
         Assert.Equal(new[] { lesson, note }.Order(), GetIds(await RecallAsync("quokka service")).Order());
 
         lesson = GetIds(await CallAsync(agent, "remember", new { note = "Deploy the quokka service on Fridays.", replaces = lesson }))[0];

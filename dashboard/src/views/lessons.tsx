@@ -1,10 +1,11 @@
 import { useState } from 'preact/hooks'
-import type { Circle, Lesson, LessonsListParams, PendingRecord } from '../../../sdk/typescript/src/api'
+import type { Circle, Lesson, LessonsListParams, LessonTrigger, PendingRecord } from '../../../sdk/typescript/src/api'
 import { Audience, Card, Confirm, Dialog, type DialogProps, Empty, Field, Form, LessonText, Peer, QueryResult, Status, When } from '../components'
 import { names, useQuery } from '../data'
 import { count, number, toolName } from '../format'
 import { peer } from '../peer'
 import { Counts, describeTrend } from './evidence'
+import { TriggerFields } from './triggers'
 
 interface Filter {
   query: string
@@ -223,7 +224,7 @@ function ChangeDialog({ change, circles, self, ...dialog }: DialogProps & { chan
     case 'replace': {
       const old = change.lesson.conflicts![0]!
       return (
-        <Confirm {...dialog} title="Replace the earlier lesson?" action="Replace" subject={<blockquote>{old.text}</blockquote>} submit={() => peer.lessons.add({ text: lesson.text, replaces: old.id })}>
+        <Confirm {...dialog} title="Replace the earlier lesson?" action="Replace" subject={<blockquote>{old.text}</blockquote>} submit={() => peer.lessons.add({ text: lesson.text, replaces: old.id, before: lesson.before ?? [] })}>
           {`Its audience receives this text instead: ${lesson.text}`}
         </Confirm>
       )
@@ -262,11 +263,13 @@ const AudienceField = (props: { choices: string[]; value: string; onChange(value
 function Add({ circles, draft, onClose, onDone }: DialogProps & { circles: Circle[]; draft: string }) {
   const [text, setText] = useState(draft)
   const [tag, setTag] = useState('')
+  const [before, setBefore] = useState<LessonTrigger[]>([])
   const [audience, setAudience] = useState(circles.find(circle => circle.isDefault)?.name ?? 'private')
   return (
     <Dialog title="Add a lesson" onClose={onClose}>
-      <Form action="Add" submit={() => peer.lessons.add({ text, taskType: tag.trim() || null, audience })} onDone={onDone} onCancel={onClose}>
+      <Form action="Add" submit={() => peer.lessons.add({ text, taskType: tag.trim() || null, audience, before })} onDone={onDone} onCancel={onClose}>
         <TextField hint="Name the situation or the error, and the fix." value={text} onInput={setText} />
+        <TriggerFields value={before} onChange={setBefore} />
         <Field label="Tag (optional)">{id => <input id={id} autocomplete="off" maxLength={64} value={tag} onInput={e => setTag(e.currentTarget.value)} />}</Field>
         <AudienceField choices={['private', ...circles.map(circle => circle.name)]} value={audience} onChange={setAudience} />
       </Form>
@@ -276,11 +279,13 @@ function Add({ circles, draft, onClose, onDone }: DialogProps & { circles: Circl
 
 function Edit({ lesson, onClose, onDone }: DialogProps & { lesson: Lesson }) {
   const [text, setText] = useState(lesson.text)
-  const submit = async () => text !== lesson.text && peer.lessons.add({ text, replaces: lesson.id, audience: lesson.audience })
+  const [before, setBefore] = useState<LessonTrigger[] | null>(null)
+  const submit = async () => (text !== lesson.text || before) && peer.lessons.add({ text, replaces: lesson.id, audience: lesson.audience, before })
   return (
     <Dialog title="Edit the lesson" onClose={onClose}>
       <Form action={lesson.audience === 'public' ? 'Save and publish' : 'Save'} submit={submit} onDone={onDone} onCancel={onClose}>
         <TextField hint={`The correction replaces the lesson for ${describeAudience(lesson.audience)}.`} value={text} onInput={setText} />
+        <TriggerFields value={before ?? lesson.before ?? []} onChange={setBefore} />
       </Form>
     </Dialog>
   )
@@ -293,7 +298,7 @@ function Publish({ lesson, circles, onClose, onDone }: DialogProps & { lesson: L
     <Dialog title="Publish the lesson?" onClose={onClose}>
       <Form action="Publish" submit={() => peer.lessons.publish({ id: lesson.id, audience })} onDone={onDone} onCancel={onClose}>
         <blockquote>
-          {lesson.text} <small class="muted">{[`#${lesson.taskType}`, ...lesson.tools].join(' ')}</small>
+          {lesson.text} <small class="muted">{[`#${lesson.taskType}`, ...lesson.tools].join(' ')} {lesson.before && lesson.stops}</small>
         </blockquote>
         <AudienceField choices={choices} value={audience} onChange={setAudience} />
       </Form>

@@ -82,7 +82,7 @@ const tool = /tool: (\S+)/.exec(steps.found)?.[1];
 steps.called = await server.call('call_tool', { tool, arguments: { number: 1 }, ...own });
 steps.status = await server.call('status', own);
 const taskType = `counting-with-${client}`;
-steps.reported = await server.call('report_outcome', { task_type: taskType, score: 1, lessons: [`Counting with ${client} works.`], ...own });
+steps.reported = await server.call('report_outcome', { task_type: taskType, score: 1, lessons: [{ text: `Counting with ${client} works.`, before: [{ command: 'wc -w' }] }], ...own });
 steps.recalled = await server.call('recall', { query: task, task_type: taskType, ...own });
 await server.close();
 console.log(JSON.stringify(steps));

@@ -1,0 +1,66 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Client.Api;
+using Hyperspace.Contracts.Circles;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>Collects what one call of <c>report_outcome</c> has recorded, and formats its result.</summary>
+internal sealed class OutcomeSummary
+{
+    private int _calls;
+    private string _runDetails = "";
+
+    /// <summary>The number of delegated tasks that were scored.</summary>
+    public int Tasks { get; set; }
+
+    /// <summary>The number of ratings.</summary>
+    public int Ratings { get; set; }
+
+    /// <summary>The recorded run, or null if there is none.</summary>
+    public RecordedRun? Run { get; private set; }
+
+    /// <summary>The recorded lessons.</summary>
+    public List<Lesson> Lessons { get; } = [];
+
+    /// <summary>The lines about single lessons and ratings.</summary>
+    public List<string> Notes { get; } = [];
+
+    /// <summary>Adds the recorded run.</summary>
+    public void SetRun(RecordedRun run, int calls, bool hasResults)
+    {
+        Run = run;
+        _calls = calls;
+        if (run.Redacted is not null)
+        {
+            Notes.Add($"The run was changed. {run.Redacted}");
+        }
+
+        if (run.Audience != PeerDirectoryExtensions.PrivateName)
+        {
+            _runDetails += $" The run has the task and the arguments, {(hasResults ? "and the" : "but no")} tool results.";
+        }
+
+        if (run.Outline)
+        {
+            _runDetails += " The public received an outline without text: the score and the public tools used.";
+        }
+    }
+
+    /// <summary>Formats the result for an agent in a scope.</summary>
+    public string Format(ProjectScope scope)
+    {
+        string?[] parts = [Count(Tasks, "delegated task", "the score of "), Count(_calls, "call", "a run of "), Count(Lessons.Count, "lesson"), Count(Ratings, "rating")];
+        var recorded = string.Join(" and ", parts.OfType<string>());
+        var audience = Lessons is [{ HeldFor: null } first, ..] ? first.Audience : Run?.Audience;
+        var recipients = LessonText.FormatRecipients(audience, Run?.Hint is not null || Lessons.Exists(lesson => lesson.Delivery == "waiting"), scope);
+        return string.Join('\n', Notes.Prepend(recorded.Length == 0 ? "Nothing was recorded." : $"Recorded {recorded}.{recipients}{_runDetails}"));
+    }
+
+    private static string? Count(int count, string noun, string prefix = "") =>
+        count switch
+        {
+            0 => null,
+            1 => $"{prefix}1 {noun}",
+            _ => $"{prefix}{count} {noun}s",
+        };
+}

@@ -1,0 +1,148 @@
+using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Tests.Circles;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Hyperspace.Tests.Learning;
+
+/// <summary>Tests which lessons each occasion delivers.</summary>
+public sealed class LessonSelectorTests
+{
+    private const string Self = "ada";
+    private const string Error = "undefined reference to zstd_compress";
+    private const string Advice = "Opening Prompt Failure Triggered OfferedTools NetworkTool WorkerTask Context Recall Export";
+
+    private static readonly Occasion[] Occasions =
+    [
+        new Occasion.Denial(AgentAction.FromCommand("make link")),
+        new Occasion.Opening(null),
+        new Occasion.Prompt($"Fix the linker's {Error}"),
+        new Occasion.Failure(Error, "make"),
+        new Occasion.Triggered(AgentAction.FromCommand("make link")),
+        new Occasion.OfferedTools(["link"]),
+        new Occasion.NetworkTool("peer/link", _ => false),
+        new Occasion.WorkerTask("build", "Build it."),
+        new Occasion.Context("build"),
+        new Occasion.Recall(Error),
+        new Occasion.Export(null),
+    ];
+
+    private readonly LessonCatalog _catalog = new();
+    private readonly LessonSelector _selector;
+    private readonly Audience _team;
+    private readonly Audience _client;
+    private readonly LessonReader _reader;
+    private readonly BulletView _lesson;
+
+    public LessonSelectorTests()
+    {
+        var directory = new FakePeerDirectory(Self);
+        _team = directory.AddCircle("team", Self).Audience;
+        _client = directory.AddCircle("client", Self).Audience;
+        _selector = new(_catalog, new(_catalog, directory, new FakeTimeProvider()), directory);
+        _reader = new(new(_team) { Project = "shop", OtherCircles = [_client.CircleId!] });
+        _lesson = Create($"If the linker reports \"{Error}\", put -lzstd last.") with { Before = [new("make link"), new(Tool: "link")] };
+    }
+
+    [Fact]
+    public void Table_has_every_occasion() =>
+        Assert.Equal(typeof(Occasion).GetNestedTypes().Select(type => type.Name).Order(), Occasions.Select(occasion => occasion.GetType().Name).Order());
+
+    [Theory]
+    [InlineData(TextOrigin.Person, $"Denial {Advice}")]
+    [InlineData(TextOrigin.Agent, $"Denial {Advice}")]
+    [InlineData(TextOrigin.Web, Advice)]
+    [InlineData(TextOrigin.Stranger, "Recall")]
+    [InlineData((TextOrigin)9, "Recall")]
+    public async Task Delivery_depends_on_occasion_origin_status_and_audience(TextOrigin origin, string occasions)
+    {
+        Audience[] visible = [_reader.Scope.Private, _team, Audience.Public];
+        foreach (var status in Enum.GetValues<LessonStatus>())
+        {
+            foreach (var audience in visible.Append(_client).Append(Audience.PrivateTo(_client.Owner)))
+            {
+                var expected = status switch
+                {
+                    _ when !visible.Contains(audience) => [],
+                    LessonStatus.Active => occasions.Split(' '),
+                    LessonStatus.Pending => occasions.Split(' ').Except(["WorkerTask", "Export"]),
+                    _ => [],
+                };
+                var lesson = _lesson with { Origin = origin, Status = status, Audience = audience };
+                Assert.Equal($"{status} {audience}: {string.Join(' ', expected)}", $"{status} {audience}: {await DeliverAsync(lesson)}");
+            }
+        }
+    }
+
+    [Fact]
+    public async Task Each_caveat_narrows_the_occasions()
+    {
+        var overridden = _lesson with { Observed = new() { IsOverridden = true } };
+        Assert.Equal(Advice, await DeliverAsync(overridden));
+        Assert.Equal($"Denial {Advice}", await DeliverAsync(overridden with { Origin = TextOrigin.Person }));
+        Assert.Equal($"Denial {Advice}", await DeliverAsync(overridden with { IsConfirmedByPerson = true }));
+        Assert.Equal("Recall", await DeliverAsync(_lesson with { Audience = _reader.Scope.Private, HeldFor = _team }));
+        Assert.Equal("", await DeliverAsync(_lesson with { Audience = Audience.Public, Author = "stranger" }));
+        Assert.Equal("Prompt Failure NetworkTool Context Recall Export", await DeliverAsync(_lesson with { IsDisputed = true }));
+        Assert.Equal("Prompt Failure Triggered OfferedTools NetworkTool WorkerTask Context Recall", await DeliverAsync(_lesson with { IsGenerated = true }));
+        Assert.Equal("Prompt Failure OfferedTools NetworkTool WorkerTask Context Recall Export", await DeliverAsync(_lesson with { Project = "blog" }));
+    }
+
+    [Fact]
+    public async Task Reader_gets_only_the_lessons_that_its_callers_may_read()
+    {
+        Assert.Empty(await DeliverAsync(_lesson with { Audience = _reader.Scope.Private }, _reader with { AnswersTo = _team }));
+        Assert.Empty(await DeliverAsync(_lesson, _reader with { AnswersTo = Audience.Public }));
+        Assert.NotEmpty(await DeliverAsync(_lesson, _reader with { AnswersTo = _team }));
+    }
+
+    [Fact]
+    public async Task Trigger_that_another_circle_gave_the_same_text_stops_nothing() =>
+        Assert.StartsWith("Opening", await DeliverAsync(_lesson with { Origins = [new(_team, Self, "shop"), new(_client, Self, "shop") { Before = _lesson.Before }] }), StringComparison.Ordinal);
+
+    [Fact]
+    public async Task Crowded_opening_has_recurring_traps_and_rules_without_a_trigger()
+    {
+        var rule = Create("Amounts are cents.");
+        var trap = _lesson with { Observed = new() { Recurrences = 3 } };
+        var recent = DateTimeOffset.UnixEpoch.AddYears(50);
+        Add([rule, trap]);
+        Add(Enumerable.Range(0, 75).Select(i => Create($"If job {i} fails, clear its cache.") with { LearntAt = recent }));
+        Add(Enumerable.Range(0, 75).Select(i => Create($"Job {i} is slow.") with { LearntAt = recent, Before = [new($"make job{i}")] }));
+        Assert.Equal([trap.Text, rule.Text], (await _selector.SelectAsync(_reader, new Occasion.Opening(null))).Select(lesson => lesson.Text));
+    }
+
+    [Fact]
+    public async Task Offered_tools_share_the_budget()
+    {
+        Add(Enumerable.Range(0, 1000).Select(i => Create($"Refund rule {i}.") with { Score = 0.9, Tools = [new("refund", "")] }));
+        Add([_lesson, Create("Be brief."), Create("Not offered.") with { Before = [new(Tool: "cancel")] }]);
+        var texts = (await _selector.SelectAsync(_reader, new Occasion.OfferedTools(["refund", "link"], "build"))).Select(lesson => lesson.Text).ToList();
+        Assert.Equal([_lesson.Text, "Be brief."], texts.Where(text => !text.StartsWith("Refund", StringComparison.Ordinal)));
+        Assert.InRange(texts.Count, 20, 100);
+    }
+
+    private BulletView Create(string text) => new(text, "insights", text, 0, 0, 0.5, [], 1) { Author = Self, Audience = _team, Project = "shop" };
+
+    private void Add(IEnumerable<BulletView> lessons) => _catalog.Apply(new([.. lessons.Select(lesson => new LessonEntry("build", lesson))], []));
+
+    private async Task<string> DeliverAsync(BulletView lesson, LessonReader? reader = null)
+    {
+        Add([lesson]);
+        var names = new List<string>();
+        foreach (var occasion in Occasions)
+        {
+            if (await _selector.SelectAsync(reader ?? _reader, occasion) is [var selected])
+            {
+                Assert.Equal(lesson.Origin >= TextOrigin.Web, selected.Text.StartsWith("(unapproved: written after", StringComparison.Ordinal));
+                names.Add(occasion.GetType().Name);
+            }
+        }
+
+        return string.Join(' ', names);
+    }
+}
