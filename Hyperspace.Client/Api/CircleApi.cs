@@ -146,7 +146,7 @@ public sealed record Circle(
 /// <param name="Status">"this peer", "online", "offline" or "blocked".</param>
 /// <param name="Person">The name of the first device of the member's owner. Linked devices have the same value.</param>
 /// <param name="Version">The member's software and its version.</param>
-/// <param name="LastSync">The time at which this peer last had all of the member's records, or null if that has not happened since it started.</param>
+/// <param name="LastSync">The time at which this peer last exchanged records with the member, or null if that has not happened since it started.</param>
 /// <param name="ExpiresAt">The end of a guest's membership, or null. Guests are listed only while they are connected.</param>
 public sealed record CircleMember(
     string PeerId,

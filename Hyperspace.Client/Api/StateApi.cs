@@ -82,6 +82,7 @@ public sealed record Session(
 /// <param name="StartedAt">The time at which the session started.</param>
 /// <param name="EndedAt">The time at which the session ended, or null if it is active.</param>
 /// <param name="Steps">The number of steps in the session's trace.</param>
+/// <param name="LastUsedAt">The time at which the last step started, or the session's start if it has no steps.</param>
 public sealed record ListedSession(
     string Id,
     string? AgentId,
@@ -89,7 +90,8 @@ public sealed record ListedSession(
     Budget Budget,
     DateTimeOffset StartedAt,
     DateTimeOffset? EndedAt,
-    int Steps
+    int Steps,
+    DateTimeOffset LastUsedAt
 );
 
 /// <summary>The spending limit and usage of a session.</summary>

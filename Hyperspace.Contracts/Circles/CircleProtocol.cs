@@ -121,7 +121,7 @@ public enum CircleRole
 /// <param name="Person">The name of the first device of the member's owner.</param>
 /// <param name="Version">The member's software, or an empty string if it is unknown.</param>
 /// <param name="ExpiresAt">The end of a guest's membership, or null.</param>
-/// <param name="LastSync">The time at which this peer last had all of the member's records, or null if that has not happened since it started.</param>
+/// <param name="LastSync">The time at which this peer last exchanged records with the member, or null if that has not happened since it started.</param>
 public sealed record CircleMemberView(
     string PeerId,
     string DisplayName,

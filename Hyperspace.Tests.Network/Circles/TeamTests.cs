@@ -227,6 +227,23 @@ public sealed class TeamTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Last_sync_follows_a_pushed_record_at_both_ends_but_not_for_an_unreachable_member()
+    {
+        Network.Partition(_lee);
+        await Network.PassAsync(TimeSpan.FromSeconds(7));
+        var sentAt = Network.Time.GetUtcNow();
+
+        await _carol.CallAsync(new LessonsAdd(First));
+        await ExpectLessonsAsync([_ada], First);
+
+        Assert.Equal(["carol"], await ListSyncedAsync(_ada));
+        Assert.Equal(["ada"], await ListSyncedAsync(_carol));
+
+        async Task<IEnumerable<string>> ListSyncedAsync(TestPeer peer) =>
+            (await peer.CallAsync(new CircleMembers(Team))).Where(member => member.LastSync >= sentAt).Select(member => member.DisplayName);
+    }
+
+    [Fact]
     public async Task Doctor_reports_an_identity_that_runs_in_two_places_but_not_a_restart()
     {
         await _carol.StopAsync();

@@ -53,6 +53,11 @@ public class FollowerApiTests(PostgresServer server)
             Assert.Equal(first.PeerId, await OverSocketAsync(agents[0]));
             var second = Path.Combine(directory.FullName, "second");
             Assert.Contains(first.PeerId, (await Cli.RunAsync(null, "status", "--data", second)).Output, StringComparison.Ordinal);
+
+            // A new shell has no HYPERSPACE_DATABASE.
+            var leader = Path.Combine(directory.FullName, "first");
+            Assert.Matches($"{first.ProcessId} +leader", (await Cli.RunAsync(null, "cluster", "status", "--data", leader)).Output);
+            Assert.Contains("not stopped", (await Cli.RunAsync(null, "restart", "--data", leader)).Errors, StringComparison.Ordinal);
             var link = (await Cli.RunAsync(null, "dashboard", "--no-open", "--data", second)).Output;
             Assert.StartsWith($"{agents[0].Address.Url}", link, StringComparison.Ordinal);
             Assert.Contains("is a follower", (await Cli.RunAsync(null, "stop", "--data", second)).Errors, StringComparison.Ordinal);

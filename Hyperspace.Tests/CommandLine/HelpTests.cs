@@ -76,6 +76,36 @@ public class HelpTests
         Assert.Contains($"\n  hyperspace {path} ", help.Output, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("", "Usage: hyperspace <command>")]
+    [InlineData("help", "Usage: hyperspace <command>")]
+    [InlineData("lessons", "Usage: hyperspace lessons <command>")]
+    [InlineData("help lessons add", "Usage: hyperspace lessons add TEXT")]
+    [InlineData("version", @"^\d+\.\d+\.\d+\s+$")]
+    public async Task Help_and_version_need_no_dashes(string line, string expected)
+    {
+        var result = await Cli.RunAsync(null, line.Split(' ', StringSplitOptions.RemoveEmptyEntries));
+        Assert.Equal(0, result.ExitCode);
+        Assert.Matches(expected, result.Output);
+    }
+
+    [Theory]
+    [InlineData("", "join", "'circle join'")]
+    [InlineData("", "statsu", "'status'")]
+    [InlineData("", "call", "'invoke'")]
+    [InlineData("tools", "delete", "'remove'")]
+    [InlineData("task", "show", "'get'")]
+    [InlineData("notes", "ls", "'list'")]
+    public void Unknown_command_gets_a_suggestion_by_meaning_or_spelling(string parent, string word, string expected) =>
+        Assert.EndsWith($"Did you mean {expected}?", CommandSuggestions.Describe(_root.Parse(parent).CommandResult.Command, word), StringComparison.Ordinal);
+
+    [Fact]
+    public void Help_fits_80_columns_except_for_examples() =>
+        Assert.DoesNotContain(
+            GetVisibleCommands(_root).SelectMany(command => HelpText.Format(command, 80, showsAll: true).Split(Environment.NewLine)),
+            line => line.Length > 80 && !line.StartsWith("  hyperspace ", StringComparison.Ordinal)
+        );
+
     private static string Format(Command command) => HelpText.Format(command, Print.UnlimitedWidth, showsAll: true).ReplaceLineEndings("\n");
 
     private static IEnumerable<Command> GetVisibleCommands(Command command) =>

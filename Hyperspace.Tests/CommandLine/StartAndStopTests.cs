@@ -20,6 +20,23 @@ public sealed class StartAndStopTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [ThoroughFact]
+    public async Task Restart_applies_saved_settings_and_never_drops_a_variable()
+    {
+        var shell = new Dictionary<string, string> { ["HYPERSPACE_API_PORT"] = "0" };
+        await Cli.RunAsync(shell, "start", "--detach", "--data", Data, "--listen", "/ip4/127.0.0.1/tcp/0");
+        await Cli.RunAsync(null, "config", "set", "name", "renamed", "--data", Data);
+
+        var refused = await Cli.RunAsync(null, "restart", "--data", Data);
+        var restarted = await Cli.RunAsync(shell, "restart", "--data", Data);
+        var status = await Cli.RunAsync(null, "status", "--data", Data);
+        await Cli.RunAsync(null, "stop", "--data", Data);
+
+        Assert.Contains("not stopped, because it runs with HYPERSPACE_API_PORT", refused.Errors, StringComparison.Ordinal);
+        Assert.True(restarted.ExitCode == 0, restarted.Errors);
+        Assert.Matches("^name +renamed", status.Output);
+    }
+
+    [ThoroughFact]
     public async Task Sigterm_right_after_startup_exits_cleanly_and_removes_the_url_file()
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows does not have SIGTERM.");

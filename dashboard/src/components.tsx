@@ -1,3 +1,4 @@
+import { signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
 import { type Query, names } from './data'
@@ -54,10 +55,13 @@ export const Money = (props: { of: number | string; currency: string; sign?: '+'
   </span>
 )
 
-/** A time that never wraps. The tooltip shows the full date. */
+const now = signal(Date.now())
+setInterval(() => (now.value = Date.now()), 20_000)
+
+/** A relative time that never wraps. The tooltip shows the full date. */
 export const When = (props: { at: string }) => (
   <time dateTime={props.at} title={date(props.at)}>
-    {shortDate(props.at)}
+    {shortDate(props.at, now.value)}
   </time>
 )
 
@@ -79,7 +83,7 @@ export function Peer(props: { id: string }) {
 
 const tones: Record<string, string> = {
   ok: 'good', active: 'good', completed: 'good', working: 'busy', starting: 'busy', degraded: 'warn', waiting: 'quiet', ended: 'quiet', canceled: 'quiet', down: 'bad', failed: 'bad',
-  online: 'good', trusted: 'good', blocked: 'bad', 'input-required': 'warn',
+  idle: 'quiet', online: 'good', trusted: 'good', blocked: 'bad', 'input-required': 'warn',
 }
 
 export const Status = (props: { of: string }) => <span class={`status ${tones[props.of] ?? 'quiet'}`}>{props.of === 'input-required' ? 'input required' : props.of}</span>

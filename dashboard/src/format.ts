@@ -3,7 +3,7 @@ const numbers = new Intl.NumberFormat()
 const compactNumbers = new Intl.NumberFormat(undefined, { notation: 'compact' })
 const clock = new Intl.DateTimeFormat(undefined, { hour: '2-digit', minute: '2-digit', second: '2-digit', hourCycle: 'h23' })
 const dates = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' })
-const recentDates = new Intl.DateTimeFormat(undefined, { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit', hourCycle: 'h23' })
+const relative = new Intl.RelativeTimeFormat(undefined, { numeric: 'always', style: 'short' })
 const oldDates = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium' })
 const days = new Intl.DateTimeFormat(undefined, { day: 'numeric', month: 'short', timeZone: 'UTC' })
 
@@ -15,10 +15,15 @@ export const time = (at: string): string => clock.format(new Date(at))
 export const date = (at: string): string => dates.format(new Date(at))
 export const day = (iso: string): string => days.format(new Date(iso))
 
-/** Formats a time for a list: the time of day for today, the day and the time for this year, and otherwise the date. */
-export function shortDate(at: string): string {
-  const [then, now] = [new Date(at), new Date()]
-  return (then.toDateString() === now.toDateString() ? clock : then.getFullYear() === now.getFullYear() ? recentDates : oldDates).format(then)
+/** Formats a time for a list: its distance from now, or the date if that is over a month away. */
+export function shortDate(at: string, now: number): string {
+  const minutes = (Date.parse(at) - now) / 60_000
+  const distance = Math.abs(minutes)
+  if (distance < 1) return 'just now'
+  if (distance < 60) return relative.format(Math.round(minutes), 'minute')
+  if (distance < 48 * 60) return relative.format(Math.round(minutes / 60), 'hour')
+  if (distance < 31 * 1440) return relative.format(Math.round(minutes / 1440), 'day')
+  return oldDates.format(new Date(at))
 }
 
 /** Returns the start of today in UTC. The ledger also groups by UTC day. */

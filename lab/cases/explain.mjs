@@ -23,7 +23,7 @@ export default async function (lab) {
     await finding(bob, 'NAT type');
     const status = await bob.cli('status');
     console.log(status, await bob.cli('peers'), await bob.cli('doctor'), await alice.cli('doctor'));
-    assert.match(status, /connectedPeers +1\n/);
+    assert.match(status, /connections +1\n/);
     assert.match(status, /peer 1 +\S+: relayed \(limited\) via \S+, [\d.]+ ms/);
 
     await alice.stop();

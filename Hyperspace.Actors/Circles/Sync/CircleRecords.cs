@@ -48,11 +48,11 @@ internal sealed partial class CircleRecords(
     public void Serve()
     {
         store.Committed += OnCommitted;
-        rpc.Handle(RpcMethods.CirclePush, (call, _) => ServeEncrypted(call, (circle, record) => Ingest(circle.Id, [record]) == 1 ? [] : throw Denied()));
+        rpc.Handle(RpcMethods.CirclePush, (call, _) => ServeEncrypted(call, (circle, record) => AcceptPush(circle, record, call.Caller)));
         rpc.Handle(RpcMethods.CircleSync, (call, _) => ServeEncrypted(call, (circle, request) => CreateSyncReply(circle, request, call.Caller)));
     }
 
-    /// <summary>Returns the time at which this peer last had all of a member's records, or null if that has not happened since it started.</summary>
+    /// <summary>Returns the time at which this peer last exchanged records with a member, or null if that has not happened since it started.</summary>
     public DateTimeOffset? GetLastSync(string circleId, PeerId member) => GetState(circleId).SyncedAt.TryGetValue(member, out var at) ? at : null;
 
     /// <summary>Returns the number of a circle's records on this peer.</summary>
@@ -103,7 +103,12 @@ internal sealed partial class CircleRecords(
                 var mayHaveMore = skipped != state.Skipped || stored > (error is null ? limit / 2 : SetReconciliation.MaxIdsPerRequest);
                 if (!mayHaveMore || round == MaxPullRounds)
                 {
-                    return error ?? MarkSynced(circleId, member);
+                    if (error is null)
+                    {
+                        MarkSynced(circleId, member);
+                    }
+
+                    return error;
                 }
             }
         }
@@ -113,13 +118,27 @@ internal sealed partial class CircleRecords(
         }
     }
 
-    private string? MarkSynced(string circleId, PeerId member)
+    private byte[] AcceptPush(LocalCircle circle, byte[] record, PeerId member)
+    {
+        if (Ingest(circle.Id, [record]) != 1)
+        {
+            throw Denied();
+        }
+
+        MarkSynced(circle.Id, member);
+        return [];
+    }
+
+    private void MarkSynced(string circleId, PeerId member)
     {
         var times = GetState(circleId).SyncedAt;
         var log = circles.State.Find(circleId)?.Log;
-        times.Keys.Where(peer => log?.FindMember(peer.ToString()) is null).ToList().ForEach(gone => times.TryRemove(gone, out _));
+        if (!times.ContainsKey(member))
+        {
+            times.Keys.Where(peer => log?.FindMember(peer.ToString()) is null).ToList().ForEach(gone => times.TryRemove(gone, out _));
+        }
+
         times[member] = time.GetUtcNow();
-        return null;
     }
 
     private SyncState GetState(string circleId) => _states.GetOrAdd(circleId, _ => new SyncState());
@@ -166,6 +185,7 @@ internal sealed partial class CircleRecords(
                 foreach (var record in records)
                 {
                     await CallAsync(circleId, member, RpcMethods.CirclePush, record.Bytes, PushTimeout, CancellationToken.None).ConfigureAwait(false);
+                    MarkSynced(circleId, member);
                 }
 
                 return true;

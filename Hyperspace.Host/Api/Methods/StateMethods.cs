@@ -76,7 +76,8 @@ internal static class StateMethods
             ApiResults.From(session.Budget),
             session.StartedAt,
             session.EndedAt,
-            session.Trace.Count
+            session.Trace.Count,
+            session.Trace is [.., var last] ? last.StartedAt : session.StartedAt
         );
 
     /// <summary>Returns a session's current state.</summary>

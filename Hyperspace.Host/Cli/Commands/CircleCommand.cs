@@ -89,12 +89,12 @@ internal static class CircleCommand
             {
                 using var client = ApiClient.ForDataDirectory(dataDirectory);
                 var circle = await JoinAsync(client, ticket, cancellationToken);
-                await Console.Error.WriteLineAsync($"Joined circle '{circle.Name}' as a {circle.Role}.");
+                Print.Notices($"Joined circle '{circle.Name}' as a {circle.Role}.");
             }
         }
         catch (CommandException e)
         {
-            await Console.Error.WriteLineAsync($"Failed to join the circle in {TicketVariable}: {Print.EscapeLine(e.Message)}");
+            Print.Notices($"Failed to join the circle in {TicketVariable}: {Print.EscapeLine(e.Message)}");
         }
     }
 
@@ -192,11 +192,9 @@ internal static class CircleCommand
         Print.Notices(circles.SelectMany(circle => circle.Problems));
     }
 
-    private static void PrintMembers(IReadOnlyList<CircleMember> members)
-    {
-        var namesakes = members.ToLookup(member => member.DisplayName, StringComparer.OrdinalIgnoreCase);
+    private static void PrintMembers(IReadOnlyList<CircleMember> members) =>
         new Table<CircleMember>()
-            .Label("NAME", member => namesakes[member.DisplayName].Count() > 1 ? $"{member.DisplayName} ({member.PeerId})" : member.DisplayName)
+            .Label("NAME", member => member.DisplayName)
             .Label("ROLE", member => member.Role)
             .Label("STATUS", member => member.Status)
             .Label("LAST SYNC", member => member.LastSync)
@@ -205,7 +203,6 @@ internal static class CircleCommand
             .Optional("VERSION", member => member.Version)
             .Optional("PEER ID", member => member.PeerId)
             .Print(members);
-    }
 
     private static void PrintTickets(IReadOnlyList<OpenTicket> tickets) =>
         new Table<OpenTicket>("The circle has no open tickets.")

@@ -134,7 +134,7 @@ internal static class ImportCommand
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                Console.Error.WriteLine($"Skipped {file.FullName}: {e.Message}");
+                Print.Notices($"Skipped {file.FullName}: {e.Message}");
                 continue;
             }
 
@@ -188,7 +188,7 @@ internal static class ImportCommand
         }
         catch (CommandException e) when (e.Code is not null)
         {
-            await Console.Error.WriteLineAsync($"Skipped a run: {Print.EscapeLine(e.Message)}");
+            Print.Notices($"Skipped a run: {Print.EscapeLine(e.Message)}");
             return null;
         }
     }
@@ -223,7 +223,7 @@ internal static class ImportCommand
     {
         if (Console.IsInputRedirected)
         {
-            Console.Out.WriteLine("Cannot ask for confirmation because standard input is not a terminal. Pass --yes to import.");
+            Print.Lines("Cannot ask for confirmation because standard input is not a terminal. Pass --yes to import.");
             return false;
         }
 

@@ -46,23 +46,23 @@ internal static partial class ImportPreview
         foreach (var run in runs)
         {
             var shared = run.Preview.Run;
-            Console.Out.WriteLine($"{run.TaskType}, reward {shared.Reward}: {FormatLine(shared.Input, maxLength)}");
+            Print.Lines($"{run.TaskType}, reward {shared.Reward}: {FormatLine(shared.Input, maxLength)}");
             foreach (var step in shared.Steps)
             {
                 var output = FormatLine(step.Ok ? step.Output : step.Error, maxLength);
-                Console.Out.WriteLine($"  {(step.Ok ? '✔' : '✘')} {FormatLine(step.Name, maxLength)} {FormatLine(step.Input, maxLength)} → {output}");
+                Print.Lines($"  {(step.Ok ? '✔' : '✘')} {FormatLine(step.Name, maxLength)} {FormatLine(step.Input, maxLength)} → {output}");
             }
 
-            Console.Out.WriteLine($"  = {FormatLine(shared.Output, maxLength)}");
+            Print.Lines($"  = {FormatLine(shared.Output, maxLength)}");
             var project = run.Project is null ? "" : $", with the project name '{run.Project}'";
-            Console.Out.WriteLine($"  For {LessonFormatter.DescribeAudience(run.Preview.Audience)}{project}.");
+            Print.Lines($"  For {LessonFormatter.DescribeAudience(run.Preview.Audience)}{project}.");
         }
     }
 
     /// <summary>Prints the number of runs found, the redactions, and the audiences.</summary>
     public static void PrintSummary(IReadOnlyList<PreviewedRun> runs, FoundRuns found)
     {
-        Console.Out.WriteLine(
+        Print.Lines(
             $"Found {runs.Count} runs in {found.Files} transcripts. "
                 + $"Skipped {found.AlreadyImported} runs that were already recorded and {found.SkippedLines} unreadable lines."
         );
@@ -73,7 +73,7 @@ internal static partial class ImportPreview
             .ToList();
         if (redactions.Count > 0)
         {
-            Console.Out.WriteLine($"Redacted: {string.Join(", ", redactions)}.");
+            Print.Lines($"Redacted: {string.Join(", ", redactions)}.");
         }
 
         if (runs.Count > 0)
@@ -81,7 +81,7 @@ internal static partial class ImportPreview
             var audiences = runs.CountBy(run => LessonFormatter.DescribeAudience(run.Preview.Audience)).Select(to => $"{to.Key} ({to.Value} runs)");
             var hasOutlines = runs.Any(run => run.Preview.Outline is not null);
             var outlines = hasOutlines ? " The public receives an outline of each run, without its text or task type." : "";
-            Console.Out.WriteLine($"Audience of the runs: {string.Join(", ", audiences)}.{outlines}");
+            Print.Lines($"Audience of the runs: {string.Join(", ", audiences)}.{outlines}");
         }
     }
 

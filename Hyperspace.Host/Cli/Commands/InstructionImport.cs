@@ -48,7 +48,7 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
             var isShared = circle is not (Private or "public") && (audience ?? circle) == circle;
             if (!isShared && audience != Private)
             {
-                await Console.Error.WriteLineAsync(
+                Print.Notices(
                     $"The instructions in {project.Key} stay private: only the project's circle can receive them. See 'hyperspace circle use'."
                 );
             }
@@ -90,11 +90,11 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
     {
         foreach (var file in Added.GroupBy(lesson => $"{lesson.Source}, for {LessonFormatter.DescribeAudience(lesson.Audience)}:"))
         {
-            Console.Out.WriteLine(string.Join("\n  + ", file.Select(lesson => lesson.Text).Prepend(file.Key)));
+            Print.Lines(string.Join("\n  + ", file.Select(lesson => lesson.Text).Prepend(file.Key)));
         }
 
         Console.Out.Write(string.Concat(Removed.Select(lesson => $"  - ({lesson.Source}, {lesson.Audience}) {lesson.Text}\n")));
-        Console.Out.WriteLine(
+        Print.Lines(
             $"Lessons in {Print.EscapeLine(Root)}: {Added.Count} to add, {Removed.Count} to remove, {Unchanged} unchanged or deleted by you. "
                 + $"Skipped {Skipped} diagrams and long examples."
         );
@@ -115,7 +115,7 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
             catch (CommandException e) when (e.Code == ErrorCodes.OperationDenied)
             {
                 // A passage that an admin took down must not block the rest of its file.
-                await Console.Error.WriteLineAsync($"Skipped '{Print.Shorten(lesson.Text)}'. {e.Message}");
+                Print.Notices($"Skipped '{Print.Shorten(lesson.Text)}'. {e.Message}");
                 refused++;
             }
         }
@@ -160,7 +160,7 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
             }
             catch (Exception e) when (InstructionFile.IsUnreadable(e))
             {
-                await Console.Error.WriteLineAsync(Print.EscapeLine($"Skipped {file.FullName}: {e.Message}"));
+                Print.Notices(Print.EscapeLine($"Skipped {file.FullName}: {e.Message}"));
             }
         }
 
@@ -185,7 +185,7 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
         );
         if (!log.IsSharing && removed.RemoveAll(old => old.Audience != Private) is > 0 and var kept)
         {
-            await Console.Error.WriteLineAsync($"{kept} shared lessons are no longer in their files. To retract them, pass --share.");
+            Print.Notices($"{kept} shared lessons are no longer in their files. To retract them, pass --share.");
         }
 
         return new(files.Key, circle, added, removed, wanted.Count - added.Count, skipped);

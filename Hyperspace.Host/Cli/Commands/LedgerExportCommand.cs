@@ -23,7 +23,7 @@ internal static partial class LedgerExportCommand
                 await using var output = new StreamWriter(Console.OpenStandardOutput());
                 if (await WriteAsync(after => cli.Api.CallAsync(new LedgerLines(after), cli.Token), output, cli.IsJson))
                 {
-                    await Console.Error.WriteLineAsync($"{Compacted} To keep entries longer, start the peer with a higher --ledger-retention.");
+                    Print.Notices($"{Compacted} To keep entries longer, start the peer with a higher --ledger-retention.");
                 }
             }
             catch (Exception e) when (e is CommandException or IOException)

@@ -166,10 +166,10 @@ internal static class LessonFormatter
     }
 
     /// <summary>Returns a lesson's author, date, project, tag and evidence as unescaped phrases. A phrase that does not apply is null.</summary>
-    public static IEnumerable<string?> Describe(Lesson lesson) =>
+    public static IEnumerable<string?> Describe(Lesson lesson, bool isForFile = false) =>
         [
             NameAuthor(lesson.Author, lesson.AuthorName),
-            FormatDate(lesson.CreatedAt),
+            isForFile ? FormatDate(lesson.CreatedAt) : FormatAge(lesson.CreatedAt),
             lesson.Project is null ? null : $"project {lesson.Project}",
             lesson.TaskType == "general" ? null : $"tag {lesson.TaskType}",
             lesson.Generated ? "generated from runs" : null,
@@ -220,7 +220,7 @@ internal static class LessonFormatter
         var project = item.Project is null ? null : $"project {item.Project}";
         var origin = item.Lesson is { } lesson
             ? DescribeWithAudience(lesson)
-            : [$"{item.Kind} by {NameAuthor(item.Author, item.AuthorName)}", FormatDate(item.CreatedAt), OutsideText.GetLabel(item.Origin), project];
+            : [$"{item.Kind} by {NameAuthor(item.Author, item.AuthorName)}", FormatAge(item.CreatedAt), OutsideText.GetLabel(item.Origin), project];
         return FormatItem(
             item.ShortId,
             item.Text,
@@ -269,6 +269,8 @@ internal static class LessonFormatter
 
     // All peer IDs share a prefix, so the end identifies the peer.
     private static string NameAuthor(string peerId, string? name) => name ?? $"peer …{peerId[^Math.Min(peerId.Length, ShortPeerIdLength)..]}";
+
+    private static string FormatAge(DateTimeOffset time) => Console.IsOutputRedirected ? FormatDate(time) : Print.Format(time);
 
     private static string FormatDate(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
 }

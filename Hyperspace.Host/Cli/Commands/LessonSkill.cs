@@ -56,7 +56,8 @@ internal static partial class LessonSkill
         foreach (var lesson in lessons)
         {
             var line =
-                $"- {Print.EscapeLine(lesson.Text)} ({LessonFormatter.Join(LessonFormatter.Describe(lesson).Prepend(LessonFormatter.Shorten(lesson.Id)))})\n";
+                $"- {Print.EscapeLine(lesson.Text)} "
+                + $"({LessonFormatter.Join(LessonFormatter.Describe(lesson, isForFile: true).Prepend(LessonFormatter.Shorten(lesson.Id)))})\n";
             if (tokens <= MaxInlineTokens && !ExpandedSyntax().IsMatch(line) && (tokens += TokenCounter.Count(line)) <= MaxInlineTokens)
             {
                 inline.Append(line);

@@ -197,7 +197,7 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
             ? ["No tools are offered yet. Use --tool to select the tools that other peers may call:", .. available.Select(name => $"  {name}")]
             : [.. result.ToolIds.Select(id => ToolsCommand.FormatOffer(id, given.Price, result.Audience)), result.Access];
         lines.AddRange(result.Withdrawn.Select(id => $"Removed {id}. To keep offering this tool, import the server again and name the tool with --tool."));
-        lines.ForEach(line => Console.Out.WriteLine(Print.EscapeLine(line)));
+        lines.ForEach(line => Print.Lines(Print.EscapeLine(line)));
         Print.Notices([.. result.Skipped, result.Warning is null ? null : $"Warning: {result.Warning}"]);
     }
 

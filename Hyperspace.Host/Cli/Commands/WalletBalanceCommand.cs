@@ -23,7 +23,7 @@ internal static class WalletBalanceCommand
 
     private static void PrintSummary(WalletSummary wallet, bool isRunning)
     {
-        Console.Out.WriteLine($"Wallet {wallet.Address}");
+        Print.Lines($"Wallet {wallet.Address}");
         foreach (var chain in wallet.Chains)
         {
             Console.Out.WriteLine();
@@ -41,11 +41,11 @@ internal static class WalletBalanceCommand
 
         if (wallet.Chains.Count == 0)
         {
-            Console.Out.WriteLine("No chain is configured. To pay in USDC, run 'hyperspace wallet fund'. To get paid, run 'hyperspace wallet payout ADDRESS'.");
+            Print.Lines("No chain is configured. To pay in USDC, run 'hyperspace wallet fund'. To get paid, run 'hyperspace wallet payout ADDRESS'.");
         }
         else if (!isRunning)
         {
-            Console.Out.WriteLine($"{Environment.NewLine}The peer is stopped. Start it to see deposits and earnings.");
+            Print.Lines($"{Environment.NewLine}The peer is stopped. Start it to see deposits and earnings.");
         }
     }
 

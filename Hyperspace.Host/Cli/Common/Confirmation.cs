@@ -22,7 +22,7 @@ internal static class Confirmation
     /// <summary>Asks a question on the terminal, and returns whether the user agrees.</summary>
     public static async Task<bool> AskAsync(string question, CancellationToken cancellationToken)
     {
-        await Console.Error.WriteAsync($"{question} [y/N] ");
+        await Console.Error.WriteAsync(TextLayout.Wrap($"{question} [y/N]", Print.Width) + " ");
 
         // Console reads ignore cancellation. Read on another thread, so that Ctrl-C exits immediately.
         var answer = await Task.Run(Console.ReadLine, cancellationToken).WaitAsync(cancellationToken);

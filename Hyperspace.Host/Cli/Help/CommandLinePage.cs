@@ -14,6 +14,12 @@ internal static class CommandLinePage
         The exit code is 0 for success, 1 for a failure, 2 for a usage error, and 3 if a task waits for an answer. Errors go to stderr. With `--json`, they go
         to stdout as `{"error":{"code":…,"message":…}}`. Without a terminal, a command that needs confirmation changes nothing unless you pass `--yes`.
 
+        On a terminal, listings fit its width, and show names, short IDs and relative times. Redirected listings have every column and uncut text.
+        Scripts should use `--json`, which has every field.
+
+        Commands accept the names and short IDs that they print. A tool's name means your own tool, or else a member's. `MEMBER/NAME` selects the member.
+        An ambiguous name lists the candidates. A stranger's ID is always printed and passed whole, because anyone can generate an ID with a given prefix.
+
         Every command accepts these options:
         """;
 

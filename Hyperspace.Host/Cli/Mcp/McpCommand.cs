@@ -32,7 +32,8 @@ internal static class McpCommand
         }.Runs(async cli =>
         {
             var maxSpend = ParseBudget(cli.Get(budget));
-            var id = cli.Get(run) ?? Environment.GetEnvironmentVariable("HYPERSPACE_RUN") ?? AgentRunCache.NewId();
+            var sharedId = cli.Get(run) ?? Environment.GetEnvironmentVariable("HYPERSPACE_RUN");
+            var id = sharedId ?? AgentRunCache.NewId();
             using var peer = new McpForwarder(cli.Data, id, maxSpend, cli.Get(pin)!, (data, token) =>
                 BackgroundPeer.StartAsync(data, [], isAutomatic: true, token)
             );
@@ -42,7 +43,19 @@ internal static class McpCommand
             _ = BackgroundPeer.SuperviseAsync(cli.Data, cli.Token);
             using var input = new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false));
             await using var output = Console.OpenStandardOutput();
-            await new McpStdioProxy(input, output, peer, RealTime.Clock).RunAsync(cli.Token);
+            try
+            {
+                // Console reads ignore cancellation, and most clients end this process with a signal.
+                await new McpStdioProxy(input, output, peer, RealTime.Clock).RunAsync(cli.Token).WaitAsync(cli.Token);
+            }
+            finally
+            {
+                // Other processes may continue a shared run.
+                if (sharedId is null)
+                {
+                    await peer.CloseRunAsync();
+                }
+            }
         });
     }
 

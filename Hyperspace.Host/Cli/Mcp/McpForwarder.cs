@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.ServerSentEvents;
+using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
@@ -37,6 +38,7 @@ internal sealed class McpForwarder(
     private const int MaxAttempts = 3;
     private const string RevisionMember = "io.modelcontextprotocol/protocolVersion";
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly HttpClient _http = LocalConnection.CreateHttpClient(dataDirectory, Timeout.InfiniteTimeSpan);
@@ -80,7 +82,7 @@ internal sealed class McpForwarder(
             var peer = await FindOrStartPeerAsync(failed, cancellationToken);
             try
             {
-                await SendOnceAsync(peer, message, GetHeaders(message, method, revision, callId), receive, cancellationToken);
+                await SendOnceAsync(peer, message, GetRunHeaders().Concat(GetHeaders(message, method, revision, callId)), receive, cancellationToken);
                 return;
             }
             catch (Exception failure) when (failure is HttpRequestException or IOException)
@@ -99,6 +101,27 @@ internal sealed class McpForwarder(
         }
     }
 
+    /// <summary>Reports that the agent has exited, so that the peer ends the run's session. Never starts a peer.</summary>
+    public async Task CloseRunAsync()
+    {
+        if (_peer is not { } peer)
+        {
+            return;
+        }
+
+        using var timeout = new CancellationTokenSource(CloseTimeout, RealTime.Clock);
+        using var request = CreateRequest(HttpMethod.Delete, peer, McpEndpoint.RunPath, GetRunHeaders());
+        try
+        {
+            using var response = await _http.SendAsync(request, timeout.Token);
+            response.EnsureSuccessStatusCode();
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException or SocketException or OperationCanceledException)
+        {
+            await Console.Error.WriteLineAsync($"The peer did not confirm the end of the agent's session: {e.Message}");
+        }
+    }
+
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
 
@@ -113,16 +136,9 @@ internal sealed class McpForwarder(
         CancellationToken cancellationToken
     )
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(peer.Url, "mcp"))
-        {
-            Content = new StringContent(message.ToJsonString(JsonText.Plain), Encoding.UTF8, "application/json"),
-        };
-        request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", peer.Token);
+        using var request = CreateRequest(HttpMethod.Post, peer, "mcp", headers);
+        request.Content = new StringContent(message.ToJsonString(JsonText.Plain), Encoding.UTF8, "application/json");
         request.Headers.Accept.ParseAdd("application/json, text/event-stream");
-        foreach (var (name, value) in headers)
-        {
-            request.Headers.TryAddWithoutValidation(name, value);
-        }
 
         using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
         if (response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.ServiceUnavailable)
@@ -150,10 +166,21 @@ internal sealed class McpForwarder(
         }
     }
 
-    private IEnumerable<(string Name, string Value)> GetHeaders(JsonObject message, string method, string? revision, string callId)
+    private static HttpRequestMessage CreateRequest(HttpMethod method, PeerLocation peer, string path, IEnumerable<(string, string)> headers)
+    {
+        var request = new HttpRequestMessage(method, new Uri(peer.Url, path));
+        request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", peer.Token);
+        foreach (var (name, value) in headers)
+        {
+            request.Headers.TryAddWithoutValidation(name, value);
+        }
+
+        return request;
+    }
+
+    private IEnumerable<(string Name, string Value)> GetRunHeaders()
     {
         yield return (McpEndpoint.RunHeader, runId);
-        yield return (McpEndpoint.CallHeader, callId);
         if (budget is { } maxSpend)
         {
             yield return (McpEndpoint.BudgetHeader, maxSpend.ToString(CultureInfo.InvariantCulture));
@@ -173,7 +200,11 @@ internal sealed class McpForwarder(
         {
             yield return (McpEndpoint.PinHeader, string.Join(',', pins));
         }
+    }
 
+    private static IEnumerable<(string Name, string Value)> GetHeaders(JsonObject message, string method, string? revision, string callId)
+    {
+        yield return (McpEndpoint.CallHeader, callId);
         if (GetRequestRevision(message) is { } requestRevision)
         {
             var parameters = message["params"]!;

@@ -48,19 +48,19 @@ internal static class DoctorCommand
     {
         foreach (var finding in diagnosis.Findings)
         {
-            Console.Out.WriteLine($"{finding.Severity, -8} {finding.Part}: {Print.EscapeLine(finding.Problem)}");
-            Console.Out.WriteLine($"{"", -8} {Print.EscapeLine(finding.Remedy)}");
+            Print.Lines($"{finding.Severity, -8} {finding.Part}: {Print.EscapeLine(finding.Problem)}");
+            Print.Lines($"{"", -8} {Print.EscapeLine(finding.Remedy)}");
         }
 
         var healthy = diagnosis.Checked.Except(diagnosis.Findings.Select(finding => finding.Part)).ToList();
         if (healthy.Count > 0)
         {
-            Console.Out.WriteLine($"{"healthy", -8} {string.Join(", ", healthy)}");
+            Print.Lines($"{"healthy", -8} {string.Join(", ", healthy)}");
         }
 
         if (diagnosis.Disk is { } disk)
         {
-            Console.Out.WriteLine($"{"disk", -8} {StorageReport.Describe(disk)}");
+            Print.Lines($"{"disk", -8} {StorageReport.Describe(disk)}");
         }
     }
 }

@@ -145,6 +145,24 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
         }
     }
 
+    /// <summary>Ends the session of an agent that has exited, unless a call or a delegated task still holds part of its budget.</summary>
+    public async Task CloseAsync()
+    {
+        await _gate.WaitAsync();
+        try
+        {
+            if (await FindLastSessionAsync(CancellationToken.None) is { Status: "active", Budget.Reserved: 0 } session)
+            {
+                await api.CallAsync(new StateEnd(session.Id), CancellationToken.None);
+                _sessionId = null;
+            }
+        }
+        finally
+        {
+            _gate.Release();
+        }
+    }
+
     /// <summary>Caches a tool that was returned to the agent, so that the agent can later refer to the tool by name instead of by its full ID.</summary>
     public void AddDiscoveredTool(Tool tool) => Put(_discoveredTools, tool.Id, tool);
 

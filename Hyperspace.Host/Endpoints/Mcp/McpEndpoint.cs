@@ -36,6 +36,9 @@ internal static class McpEndpoint
     /// </summary>
     public const string PinHeader = "Hyperspace-Pin";
 
+    /// <summary>The path to which a client sends DELETE, with its run's headers, when its agent exits.</summary>
+    public const string RunPath = "/mcp/run";
+
     private const int MaxPinCharacters = 8192;
 
     public static IServiceCollection AddMcpEndpoint(this IServiceCollection services)
@@ -72,6 +75,7 @@ internal static class McpEndpoint
     public static void MapMcpEndpoint(this WebApplication app)
     {
         var requests = app.Services.GetRequiredService<CanceledRequests>();
+        app.MapDelete(RunPath, CloseRunAsync);
         app.MapMcp("/mcp")
             .AddEndpointFilter(
                 async (call, next) =>
@@ -93,9 +97,7 @@ internal static class McpEndpoint
             services.GetRequiredService<CachedTools>(),
             services.GetRequiredService<ToolLessons>(),
             GetHeader(context, RunHeader),
-            decimal.TryParse(GetHeader(context, BudgetHeader), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var budget)
-                ? budget
-                : AgentRunCache.DefaultBudget,
+            GetBudget(context),
             GetHeader(context, CallHeader),
             GetHeader(context, RequestScope.FolderHeader, MaxPinCharacters) is { } folder ? Uri.UnescapeDataString(folder) : null
         )
@@ -122,11 +124,30 @@ internal static class McpEndpoint
         {
             ListPromptsHandler = (_, ct) => playbooks.ListAsync(ct),
             GetPromptHandler = (request, ct) => playbooks.GetAsync(request.Params!, ct),
-            ListResourcesHandler = (_, ct) => traces.ListAsync(ct),
+            ListResourcesHandler = (_, _) => ValueTask.FromResult(traces.List()),
             ListResourceTemplatesHandler = (_, _) => ValueTask.FromResult(SessionTraceResources.ListTemplates()),
             ReadResourceHandler = (request, ct) => traces.ReadAsync(request.Params!.Uri, ct),
         };
     }
+
+    private static async Task CloseRunAsync(HttpContext context)
+    {
+        if (GetHeader(context, RunHeader) is not { } id)
+        {
+            context.Response.StatusCode = StatusCodes.Status400BadRequest;
+            await context.Response.WriteAsync($"The {RunHeader} header is missing.");
+            return;
+        }
+
+        var scope = context.RequestServices.GetRequiredService<IPeerDirectory>().GetRequestScope();
+        await context.RequestServices.GetRequiredService<AgentRunCache>().GetOrCreate(id, GetBudget(context), scope.Partition).CloseAsync();
+        context.Response.StatusCode = StatusCodes.Status204NoContent;
+    }
+
+    private static decimal GetBudget(HttpContext context) =>
+        decimal.TryParse(GetHeader(context, BudgetHeader), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var budget)
+            ? budget
+            : AgentRunCache.DefaultBudget;
 
     // A stateless server has no session ID, so the headers that a client sends with every request identify it.
     private static string IdentifyClient(HttpContext context) =>

@@ -15,24 +15,24 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal sealed class SessionTraceResources(AgentCaller caller, IHyperspaceApi api, OutsideText outside)
 {
     private const string UriPrefix = "hyperspace://session/";
+    private const string Current = "current";
     private const string JsonMediaType = "application/json";
 
-    /// <summary>Handles <c>resources/list</c> by returning the session of the current task.</summary>
-    public async ValueTask<ListResourcesResult> ListAsync(CancellationToken cancellationToken)
+    /// <summary>Handles <c>resources/list</c> without beginning a session, because clients list resources whenever they connect.</summary>
+    public ListResourcesResult List()
     {
-        if (caller.RunId is not { } id)
+        if (caller.RunId is null)
         {
             return new ListResourcesResult { Resources = [] };
         }
 
-        var session = await caller.Runs.GetOrCreate(id, caller.Budget, caller.Scope.Partition).GetSessionIdAsync(cancellationToken);
         return new ListResourcesResult
         {
             Resources =
             [
                 new Resource
                 {
-                    Uri = UriPrefix + session,
+                    Uri = UriPrefix + Current,
                     Name = "This task's calls",
                     MimeType = JsonMediaType,
                 },
@@ -67,7 +67,7 @@ internal sealed class SessionTraceResources(AgentCaller caller, IHyperspaceApi a
         try
         {
             var session = uri.StartsWith(UriPrefix, StringComparison.Ordinal)
-                ? await api.CallAsync(new StateGet(uri[UriPrefix.Length..]), cancellationToken)
+                ? await api.CallAsync(new StateGet(await GetSessionIdAsync(uri[UriPrefix.Length..], cancellationToken)), cancellationToken)
                 : throw new HyperspaceException(
                     $"Resource '{uri}' not found. Read a session as {UriPrefix}ID, or a link from one of your recent tool calls. "
                         + "A link is unreadable if its server did not return the contents in time, or if they exceed the size limit of a result."
@@ -94,4 +94,9 @@ internal sealed class SessionTraceResources(AgentCaller caller, IHyperspaceApi a
             throw new McpProtocolException(e.Message, missing ? McpErrorCode.InvalidParams : McpErrorCode.InternalError) { Data = { ["uri"] = uri } };
         }
     }
+
+    private async Task<string> GetSessionIdAsync(string name, CancellationToken cancellationToken) =>
+        name == Current && caller.RunId is { } run
+            ? await caller.Runs.GetOrCreate(run, caller.Budget, caller.Scope.Partition).GetSessionIdAsync(cancellationToken)
+            : name;
 }

@@ -1,8 +1,16 @@
-import type { Session } from '../../../sdk/typescript/src/api'
+import type { ListedSession, Session } from '../../../sdk/typescript/src/api'
 import { useQuery } from '../data'
 import { duration, number, pretty, time, toolName } from '../format'
 import { QueryResult, Bar, Card, Empty, Money, Status, When } from '../components'
 import { peer } from '../peer'
+
+const idleAfterMs = 15 * 60_000
+
+/** An agent that crashes or is killed never ends its session. */
+function statusOf({ status, budget }: Session | ListedSession, lastUsedAt: string): string {
+  const isIdle = status === 'active' && budget.reserved === 0 && Date.now() - Date.parse(lastUsedAt) > idleAfterMs
+  return isIdle ? 'idle' : status
+}
 
 export function Sessions({ rest: [selected] }: { rest: string[] }) {
   const sessions = useQuery(() => peer.state.list({ limit: 50 }), 0, 5000)
@@ -37,7 +45,7 @@ export function Sessions({ rest: [selected] }: { rest: string[] }) {
                           <When at={s.startedAt} />
                         </td>
                         <td data-name="Status">
-                          <Status of={s.status} />
+                          <Status of={statusOf(s, s.lastUsedAt)} />
                         </td>
                         <td class="number" data-name="Steps">{number(s.steps)}</td>
                         <td class="number spending" data-name="Spent" data-used={s.budget.spent + s.budget.reserved > 0}>
@@ -62,7 +70,7 @@ export function Sessions({ rest: [selected] }: { rest: string[] }) {
 function Trace({ id }: { id: string }) {
   const session = useQuery(() => peer.state.get({ sessionId: id }), id, 3000, s => s.status !== 'active')
   return (
-    <Card title={session.data?.agentId ?? 'Session'} note={session.data && <Status of={session.data.status} />}>
+    <Card title={session.data?.agentId ?? 'Session'} note={session.data && <Status of={statusOf(session.data, (session.data.trace.at(-1) ?? session.data).startedAt)} />}>
       <QueryResult of={session}>{s => <Steps session={s} />}</QueryResult>
     </Card>
   )

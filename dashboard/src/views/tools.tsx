@@ -10,6 +10,7 @@ type Change = { kind: 'offer' } | { kind: 'price' | 'remove'; tool: Tool }
 
 const days = 14
 const maxCalls = 200
+const maxTeamTools = 20
 const msPerDay = 86_400_000
 
 export function Tools() {
@@ -57,6 +58,7 @@ export function Tools() {
           }
         </QueryResult>
       </Card>
+      <TeamTools />
       <Callers calls={calls} />
       <Models income={income.data} />
       {hasEarned && (
@@ -79,10 +81,7 @@ function Row({ tool, income, setChange }: { tool: Tool; income: Income[] | undef
         <b>{tool.name}</b> {tool.audience && <Audience of={tool.audience} />}
         <p>{tool.description}</p>
       </td>
-      <td class="number" data-name="Price">
-        {tool.price === 0 ? 'free' : <Money of={tool.price} currency={tool.currency} />}
-        {tool.perTokens > 0 && <small> per {number(tool.perTokens)} tokens</small>}
-      </td>
+      <PriceCell tool={tool} />
       {income && <td class="number" data-name="Calls sold">{number(income.reduce((sum, i) => sum + i.calls, 0))}</td>}
       {income && <td class="number" data-name="Earned">{income.length === 0 ? '–' : income.map(i => <Money key={i.currency} of={i.amount} currency={i.currency} />)}</td>}
       <td class="actions">
@@ -94,6 +93,62 @@ function Row({ tool, income, setChange }: { tool: Tool; income: Income[] | undef
         </button>
       </td>
     </tr>
+  )
+}
+
+const PriceCell = ({ tool }: { tool: Tool }) => (
+  <td class="number" data-name="Price">
+    {tool.price === 0 ? 'free' : <Money of={tool.price} currency={tool.currency} />}
+    {tool.perTokens > 0 && <small> per {number(tool.perTokens)} tokens</small>}
+  </td>
+)
+
+/** The tools of circle members. They are filtered here, because tool.discover would query the network and approve their prices. */
+function TeamTools() {
+  const tools = useQuery(async () => (await peer.tool.list({ includeCircles: true })).filter(tool => tool.trust === 'circle'), 0, 5000)
+  const [query, setQuery] = useState('')
+  const words = query.toLowerCase().split(/\s+/)
+  const matches = tools.data?.filter(tool => {
+    const text = [tool.name, tool.description, tool.providerName, ...tool.capabilities].join(' ').toLowerCase()
+    return words.every(word => text.includes(word))
+  }) ?? []
+  return (
+    <Card title="Teammates’ tools" note={matches.length > maxTeamTools && <small class="muted">first {maxTeamTools} of {number(matches.length)}</small>}>
+      {!!tools.data?.length && (
+        <div class="search" role="search">
+          <input type="search" aria-label="Search tools" placeholder="Search by name, description or teammate" value={query} onInput={e => setQuery(e.currentTarget.value)} />
+        </div>
+      )}
+      <QueryResult of={tools}>
+        {all =>
+          matches.length === 0 ? (
+            <Empty title={all.length === 0 ? 'No teammate offers a tool' : 'No matching tools'}>To search the whole network, run <code>hyperspace discover</code>.</Empty>
+          ) : (
+            <table class="tools stack">
+              <thead>
+                <tr>
+                  <th>Tool</th>
+                  <th>From</th>
+                  <th class="number">Price</th>
+                </tr>
+              </thead>
+              <tbody>
+                {matches.slice(0, maxTeamTools).map(tool => (
+                  <tr key={tool.id}>
+                    <td>
+                      <b>{tool.name}</b> <Audience of={tool.audience} />
+                      <p>{tool.description}</p>
+                    </td>
+                    <td data-name="From"><Peer id={tool.provider} /></td>
+                    <PriceCell tool={tool} />
+                  </tr>
+                ))}
+              </tbody>
+            </table>
+          )
+        }
+      </QueryResult>
+    </Card>
   )
 }
 
