@@ -188,7 +188,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             // Ended sessions are rarely read, and an agent that begins thousands would otherwise keep them all in memory.
             if (evt is SessionEvents.Ended)
                 PassivateIfIdle();
-            else if (_snapshotSchedule.IsDue(_state!.Trace.Count))
+            else if (_snapshotSchedule.IsDue(_state!.Trace.Count + _state.Meters.Count))
                 TakeSnapshot();
         });
     }
@@ -198,14 +198,18 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         _snapshotSchedule.RecordEvent(1);
         if (written is SessionEvents.AmountReserved reserved && _deferredReservations.Remove(reserved.ReservationId))
             return;
+        if (written is SessionEvents.Committed { Step.Cost.IsZero: false } committed && !IsOwnModelRequest(committed))
+            Context.System.Report(new MoneySpent(committed.Step.Cost));
         _state = SessionState.Apply(_state, written);
         if (LastSequenceNr == 1)
             SetReceiveTimeout(_options.IdleTimeout);
         if (written is SessionEvents.AmountReserved reservation)
             WatchPayment(reservation);
-        if (written is SessionEvents.Committed { Step.Cost.IsZero: false } committed)
-            Context.System.Report(new MoneySpent(committed.Step.Cost));
     }
+
+    // A request to this peer's own model counts against the budget, but pays nobody.
+    private bool IsOwnModelRequest(SessionEvents.Committed committed) =>
+        _state!.Open[committed.ReservationId] is { Operation: SessionCommands.ModelOperation, ChannelKey: null };
 
     /// <summary>
     /// Saves a snapshot. An operation that costs nothing is normally not journaled until it ends, but the snapshot includes such operations while they are
@@ -259,6 +263,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         command switch
         {
             SessionCommands.Reserve reserve => new Reserved(reserve.SessionId, reserve.ReservationId, reserve.Amount, state.Remaining),
+            SessionCommands.ReportUsage usage => state.GetAllowance(usage.MeterId),
             SessionCommands.Begin or SessionCommands.Get or SessionCommands.End => state.View(withTrace: true),
             _ => state.View(withTrace: false),
         };

@@ -12,7 +12,14 @@ internal interface ISessionEvent;
 internal static class SessionEvents
 {
     /// <summary>The session was created.</summary>
-    public sealed record Begun(SessionId Id, string? AgentId, Amount Max, string? Context, DateTimeOffset At, Audience? Owner = null) : ISessionEvent;
+    public sealed record Begun(SessionId Id, string? AgentId, Amount Max, string? Context, DateTimeOffset At, Audience? Owner = null) : ISessionEvent
+    {
+        /// <summary>The token limit, or null if there is none.</summary>
+        public long? MaxTokens { get; init; }
+    }
+
+    /// <summary>A meter of outside usage reached new totals.</summary>
+    public sealed record UsageReported(string MeterId, Amount Cost, long Tokens) : ISessionEvent;
 
     /// <summary>Part of the budget was reserved for an operation.</summary>
     public sealed record AmountReserved(string ReservationId, Amount Amount, string Operation, string? ChannelKey, string? InputHash, DateTimeOffset At)
@@ -30,6 +37,9 @@ internal static class SessionEvents
 
         /// <summary>The cached result of an operation with an idempotency key, or null if the operation has no key or its result was lost.</summary>
         public KeptAnswer? Answer { get; init; }
+
+        /// <summary>The input and output tokens of a model request.</summary>
+        public long Tokens { get; init; }
     }
 
     /// <summary>An event that records how much of a completed operation's cost was refunded. An amount of zero means that nothing was refunded.</summary>

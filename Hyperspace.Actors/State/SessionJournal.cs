@@ -26,6 +26,7 @@ internal static class SessionJournal
             .Map<SessionEvents.RefundClaimed, RefundClaimedV1>("session-refund-claimed:1")
             .Map<SessionEvents.Released, ReservationReleasedV1>("session-released:1")
             .Map<SessionEvents.Restored, AnswerRestoredV1>("session-restored:1")
+            .Map<SessionEvents.UsageReported, UsageReportedV1>("session-usage-reported:1")
             .Map<SessionEvents.Ended, SessionEndedV1>("session-ended:1")
             .Map<SessionState, SessionSnapshotV1>("session-snapshot:1", ToMessage, ToRecord);
 
@@ -49,6 +50,8 @@ internal static class SessionJournal
                         Step = r.Value.Step,
                     }),
             },
+            Meters = { state.Meters.Values.OrderBy(m => m.MeterId, StringComparer.Ordinal).Select(m => Mapper.Write(m, new UsageReportedV1())) },
+            Tokens = state.Tokens,
             Keyed = { state.IdempotentOperations.OrderBy(k => k.Key, StringComparer.Ordinal).Select(k => Mapper.Write(k.Value, new KeyedOperationV1())) },
         };
 
@@ -57,12 +60,15 @@ internal static class SessionJournal
         var begun = Mapper.Read<SessionEvents.Begun>(message.Begun);
         var open = message.Open.Select(Mapper.Read<SessionEvents.AmountReserved>).ToImmutableDictionary(reservation => reservation.ReservationId);
         var trace = message.Trace.Select((step, index) => Mapper.Read<TraceStep>(step) with { Index = index }).ToImmutableList();
+        var meters = message.Meters.Select(Mapper.Read<SessionEvents.UsageReported>).ToImmutableDictionary(meter => meter.MeterId);
         var zero = Amount.Zero(begun.Max.Currency);
         return new SessionState
         {
             Begun = begun,
             Ended = message.Ended is null ? null : Mapper.Read<SessionEvents.Ended>(message.Ended),
-            Spent = trace.Aggregate(zero, (sum, step) => sum + step.Cost),
+            Spent = trace.Aggregate(zero, (sum, step) => sum + step.Cost) + meters.Values.Aggregate(zero, (sum, meter) => sum + meter.Cost),
+            Meters = meters,
+            Tokens = message.Tokens,
             Reserved = open.Values.Aggregate(zero, (sum, reservation) => sum + reservation.Amount),
             Open = open,
             Completed = [.. message.Completed],

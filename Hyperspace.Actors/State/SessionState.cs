@@ -22,8 +22,8 @@ internal readonly record struct SessionDecision(ISessionEvent? Event, Refusal? R
 
 /// <summary>
 /// The immutable state of a session. <see cref="Decide"/> validates a command without side effects, and <see cref="Apply"/> applies an event without validating
-/// it. The spent and reserved amounts together never exceed the budget. To ensure this, an amount is reserved before each operation, and is afterward either
-/// charged (committed) or released.
+/// it. No operation of the peer exceeds the budget: an amount is reserved before each operation, and is afterward either charged (committed) or released.
+/// Outside costs are reported after they were paid, so they can exceed it.
 /// </summary>
 internal sealed partial record SessionState
 {
@@ -33,8 +33,14 @@ internal sealed partial record SessionState
     /// <summary>The event that ended the session, or null if the session is active.</summary>
     public SessionEvents.Ended? Ended { get; init; }
 
-    /// <summary>The total cost of all committed operations.</summary>
+    /// <summary>The total cost of all committed operations and all meters.</summary>
     public required Amount Spent { get; init; }
+
+    /// <summary>The total tokens of all committed model requests and all meters.</summary>
+    public long Tokens { get; init; }
+
+    /// <summary>The highest totals that each source of outside usage has reported, by meter ID.</summary>
+    public ImmutableDictionary<string, SessionEvents.UsageReported> Meters { get; init; } = ImmutableDictionary<string, SessionEvents.UsageReported>.Empty;
 
     /// <summary>The total amount of the open reservations.</summary>
     public required Amount Reserved { get; init; }
@@ -64,7 +70,7 @@ internal sealed partial record SessionState
     public SessionRateLimitState Guard { get; init; } = SessionRateLimitState.Empty;
 
     /// <summary>The part of the budget that is neither spent nor reserved.</summary>
-    public Amount Remaining => Begun.Max - Spent - Reserved;
+    public Amount Remaining => GetBudgetAfter(Spent + Reserved);
 
     /// <summary>Returns whether a scope may use the session. A task's session is exempt, because the task hands it to workers in other folders.</summary>
     public bool IsUsableIn(ProjectScope scope) => Begun.Owner is null || scope.Includes(Begun.Owner) || TaskCommands.FindOwner(Begun.Id) is not null;
@@ -80,6 +86,7 @@ internal sealed partial record SessionState
             (_, SessionCommands.Commit commit) => state.DecideCommit(commit with { Cost = state.NormalizeCurrency(commit.Cost) }),
             (_, SessionCommands.Release release) => state.DecideRelease(release),
             (_, SessionCommands.RestoreResult restore) => state.DecideRestore(restore),
+            (_, SessionCommands.ReportUsage usage) => state.DecideUsage(usage with { Cost = state.NormalizeCurrency(usage.Cost) }),
             (_, SessionCommands.End end) => state.DecideEnd(end, now),
             _ => SessionDecision.NoChange,
         };
@@ -104,16 +111,8 @@ internal sealed partial record SessionState
                     : state.IdempotentOperations,
                 Guard = state.Guard.RecordStart(reserved.At),
             },
-            (_, SessionEvents.Committed { MayBeRefunded: true } committed) when state.Open[committed.ReservationId].ChannelKey is { } channel => state.Complete(
-                committed.ReservationId,
-                committed.Step,
-                keepKey: true,
-                committed.Answer
-            ) with
-            {
-                Refundable = state.Refundable.Add(committed.ReservationId, (channel, state.Trace.Count)),
-            },
-            (_, SessionEvents.Committed committed) => state.Complete(committed.ReservationId, committed.Step, keepKey: true, committed.Answer),
+            (_, SessionEvents.Committed committed) => state.Commit(committed),
+            (_, SessionEvents.UsageReported usage) => state.AddUsage(usage),
             (_, SessionEvents.RefundClaimed claimed) => state.AwaitRefund(state.IdempotentOperations[claimed.IdempotencyKey]),
             (_, SessionEvents.Refunded refunded) => state.Refund(refunded),
             (_, SessionEvents.Released released) => state.Complete(released.ReservationId, released.Step, released.MayHaveRun, result: null),
@@ -140,13 +139,20 @@ internal sealed partial record SessionState
             ? new SessionEvents.Refunded(payment.RequestId, amount.IsZero ? Amount.Zero(Spent.Currency) : amount)
             : null;
 
+    /// <summary>Returns the totals at which a meter exhausts the budget. Reservations do not count, because they may still be released.</summary>
+    public MeterAllowance GetAllowance(string meterId)
+    {
+        var meter = GetMeter(meterId);
+        return new(GetBudgetAfter(Spent - meter.Cost), Begun.MaxTokens is { } max ? Math.Max(0, max - (Tokens - meter.Tokens)) : null);
+    }
+
     /// <summary>Returns the view of the session that is sent to callers.</summary>
     public SessionView View(bool withTrace) =>
         new(
             Begun.Id,
             Begun.AgentId,
             Ended is null ? SessionStatus.Active : SessionStatus.Ended,
-            new BudgetView(Begun.Max, Spent, Reserved, Remaining),
+            new BudgetView(Begun.Max, Spent, Reserved, Remaining) { Tokens = Tokens, MaxTokens = Begun.MaxTokens },
             Begun.At,
             Ended?.At,
             Begun.Context,
@@ -177,18 +183,17 @@ internal sealed partial record SessionState
             );
         if (begin.Max.MicroUnits > Amount.MaxMicroUnits)
             return new Refusal(ErrorCodes.InvalidAmount, $"The budget exceeds the maximum amount of {Amount.MaxMicroUnits} micro-units. Use a smaller budget.");
-        return SessionLimits.GetByteCount(begin.Context) > SessionLimits.MaxContextBytes
-            ? new Refusal(
+        if (SessionLimits.GetByteCount(begin.Context) > SessionLimits.MaxContextBytes)
+            return new Refusal(
                 ErrorCodes.TooLarge,
                 $"The context exceeds {SessionLimits.MaxContextBytes} bytes. Store large data elsewhere and reference it in the context."
-            )
-            : SessionDecision.FromEvent(
-                new SessionEvents.Begun(begin.SessionId, begin.AgentId, begin.Max, begin.Context, now, begin.Scope.IsUnrestricted ? null : begin.Scope.Audience)
             );
+        Audience? owner = begin.Scope.IsUnrestricted ? null : begin.Scope.Audience;
+        return SessionDecision.FromEvent(new SessionEvents.Begun(begin.SessionId, begin.AgentId, begin.Max, begin.Context, now, owner) { MaxTokens = begin.MaxTokens });
     }
 
     private SessionDecision DecideRepeatedBegin(SessionCommands.Begin begin) =>
-        (begin.AgentId, begin.Max, begin.Context) == (Begun.AgentId, Begun.Max, Begun.Context)
+        (begin.AgentId, begin.Max, begin.MaxTokens, begin.Context) == (Begun.AgentId, Begun.Max, Begun.MaxTokens, Begun.Context)
             ? SessionDecision.NoChange
             : new Refusal(ErrorCodes.Conflict, $"Session '{begin.SessionId}' already exists with a different agent, budget or context. Use another id.");
 
@@ -242,9 +247,8 @@ internal sealed partial record SessionState
                 ErrorCodes.RateLimited,
                 $"The session has reached the maximum of {SessionLimits.MaxOpenReservations} in-flight operations. Wait for some to complete."
             );
-        var (id, amount, operation) = (reserve.ReservationId, reserve.Amount, reserve.Operation);
         return SessionDecision.FromEvent(
-            new SessionEvents.AmountReserved(id, amount, operation, reserve.ChannelKey, reserve.InputHash, now) { IdempotencyKey = reserve.IdempotencyKey }
+            new SessionEvents.AmountReserved(reserve.ReservationId, reserve.Amount, reserve.Operation, reserve.ChannelKey, reserve.InputHash, now) { IdempotencyKey = reserve.IdempotencyKey }
         );
     }
 
@@ -256,15 +260,33 @@ internal sealed partial record SessionState
             return ReservationNotFound(commit.ReservationId);
         if (commit.Cost.Currency != open.Amount.Currency)
             return CurrencyMismatch(commit.Cost);
-        return commit.Cost > open.Amount
-            ? new Refusal(ErrorCodes.BudgetExceeded, $"The operation cost {commit.Cost}, but only {open.Amount} was reserved. Reserve the full price first.")
-            : SessionDecision.FromEvent(
-                new SessionEvents.Committed(commit.ReservationId, ToTraceStep(commit.Step, commit.Cost))
-                {
-                    MayBeRefunded = commit.MayBeRefunded && open.ChannelKey is not null,
-                    Answer = open.IdempotencyKey is null ? null : LimitResultSize(commit.Result),
-                }
-            );
+        if (commit.Cost > open.Amount)
+            return new Refusal(ErrorCodes.BudgetExceeded, $"The operation cost {commit.Cost}, but only {open.Amount} was reserved. Reserve the full price first.");
+        return SessionDecision.FromEvent(
+            new SessionEvents.Committed(commit.ReservationId, ToTraceStep(commit.Step, commit.Cost))
+            {
+                MayBeRefunded = commit.MayBeRefunded && open.ChannelKey is not null,
+                Answer = open.IdempotencyKey is null ? null : LimitResultSize(commit.Result),
+                Tokens = commit.Tokens,
+            }
+        );
+    }
+
+    private SessionDecision DecideUsage(SessionCommands.ReportUsage usage)
+    {
+        if (Ended is not null)
+            return HasEnded();
+        if (usage.Cost.Currency != Begun.Max.Currency)
+            return CurrencyMismatch(usage.Cost);
+        var known = GetMeter(usage.MeterId);
+        var highest = known with { Cost = usage.Cost > known.Cost ? usage.Cost : known.Cost, Tokens = Math.Max(usage.Tokens, known.Tokens) };
+        if (highest == known)
+            return SessionDecision.NoChange;
+        if (Meters.Count >= SessionLimits.MaxMeters && !Meters.ContainsKey(usage.MeterId))
+            return new Refusal(ErrorCodes.TooLarge, $"The session has reached the maximum of {SessionLimits.MaxMeters} outside costs. Begin a new session.");
+        if ((highest.Cost - known.Cost).MicroUnits > Amount.MaxMicroUnits - (Spent + Reserved).MicroUnits)
+            return new Refusal(ErrorCodes.InvalidAmount, $"The session's total cost would exceed {Amount.MaxMicroUnits} micro-units. Check the cost's unit.");
+        return SessionDecision.FromEvent(highest);
     }
 
     private SessionDecision DecideRelease(SessionCommands.Release release)
@@ -296,11 +318,13 @@ internal sealed partial record SessionState
     private Refusal? ValidateOperation(string operation, Amount cost, string? inputHash, GuardPolicy policy, DateTimeOffset now)
     {
         if (Ended is not null)
-            return new Refusal(ErrorCodes.SessionEnded, $"Session '{Begun.Id}' has ended. Begin a new session.");
+            return HasEnded();
         if (cost.Currency != Begun.Max.Currency)
             return CurrencyMismatch(cost);
         if (policy.Check(Guard, operation, inputHash, now) is { } refusal)
             return refusal;
+        if (operation == SessionCommands.ModelOperation && Tokens >= Begun.MaxTokens)
+            return new Refusal(ErrorCodes.BudgetExceeded, $"The session has used {Tokens} of its {Begun.MaxTokens} tokens. Begin a session with a higher limit.");
         return cost > Remaining
             ? new Refusal(
                 ErrorCodes.BudgetExceeded,
@@ -308,6 +332,24 @@ internal sealed partial record SessionState
                     + $"Begin a session with a larger budget, or use a cheaper operation."
             )
             : null;
+    }
+
+    private Amount GetBudgetAfter(Amount used) => used < Begun.Max ? Begun.Max - used : Amount.Zero(Begun.Max.Currency);
+
+    private SessionEvents.UsageReported GetMeter(string id) => Meters.GetValueOrDefault(id) ?? new(id, Amount.Zero(Begun.Max.Currency), 0);
+
+    private SessionState AddUsage(SessionEvents.UsageReported usage)
+    {
+        var known = GetMeter(usage.MeterId);
+        return this with { Spent = Spent - known.Cost + usage.Cost, Tokens = Tokens - known.Tokens + usage.Tokens, Meters = Meters.SetItem(usage.MeterId, usage) };
+    }
+
+    private SessionState Commit(SessionEvents.Committed committed)
+    {
+        var next = Complete(committed.ReservationId, committed.Step, keepKey: true, committed.Answer) with { Tokens = Tokens + committed.Tokens };
+        if (!committed.MayBeRefunded || Open[committed.ReservationId].ChannelKey is not { } channel)
+            return next;
+        return next with { Refundable = Refundable.Add(committed.ReservationId, (channel, Trace.Count)) };
     }
 
     private SessionState Complete(string reservationId, TraceStep step, bool keepKey, KeptAnswer? result)
@@ -329,7 +371,8 @@ internal sealed partial record SessionState
 
     private SessionState Refund(SessionEvents.Refunded refunded)
     {
-        var (rest, (_, index)) = (Refundable.Remove(refunded.ReservationId), Refundable[refunded.ReservationId]);
+        var rest = Refundable.Remove(refunded.ReservationId);
+        var index = Refundable[refunded.ReservationId].Step;
         if (refunded.Amount.IsZero)
             return this with { Refundable = rest };
         var step = Trace[index];
@@ -353,6 +396,8 @@ internal sealed partial record SessionState
         {
             Cost = cost,
         };
+
+    private Refusal HasEnded() => new(ErrorCodes.SessionEnded, $"Session '{Begun.Id}' has ended. Begin a new session.");
 
     private Refusal CurrencyMismatch(Amount amount) =>
         new(

@@ -10,11 +10,14 @@ namespace Hyperspace.Client.Api;
 /// call to a public tool.
 /// </summary>
 /// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
-/// <param name="Steps">The steps of the run. A session's trace can be passed unchanged. The maximum size of the whole run is 256 KiB.</param>
+/// <param name="Steps">The steps of the run. A session's trace can be passed unchanged. A run above 256 steps or 256 KiB is shortened.</param>
 /// <param name="Reward">The reward of the run. Higher is better.</param>
 /// <param name="Input">The input of the run.</param>
 /// <param name="Output">The output of the run.</param>
-/// <param name="SessionId">The ID of the session in which the run took place. This ID is not shared with other peers.</param>
+/// <param name="SessionId">
+/// The ID of the session in which the run took place. This ID is not shared with other peers. Step costs count against the session's budget, unless its
+/// trace already has them under the same name.
+/// </param>
 /// <param name="ContextId">
 /// The context ID that learning.context returned for this run. The run's outcome counts once as feedback on that context. This ID is not shared with other
 /// peers.
@@ -31,10 +34,10 @@ namespace Hyperspace.Client.Api;
 [TakesBack(typeof(Run))]
 public sealed record SelfImprovingRecordTrajectory(
     [Optional, DefaultParameterValue("general")] string TaskType,
-    [MaxLength(256)] IReadOnlyList<RunStep> Steps,
+    [MaxLength(RunStep.MaxCount)] IReadOnlyList<RunStep> Steps,
     [Range(0.0, 1.0)] double Reward,
-    JsonElement? Input = null,
-    JsonElement? Output = null,
+    [MaxLength(RunStep.MaxTextLength)] JsonElement? Input = null,
+    [MaxLength(RunStep.MaxTextLength)] JsonElement? Output = null,
     [MaxLength(128)] string? SessionId = null,
     [MaxLength(64)] string? ContextId = null,
     [MaxLength(64)] string? Repairs = null,
@@ -65,10 +68,10 @@ public sealed record SelfImprovingRecordTrajectory(
 [TakesBack(typeof(Run))]
 public sealed record SelfImprovingPreview(
     [Optional, DefaultParameterValue("general")] string TaskType,
-    [MaxLength(256)] IReadOnlyList<RunStep> Steps,
+    [MaxLength(RunStep.MaxCount)] IReadOnlyList<RunStep> Steps,
     [Range(0.0, 1.0)] double Reward,
-    JsonElement? Input = null,
-    JsonElement? Output = null,
+    [MaxLength(RunStep.MaxTextLength)] JsonElement? Input = null,
+    [MaxLength(RunStep.MaxTextLength)] JsonElement? Output = null,
     [MaxLength(128)] string? SessionId = null,
     [MaxLength(64)] string? ContextId = null,
     [MaxLength(64)] string? Repairs = null,
@@ -95,16 +98,21 @@ public sealed record RunStep(
     [MaxLength(256)] string? Name = null,
     [MaxLength(256)] string? Tool = null,
     [MaxLength(64)] string Kind = "tool",
-    string? Thought = null,
-    JsonElement? Input = null,
-    JsonElement? Output = null,
-    JsonElement? Observation = null,
+    [MaxLength(RunStep.MaxTextLength)] string? Thought = null,
+    [MaxLength(RunStep.MaxTextLength)] JsonElement? Input = null,
+    [MaxLength(RunStep.MaxTextLength)] JsonElement? Output = null,
+    [MaxLength(RunStep.MaxTextLength)] JsonElement? Observation = null,
     decimal Cost = 0,
     [CurrencyCode] string Currency = "USDC",
     [Range(0.0, 86_400_000.0)] double DurationMs = 0,
     bool Ok = true,
-    string? Error = null
-);
+    [MaxLength(RunStep.MaxTextLength)] string? Error = null
+)
+{
+    // The peer shortens a large run, so only the size of the request limits it.
+    internal const int MaxCount = 100_000;
+    internal const int MaxTextLength = 4 * 1024 * 1024;
+}
 
 /// <summary>
 /// Suggests goals (task inputs) for the agent to practice next, most valuable first. A goal is suggested if runs with that goal sometimes succeed and sometimes
@@ -221,13 +229,15 @@ public sealed record LearningContext(
 /// <param name="Hint">Instructions for sharing the run, if it is private because this peer has no default circle.</param>
 /// <param name="Preview">The data that would be shared. Returned only for a preview.</param>
 /// <param name="Redacted">A message for the author that lists the redactions that this call made. Absent if there are none.</param>
+/// <param name="Warning">A message if the run was shortened, or if its costs could not be counted. Absent otherwise.</param>
 public sealed record RecordedRun(
     string TrajectoryId,
     string Audience,
     bool Outline,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Hint = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] RunPreview? Preview = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Warning = null
 );
 
 /// <summary>The result of adding lessons to a playbook.</summary>

@@ -1,5 +1,6 @@
 using System.ComponentModel.DataAnnotations;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace Hyperspace.Client.Api;
 
@@ -8,12 +9,14 @@ namespace Hyperspace.Client.Api;
 /// <param name="AgentId">The ID of the agent that owns the session.</param>
 /// <param name="Context">Arbitrary JSON to store and return with the session.</param>
 /// <param name="IdempotencyKey">The idempotency key. A retry with the same key and parameters returns the existing session.</param>
+/// <param name="MaxTokens">The number of input and output tokens after which model requests are rejected. The default is no limit.</param>
 [Method("state.begin")]
 public sealed record StateBegin(
     BudgetTerms Budget,
     [MaxLength(256)] string? AgentId = null,
     JsonElement? Context = null,
-    [MaxLength(256), IdempotencyKey] string? IdempotencyKey = null
+    [MaxLength(256), IdempotencyKey] string? IdempotencyKey = null,
+    [Range(1, int.MaxValue)] int? MaxTokens = null
 ) : IRequest<Session>;
 
 /// <summary>A spending limit. Every method accepts a plain amount in its place, so "budget": 5 is the same as "budget": {"max": 5}.</summary>
@@ -96,11 +99,13 @@ public sealed record ListedSession(
 
 /// <summary>The spending limit and usage of a session.</summary>
 /// <param name="Max">The maximum total amount that the session may spend.</param>
-/// <param name="Spent">The amount spent so far.</param>
+/// <param name="Spent">The amount spent so far, including reported outside costs, which can exceed max.</param>
 /// <param name="Reserved">The amount reserved for calls in flight.</param>
-/// <param name="Remaining">The amount available for new calls: max minus spent and reserved.</param>
+/// <param name="Remaining">The amount available for new calls: max minus spent and reserved, and at least 0.</param>
 /// <param name="Currency">The currency of all amounts in the budget.</param>
-public sealed record Budget(decimal Max, decimal Spent, decimal Reserved, decimal Remaining, string Currency);
+/// <param name="Tokens">The input and output tokens that models have used. Absent if there are none.</param>
+/// <param name="MaxTokens">The token limit. Absent if there is none.</param>
+public sealed record Budget(decimal Max, decimal Spent, decimal Reserved, decimal Remaining, string Currency, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? Tokens = null, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? MaxTokens = null);
 
 /// <summary>An operation recorded in a session's trace.</summary>
 /// <param name="Index">The zero-based position of the step in the trace.</param>

@@ -14,12 +14,29 @@ public interface ISessionMessage
 /// <summary>Commands for a session. The reply is a <see cref="SessionView"/> or a <see cref="Refusal"/>, unless the command documents another reply.</summary>
 public static class SessionCommands
 {
+    /// <summary>The name of the operation to which a session's token limit applies.</summary>
+    public const string ModelOperation = "inference.request";
+
     /// <summary>Starts a session. This command is idempotent for the same ID and parameters. Replies with <see cref="SessionView"/>.</summary>
     /// <param name="SessionId">The ID of the new session.</param>
     /// <param name="AgentId">The ID of the agent that owns the session, if specified.</param>
     /// <param name="Max">The total budget of the session.</param>
     /// <param name="Context">Arbitrary JSON to store and return with the session.</param>
-    public sealed record Begin(SessionId SessionId, string? AgentId, Amount Max, string? Context) : ScopedCommand, ISessionMessage;
+    public sealed record Begin(SessionId SessionId, string? AgentId, Amount Max, string? Context) : ScopedCommand, ISessionMessage
+    {
+        /// <summary>The number of input and output tokens after which model requests are rejected, or null for no limit.</summary>
+        public long? MaxTokens { get; init; }
+    }
+
+    /// <summary>
+    /// Counts usage that was paid outside this peer, even if it exceeds the budget. The session keeps the highest totals of each meter, so a repeated or late
+    /// report adds nothing. Replies with <see cref="MeterAllowance"/>.
+    /// </summary>
+    /// <param name="SessionId">The session ID.</param>
+    /// <param name="MeterId">The ID of the source of the usage, such as an adapter or a recorded run.</param>
+    /// <param name="Cost">The meter's total cost so far.</param>
+    /// <param name="Tokens">The meter's total input and output tokens so far.</param>
+    public sealed record ReportUsage(SessionId SessionId, string MeterId, Amount Cost, long Tokens) : ScopedCommand, ISessionMessage;
 
     /// <summary>
     /// Reserves part of the budget before an operation runs. The reserved amount is later either charged (committed) or released. Replies with
@@ -72,6 +89,9 @@ public static class SessionCommands
         /// The result of the operation, or null if the result was lost. The result is stored for <see cref="LookUpIdempotencyKey"/> unless it is too large.
         /// </summary>
         public KeptAnswer? Result { get; init; }
+
+        /// <summary>The input and output tokens of a model request.</summary>
+        public long Tokens { get; init; }
     }
 
     /// <summary>Releases a reservation and returns its amount to the budget. This command is idempotent. Replies with <see cref="SessionView"/>.</summary>
@@ -133,6 +153,11 @@ public static class SessionCommands
 /// <summary>Confirms that an amount was reserved from the session's budget.</summary>
 public sealed record Reserved(SessionId SessionId, string ReservationId, Amount Amount, Amount Remaining);
 
+/// <summary>The totals at which a meter exhausts its session's budget, given everything else that the session has spent.</summary>
+/// <param name="MaxCost">The limit of the meter's total cost.</param>
+/// <param name="MaxTokens">The limit of the meter's total tokens, or null if the session has no token limit.</param>
+public sealed record MeterAllowance(Amount MaxCost, long? MaxTokens);
+
 /// <summary>The result of looking up an idempotency key in a session.</summary>
 /// <param name="SessionId">The session ID.</param>
 /// <param name="ReservationId">The ID of the reservation that used the key, or null if the key is unused.</param>
@@ -175,8 +200,15 @@ public sealed record TraceStep(
     string? Output
 );
 
-/// <summary>A snapshot of a session's budget. The spent, reserved and remaining amounts sum to the maximum.</summary>
-public sealed record BudgetView(Amount Max, Amount Spent, Amount Reserved, Amount Remaining);
+/// <summary>A snapshot of a session's budget. The spent, reserved and remaining amounts sum to the maximum, unless outside costs exceeded it.</summary>
+public sealed record BudgetView(Amount Max, Amount Spent, Amount Reserved, Amount Remaining)
+{
+    /// <summary>The input and output tokens of all model requests.</summary>
+    public long Tokens { get; init; }
+
+    /// <summary>The token limit, or null if there is none.</summary>
+    public long? MaxTokens { get; init; }
+}
 
 /// <summary>The status of a session.</summary>
 public enum SessionStatus

@@ -14,6 +14,7 @@ using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Tests.Network;
 using Hyperspace.Tests.Tools.Invocation;
+using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Tests.Inference;
 
@@ -129,6 +130,35 @@ public sealed class ModelPaymentTests() : RealTimeTest(usesTcp: true)
             "budget_exceeded",
             Assert.IsType<ChatEvent.Failed>(Assert.Single(await ChatAsync("1 stop", options: new() { SessionId = session }))).Error.Code
         );
+    }
+
+    [Fact]
+    public async Task Own_priced_model_counts_against_sessions_and_keys_but_not_in_the_ledger()
+    {
+        var session = await _seller.CallAsync(new Dto.StateBegin(0.005m));
+        var options = new InferenceOptions { SessionId = session.Id };
+        Assert.IsType<ChatEvent.Finished>((await ChatAsync("1000 stop", options: options, buyer: _seller))[^1]);
+        Assert.Equal((PromptCost + 3000) / 1e6m, (await _seller.CallAsync(new Dto.StateGet(session.Id))).Budget.Spent);
+        Assert.Equal("budget_exceeded", Assert.IsType<ChatEvent.Failed>((await ChatAsync("1000 stop", options: options, buyer: _seller))[^1]).Error.Code);
+        Assert.IsType<ChatEvent.Failed>(Assert.Single(await ChatAsync("1 stop", options: options, buyer: _seller)));
+        Assert.Equal(0.005m, (await _seller.CallAsync(new Dto.StateGet(session.Id))).Budget.Spent);
+
+        using var http = (await _seller.CreateModelClientAsync(limitMicro: 5000)).Http;
+        using var first = await PostAsync(http, "1000 stop", stream: false);
+        using var second = await PostAsync(http, "1000 stop", stream: false);
+        Assert.Equal([HttpStatusCode.OK, HttpStatusCode.PaymentRequired], [first.StatusCode, second.StatusCode]);
+        Assert.Equal(0, (await _seller.CallAsync(new Dto.LedgerToday())).Spent);
+    }
+
+    [Fact]
+    public async Task Token_limit_of_a_session_rejects_the_next_request_to_any_model()
+    {
+        foreach (var peer in new[] { _seller, _buyer })
+        {
+            var options = new InferenceOptions { SessionId = (await peer.CallAsync(new Dto.StateBegin(1, MaxTokens: 100))).Id };
+            Assert.IsType<ChatEvent.Finished>((await ChatAsync("90 stop", options: options, buyer: peer))[^1]);
+            Assert.Contains("110 of its 100 tokens", Assert.IsType<ChatEvent.Failed>(Assert.Single(await ChatAsync("1 stop", options: options, buyer: peer))).Error.Message);
+        }
     }
 
     [Fact]

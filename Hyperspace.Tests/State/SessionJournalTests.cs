@@ -45,6 +45,7 @@ public class SessionJournalTests
         ["session-refund-claimed:1"] = new SessionEvents.RefundClaimed("k"),
         ["session-refunded:1"] = new SessionEvents.Refunded("r-1", Micro(3000)),
         ["session-released:1"] = new SessionEvents.Released("r-1", Full with { Cost = Micro(0), Error = null, Input = null, Output = null }),
+        ["session-usage-reported:1"] = new SessionEvents.UsageReported("m", Micro(3000), 7),
         ["session-ended:1"] = new SessionEvents.Ended("done", Start),
         ["session-restored:1"] = new SessionEvents.Restored("k", Full, StoredResult),
     };
@@ -60,6 +61,7 @@ public class SessionJournalTests
     [InlineData("session-released:1", "0a03722d3112290a04746f6f6c120b706565722f736561726368188081dcb5b9b592ef0820c0a9072a06120455534443")]
     [InlineData("session-refund-claimed:1", "0a016b")]
     [InlineData("session-refunded:1", "0a03722d31120908b817120455534443")]
+    [InlineData("session-usage-reported:1", "0a016d120908b8171204555344431807")]
     [InlineData("session-ended:1", "0a04646f6e65108081dcb5b9b592ef08")]
     [InlineData(
         "session-restored:1",
@@ -134,6 +136,24 @@ public class SessionJournalTests
         Assert.Equal(session.State.Trace, back.Trace);
         Assert.Equal(session.State.Open.OrderBy(o => o.Key), back.Open.OrderBy(o => o.Key));
         Assert.Equal(session.State.Guard, back.Guard);
+    }
+
+    [FsCheck.Xunit.Property]
+    public void Each_meter_counts_its_highest_totals_in_any_order_and_across_snapshots((bool Meter, byte Cost, byte Tokens)[] reports)
+    {
+        var session = Begun(100);
+        foreach (var report in reports)
+        {
+            Assert.Null(session.Execute(new SessionCommands.ReportUsage(Id, $"{report.Meter}", Micro(report.Cost), report.Tokens)).Refusal);
+        }
+
+        var restored = (SessionState)SessionJournal.Format.FromBytes("session-snapshot:1", SessionJournal.Format.ToBytes(session.State!));
+        var meters = reports.ToLookup(report => report.Meter);
+        var spent = (ulong)meters.Sum(meter => meter.Max(report => report.Cost));
+        var expected = new BudgetView(Micro(100), Micro(spent), Micro(0), Micro(100 - Math.Min(100, spent))) { Tokens = meters.Sum(meter => meter.Max(report => report.Tokens)) };
+        Assert.Equal(expected, session.State!.View(false).Budget);
+        Assert.Equal(expected, restored.View(false).Budget);
+        Assert.Equal(session.State.GetAllowance("True"), restored.GetAllowance("True"));
     }
 
     [Fact]

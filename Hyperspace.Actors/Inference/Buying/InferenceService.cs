@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using Akka.Event;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Inference.Selling;
@@ -15,6 +17,7 @@ namespace Hyperspace.Actors.Inference.Buying;
 internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, ScopedTokens tokens, ITrust trust, TimeProvider time) : IInference
 {
     private readonly ModelRouter _router = new(trust.GetReputation, time);
+    private readonly ConcurrentDictionary<string, bool> _unpricedModels = new();
 
     public async Task<IReadOnlyList<ModelListing>> ListAsync(ProjectScope scope, CancellationToken cancellationToken)
     {
@@ -112,6 +115,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
                 yield break;
             }
 
+            WarnIfUnpriced(seller, options, tools.System.Log);
             var call = new ModelCall(tools, tokens, options, seller, job);
             var started = time.GetTimestamp();
             TimeSpan? firstOutput = null;
@@ -170,6 +174,16 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
         }
 
         yield return new ChatEvent.Failed(failures[^1].Error);
+    }
+
+    // An own model can be a paid provider's, whose cost the peer cannot know.
+    private void WarnIfUnpriced(ModelSeller seller, InferenceOptions options, ILoggingAdapter log)
+    {
+        var hasBudget = options.SessionId is not null || options.TokenId is not null;
+        if (hasBudget && seller is { Relation: SellerRelation.Own, BudgetPrice.IsZero: true } && _unpricedModels.TryAdd(seller.Offer.Name, true))
+        {
+            log.Warning("Model '{0}' has no price, so money budgets do not limit it. Sell it with a price, or begin sessions with maxTokens.", seller.Offer.Name);
+        }
     }
 
     /// <summary>Returns the best seller that was not tried yet, or else the best one whose only failure may be temporary.</summary>

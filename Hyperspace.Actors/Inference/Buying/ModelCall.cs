@@ -33,8 +33,9 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(18);
 
     private readonly Reservation _reservation = CreateReservation(tools.Services, options, seller, job);
-    private readonly Amount _hardBound = seller.Offer.Price.GetCost(job.GetMaxUsage(seller.Offer));
+    private readonly Amount _hardBound = seller.BudgetPrice.GetCost(job.GetMaxUsage(seller.Offer));
     private Amount _maxCost;
+    private Amount _approved;
     private TokenUsage _usage;
     private int _toolCalls;
     private int _vectors;
@@ -47,17 +48,17 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     /// <inheritdoc cref="Purchase.IsSellerLost"/>
     public bool IsSellerLost { get; private set; }
 
-    private ModelPrice Price => seller.Offer.Price;
+    private ModelPrice Price => seller.BudgetPrice;
 
     private TokenUsage ReceivedUsage => _usage == default ? default : job.Estimate(_usage);
 
-    /// <summary>Runs the job on this peer's own model. Streams output events and one final event.</summary>
+    /// <summary>Runs the job on this peer's own model, which counts against budgets but pays nobody. Streams output events and one final event.</summary>
     public async IAsyncEnumerable<ChatEvent> RunOwnAsync(ModelHost host, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var (model, free) = (host.Find(seller.Offer.Name), Amount.MicroUsdc(0));
+        var model = host.Find(seller.Offer.Name);
         ChatEvent? last = model is null
             ? new ChatEvent.Failed(new(404, "model_not_found", $"This peer no longer sells model '{seller.Offer.Name}'."))
-            : await ReserveAsync(free, channel: null).ConfigureAwait(false);
+            : await ReserveAsync(GetCostAhead(ModelRequestLimits.BatchTokens), channel: null).ConfigureAwait(false);
         if (last is not null)
         {
             yield return last;
@@ -68,12 +69,18 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         {
             await foreach (var evt in host.RunAsync(model!, job, buyer: null, cancellationToken).ConfigureAwait(false))
             {
-                yield return last = evt;
+                last = evt is ChatEvent.Output output ? await OnOwnOutputAsync(output).ConfigureAwait(false) : evt;
+                yield return last;
+                if (last is ChatEvent.Failed)
+                {
+                    yield break;
+                }
             }
         }
         finally
         {
-            await CommitAsync(free, last).ConfigureAwait(false);
+            var cost = Price.GetCost(GetFinalUsage(last));
+            await CommitAsync(cost < _maxCost ? cost : _maxCost, last).ConfigureAwait(false);
         }
     }
 
@@ -81,7 +88,8 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     public async IAsyncEnumerable<ChatEvent> BuyAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var purchase = new Purchase(tools.Services, seller.Record!.Peer, Currency.Usdc, _reservation, isStream: true) { Approve = ApproveAsync };
-        var (request, bytes) = (job.ToWire(seller.Offer), 0L);
+        var request = job.ToWire(seller.Offer);
+        var bytes = 0L;
         ChatEvent? last = await BeginAsync(purchase, request).ConfigureAwait(false);
         if (last is not null)
         {
@@ -119,7 +127,8 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 IsSellerLost = purchase.IsSellerLost;
-                (_isSellerAtFault, _costMicro) = (Purchase.IsSellersFault(failure), failure.IsUnsent ? 0 : null);
+                _isSellerAtFault = Purchase.IsSellersFault(failure);
+                _costMicro = failure.IsUnsent ? 0 : null;
                 last = Fail(failure.IsUnsent ? failure with { Message = $"{failure.Message} Nothing was charged. Retry later." } : failure);
             }
         }
@@ -136,7 +145,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     private static Reservation CreateReservation(InvocationServices services, InferenceOptions options, ModelSeller seller, ModelJob job)
     {
         var input = options.SessionId is null ? null : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(job.GetText())));
-        return new(services.Registry, services.Peer.Time, SessionId.FromNullable(options.SessionId), StepKinds.Inference, "inference.request", input)
+        return new(services.Registry, services.Peer.Time, SessionId.FromNullable(options.SessionId), StepKinds.Inference, SessionCommands.ModelOperation, input)
         {
             Name = $"{seller.Id}/{seller.Offer.LedgerName}",
             Scope = options.Scope,
@@ -151,7 +160,8 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
             return Fail(new(ErrorCodes.TooLarge, $"The request has {size} bytes, and another peer accepts {MaxInputBytes}. Send fewer or smaller images."));
         }
 
-        var (first, record) = (GetCostAhead(ModelRequestLimits.BatchTokens), seller.Record!);
+        var first = GetCostAhead(ModelRequestLimits.BatchTokens);
+        var record = seller.Record!;
         var failed = await ReserveAsync(first, Price.IsZero ? null : purchase.Channel.ToString()).ConfigureAwait(false);
         if (
             failed is null
@@ -159,11 +169,15 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
             && await purchase.PayAsync(first, record.Payment!, record.Binding!, seller.Offer.LedgerName).ConfigureAwait(false) is { } unpaid
         )
         {
-            await CommitAsync(Amount.MicroUsdc(0), failed = Fail(unpaid)).ConfigureAwait(false);
+            failed = Fail(unpaid);
+            await CommitAsync(Amount.MicroUsdc(0), failed).ConfigureAwait(false);
         }
 
-        (request.RequestId, request.Agreed, request.LimitMicro) = (_reservation.Id, Price.ToWire(), first.MicroUnits);
-        (request.Voucher, request.Opening) = (purchase.First?.Voucher, purchase.First?.Opening);
+        request.RequestId = _reservation.Id;
+        request.Agreed = Price.ToWire();
+        request.LimitMicro = first.MicroUnits;
+        request.Voucher = purchase.First?.Voucher;
+        request.Opening = purchase.First?.Opening;
         return failed;
     }
 
@@ -171,10 +185,14 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     {
         // Few requests come near their hard bound, so a request may use what the session has left.
         var verdict = (await _reservation.CheckAsync(first).ConfigureAwait(false)).Value;
-        _maxCost =
-            first.IsZero || verdict is { Allowed: false } ? first
-            : verdict is not null && verdict.Remaining < _hardBound ? verdict.Remaining
-            : _hardBound;
+        _approved = first;
+        _maxCost = verdict switch
+        {
+            _ when first.IsZero => first,
+            { Allowed: false } => first,
+            { Remaining: var remaining } when remaining < _hardBound => remaining,
+            _ => _hardBound,
+        };
         if ((await ApproveAsync(first).ConfigureAwait(false) ?? await _reservation.OpenAsync(_maxCost, channel).ConfigureAwait(false)) is not { } refusal)
         {
             return null;
@@ -193,6 +211,26 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     {
         var cost = Price.GetCost(job.Clamp(job.Estimate(_usage) with { Output = _usage.Output + tokens }, seller.Offer));
         return cost.IsZero && !Price.IsZero ? Amount.MicroUsdc(1) : cost;
+    }
+
+    private TokenUsage GetFinalUsage(ChatEvent? last) => last is ChatEvent.Finished finished ? finished.Usage : ReceivedUsage;
+
+    private async ValueTask<ChatEvent> OnOwnOutputAsync(ChatEvent.Output output)
+    {
+        _usage = output.UsageSoFar;
+        var cost = GetCostAhead(0);
+        if (cost > _maxCost)
+        {
+            return FailOverBudget();
+        }
+
+        if (cost <= _approved)
+        {
+            return output;
+        }
+
+        _approved = GetCostAhead(ModelRequestLimits.BatchTokens);
+        return await ApproveAsync(_approved).ConfigureAwait(false) is { } refusal ? Fail(refusal) : output;
     }
 
     private async ValueTask<ChatEvent> OnOutputAsync(Purchase purchase, ModelOutput wire)
@@ -216,7 +254,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         {
             return Price.IsZero || limitMicro > _hardBound.MicroUnits
                 ? Blame("The seller asked for more than the request can cost.")
-                : Fail(new(ErrorCodes.BudgetExceeded, $"The response used up the {_maxCost} that the session had left. Begin a session with a larger budget."));
+                : FailOverBudget();
         }
 
         await purchase.RaiseAsync(Amount.MicroUsdc(limitMicro)).ConfigureAwait(false);
@@ -233,7 +271,8 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
 
         // A seller that claims more than the price of the usage is paid that price, and loses reputation.
         var dueMicro = Math.Min(Price.GetCost(usage).MicroUnits, purchase.Authorized.MicroUnits);
-        (_costMicro, _isSellerAtFault) = (Math.Min(ended.CostMicro, dueMicro), ended.CostMicro > dueMicro);
+        _costMicro = Math.Min(ended.CostMicro, dueMicro);
+        _isSellerAtFault = ended.CostMicro > dueMicro;
         if (isComplete)
         {
             return new ChatEvent.Finished(ended.FinishReason, usage) { CostMicro = _costMicro.Value };
@@ -254,6 +293,9 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         _isSellerAtFault = true;
         return Fail(new(ErrorCodes.ToolFailed, message));
     }
+
+    private ChatEvent.Failed FailOverBudget() =>
+        Fail(new(ErrorCodes.BudgetExceeded, $"The response used up the {_maxCost} that the session had left. Begin a session with a larger budget."));
 
     private ChatEvent.Failed Fail(Refusal refusal)
     {
@@ -285,7 +327,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     private Task<SessionView?> CommitAsync(Amount cost, ChatEvent? last)
     {
         ChargeToken(cost);
-        if (options.SessionId is null && !cost.IsZero)
+        if (options.SessionId is null && seller.Record is not null && !cost.IsZero)
         {
             tools.System.Report(new MoneySpent(cost));
         }
@@ -293,6 +335,8 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         var error = last is ChatEvent.Failed { Error: var e }
             ? ErrorText.Format(e.Code.ToUpperInvariant(), $"The request failed with status {e.Status}.")
             : null;
+        var usage = GetFinalUsage(last);
+        _reservation.Tokens = usage.Input + usage.Output;
         return _reservation.CommitAsync(cost, error);
     }
 

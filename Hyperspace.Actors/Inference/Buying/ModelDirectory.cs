@@ -14,6 +14,9 @@ namespace Hyperspace.Actors.Inference.Buying;
 internal sealed record ModelSeller(string Id, SellerRelation Relation, ModelOffer Offer, PeerCapabilities? Record)
 {
     public (string Seller, string Model) Key => (Id, Offer.Name);
+
+    /// <summary>The price that counts against budgets. This peer's own model counts at the price for which it is sold.</summary>
+    public ModelPrice BudgetPrice { get; init; } = Offer.Price;
 }
 
 /// <summary>Finds the sellers of models in this peer's registry and in other peers' capability records.</summary>
@@ -32,7 +35,7 @@ internal sealed class ModelDirectory(ToolComponents tools)
                 Price = default,
             },
             null
-        ));
+        ) { BudgetPrice = model.Offer.Price });
         var others =
             from record in services.Store.CircleRecords.Concat(services.Store.LiveRecords)
             from offer in record.Models

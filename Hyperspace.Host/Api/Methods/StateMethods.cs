@@ -28,7 +28,7 @@ internal static class StateMethods
                         request.AgentId,
                         max,
                         request.Context.ToText()
-                    );
+                    ) { MaxTokens = request.MaxTokens };
                     return ApiResults.From(await actors.AskAsync<ActorKeys.Sessions, SessionView>(begin, cancellationToken: ct));
                 }
             ),

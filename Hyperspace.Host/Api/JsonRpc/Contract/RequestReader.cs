@@ -71,6 +71,7 @@ internal static class RequestReader
             _ when type == typeof(string) => ReadString(member, value, path, member.MaxLength ?? DefaultMaxText),
             _ when type == typeof(bool) && value.ValueKind is JsonValueKind.True or JsonValueKind.False => value.GetBoolean(),
             _ when type == typeof(int) && ReadInteger(value) is { } number && IsAllowed(member, number) => number,
+            _ when type == typeof(long) && value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var number) && IsAllowed(member, number) => number,
             _ when type == typeof(double) && value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out var number) && IsAllowed(member, number) =>
                 number,
             _ when type == typeof(decimal) => ReadAmount(member, value, path),
@@ -202,7 +203,7 @@ internal static class RequestReader
             _ when member.Pattern is { } pattern => pattern.FormatErrorMessage(member.Name),
             _ when type == typeof(string) => member.MinLength > 0 ? $"a string of {member.MinLength} to {member.MaxLength} characters" : "a string",
             _ when type == typeof(bool) => "true or false",
-            _ when type == typeof(int) => "an integer" + DescribeRange(member),
+            _ when type == typeof(int) || type == typeof(long) => "an integer" + DescribeRange(member),
             _ when type == typeof(double) => "a number" + DescribeRange(member),
             _ when type == typeof(decimal) || type == typeof(BudgetTerms) => "an amount (a number or a decimal string)",
             _ when type == typeof(byte[]) => "base64 text",

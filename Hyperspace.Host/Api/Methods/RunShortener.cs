@@ -1,0 +1,88 @@
+using System.Text;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Fits a run into the limits of a stored run, so that its size never fails the agent that records it.</summary>
+internal static class RunShortener
+{
+    private const int MaxFieldBytes = TrajectoryRules.MaxTextBytes;
+    private const int MaxRunBytes = TrajectoryRules.MaxEnvelopeBytes - 1024;
+    private const int MinFieldBytes = 100;
+    private const int StepOverheadBytes = 80;
+    private const int MarkerBytes = 40;
+    private const int MaxDivisor = 8;
+
+    /// <summary>Sends the run within the limits. Returns the reply, and a warning if anything was removed.</summary>
+    public static async Task<(TReply Reply, string? Warning)> SendAsync<TReply>(TrajectoryCommands.Record run, Func<TrajectoryCommands.Record, Task<TReply>> send)
+    {
+        for (var divisor = 1; ; divisor *= 2)
+        {
+            var (shortened, warning) = Shorten(run, MaxFieldBytes / divisor, MaxRunBytes / divisor);
+            try
+            {
+                return (await send(shortened), warning);
+            }
+            catch (JsonRpcException e) when (e.StableCode == ErrorCodes.TooLarge && divisor < MaxDivisor)
+            {
+                // Redaction has enlarged the run, because a placeholder can be longer than the text that it replaces.
+            }
+        }
+    }
+
+    private static (TrajectoryCommands.Record Run, string? Warning) Shorten(TrajectoryCommands.Record run, int fieldBytes, int runBytes)
+    {
+        var shortened = run with { Input = Truncate(run.Input, fieldBytes), Output = Truncate(run.Output, fieldBytes) };
+        var steps = SelectSteps(run.Steps);
+        var stepBytes = runBytes - GetBytes(shortened.Input) - GetBytes(shortened.Output);
+        while (fieldBytes > MinFieldBytes && steps.Sum(step => GetBytes(step, fieldBytes)) > stepBytes)
+        {
+            fieldBytes = fieldBytes * 3 / 4;
+        }
+
+        steps = steps.ConvertAll(step => Truncate(step, fieldBytes));
+        if (shortened == run && steps.SequenceEqual(run.Steps))
+        {
+            return (run, null);
+        }
+
+        return (shortened with { Steps = steps }, $"The run was shortened to fit {TrajectoryRules.MaxSteps} steps, {MaxFieldBytes / 1024} KiB per text and {MaxRunBytes / 1024} KiB in total.");
+    }
+
+    // Lessons come from a failure and the two calls after it. The run's start and end come next.
+    private static List<TrajectoryStepView> SelectSteps(IReadOnlyList<TrajectoryStepView> steps) =>
+        [
+            .. Enumerable
+                .Range(0, steps.Count)
+                .OrderBy(i => steps[i].Ok && steps[Math.Max(0, i - 1)].Ok && steps[Math.Max(0, i - 2)].Ok)
+                .ThenBy(i => Math.Min(i, steps.Count - 1 - i))
+                .Take(TrajectoryRules.MaxSteps)
+                .Order()
+                .Select(i => steps[i]),
+        ];
+
+    private static int GetBytes(string? text) => Encoding.UTF8.GetByteCount(text ?? "");
+
+    private static int GetBytes(TrajectoryStepView step, int fieldBytes) =>
+        StepOverheadBytes + GetBytes(step.Name) + new[] { step.Thought, step.Input, step.Output, step.Error }.Sum(text => Math.Min(GetBytes(text), fieldBytes));
+
+    private static TrajectoryStepView Truncate(TrajectoryStepView step, int maxBytes) =>
+        step with { Thought = Truncate(step.Thought, maxBytes), Input = Truncate(step.Input, maxBytes), Output = Truncate(step.Output, maxBytes), Error = Truncate(step.Error, maxBytes) };
+
+    private static string? Truncate(string? text, int maxBytes)
+    {
+        if (text is null || GetBytes(text) <= maxBytes)
+        {
+            return text;
+        }
+
+        // The last word is dropped, because the redactor would not recognize a part of a secret.
+        var prefix = Truncation.ToBytes(text, maxBytes - MarkerBytes);
+        var length = prefix.AsSpan().LastIndexOfAnyExceptInRange('#', '~') + 1;
+        return $"{prefix[..length]}\n[truncated: {text.Length - length} more characters]";
+    }
+}
