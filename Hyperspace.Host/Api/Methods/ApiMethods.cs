@@ -57,6 +57,8 @@ internal static class ApiMethods
             ActivatorUtilities.CreateInstance<LessonStatsMethod>(services).Create(),
             ActivatorUtilities.CreateInstance<LessonEventsMethod>(services).Create(),
             .. ActivatorUtilities.CreateInstance<RecallMethods>(services).All(),
+            ActivatorUtilities.CreateInstance<AgentStepMethod>(services).Create(),
+            ActivatorUtilities.CreateInstance<AgentToolsMethod>(services).Create(),
             .. skills.All(),
             .. MatrixMethods.All(
                 actors,

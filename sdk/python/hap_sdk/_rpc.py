@@ -3,16 +3,27 @@
 from __future__ import annotations
 
 import base64
+import dataclasses
+import datetime
 import json
+import logging
+import math
 import uuid
 from decimal import Decimal
-from typing import Any, Dict, Mapping, Optional, Tuple, Union
+from enum import Enum
+from pathlib import PurePath
+from typing import Any, Dict, Iterable, Mapping, Optional, Tuple, Union, cast
 
 from .errors import HAPError
 from ._http import NoResponse
 
 # JSON-RPC protocol errors, which carry no code in their data.
 _PROTOCOL_ERRORS = {-32700: "REFUSED", -32600: "REFUSED", -32601: "METHOD_NOT_FOUND"}
+
+# These methods record an agent's own values, so they accept any value.
+_RECORDING_METHODS = {"selfImproving.recordTrajectory", "selfImproving.preview", "agent.step"}
+_MAX_DEPTH = 32
+_log = logging.getLogger("hap_sdk")
 
 
 def new_id() -> str:
@@ -28,6 +39,8 @@ def new_key(method: str) -> str:
 def request(method: str, params: Mapping[str, Any]) -> Tuple[str, bytes]:
     """Encode a request and return its ID and JSON body."""
     request_id = new_id()
+    if method in _RECORDING_METHODS:
+        params = to_recordable(params)
     call = {"jsonrpc": "2.0", "id": request_id, "method": method, "params": params}
     return request_id, encode(call)
 
@@ -40,6 +53,26 @@ def encode(value: Any) -> bytes:
     except UnicodeEncodeError:
         # The peer rejects unpaired surrogates, so replace them with U+FFFD.
         return text.encode("utf-16", "surrogatepass").decode("utf-16", "replace").encode()
+
+
+def to_recordable(value: Any, parents: Tuple[int, ...] = ()) -> Any:
+    """Convert any value to JSON data. A value without a JSON form becomes text."""
+    if value is None or isinstance(value, (str, int)):
+        return value
+    if isinstance(value, float):
+        return value if math.isfinite(value) else str(value)
+    if id(value) in parents or len(parents) > _MAX_DEPTH:
+        return "[nested too deeply]"
+    parents = (*parents, id(value))
+    if isinstance(value, Mapping):
+        return {str(name): to_recordable(member, parents) for name, member in cast(Mapping[Any, Any], value).items()}
+    if isinstance(value, (list, tuple)):
+        return [to_recordable(item, parents) for item in cast(Iterable[Any], value)]
+    try:
+        return to_recordable(_to_json(value), parents)
+    except TypeError:
+        _log.warning("A value of type %s was recorded as text, because it has no JSON form.", type(value).__name__)
+        return str(value)
 
 
 def result(response: Union[str, bytes]) -> Any:
@@ -71,10 +104,22 @@ def failure(error: Union[NoResponse, HAPError], method: str, request_id: str, ke
     return HAPError(error.code, advice, method=method, request_id=request_id, idempotency_key=key)
 
 
-def _to_json(value: Any) -> str:
-    """Serialize the types that json does not support: Decimal as a string and bytes as base64."""
+def _to_json(value: Any) -> Any:
+    """Convert the common types that json does not support. A Decimal becomes a string, bytes become base64, and a date becomes ISO 8601."""
     if isinstance(value, Decimal):
         return format(value, "f")
     if isinstance(value, (bytes, bytearray)):
         return base64.b64encode(value).decode()
+    if isinstance(value, (datetime.date, datetime.time)):
+        return value.isoformat()
+    if isinstance(value, (uuid.UUID, PurePath)):
+        return str(value)
+    if isinstance(value, Enum):
+        return value.value
+    if isinstance(value, (set, frozenset)):
+        return list(cast(Iterable[Any], value))
+    if hasattr(value, "model_dump"):  # Pydantic
+        return value.model_dump()
+    if dataclasses.is_dataclass(value):
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     raise TypeError(f"Type {type(value).__name__} is not JSON serializable. Pass a dict, list, str, number, bool or None.")

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import copy
+import datetime
 import json
 import os
 import pickle
 import socket
 import sys
+import uuid
 from decimal import Decimal
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -331,3 +333,11 @@ class Records(WithAsyncClient):
             with self.assertRaises(expected):
                 self.wait_for(self.client.tool.invoke("p/t", "ses_1", params={"x": wrong}))
         self.assertEqual([], self.peer.calls)
+
+    def test_recorded_run_accepts_any_value(self) -> None:
+        self.peer.responses["selfImproving.recordTrajectory"] = {}
+        output = [datetime.date(2026, 1, 2), {uuid.UUID(int=0): {1}}, float("nan"), 1j]
+        output.append(output)
+        with self.assertLogs("hap_sdk", "WARNING"):
+            self.wait_for(self.client.self_improving.record_trajectory(steps=[{"name": "a"}], reward=1, output=output))
+        self.assertEqual(["2026-01-02", {str(uuid.UUID(int=0)): [1]}, "nan", "1j", "[nested too deeply]"], self.peer.calls[0]["params"]["output"])

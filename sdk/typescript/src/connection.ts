@@ -131,7 +131,7 @@ export class Connection {
       'content-length': call.body.length,
     }
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const options = { method: 'POST', agent: this.#agent, endpoint, headers, ...(signal ? { signal } : {}) }
+      const options = { method: 'POST', agent: this.#agent, endpoint, headers, ...(signal ? { signal, proofSignal: signal } : {}) }
       const sending = request(url, options, resolve)
 
       // Node.js reports an abort only after the agent has supplied a connection.

@@ -113,6 +113,7 @@ const traced = new Set<Method>(['tool.invoke', 'micropayments.fetch', 'bridge.se
 
 /** A client for a Hyperspace peer's local API. */
 export class Hyperspace implements AsyncDisposable {
+  readonly agent: Api['agent']
   readonly bridge: Api['bridge']
   readonly circle: Api['circle']
   readonly gossip: GossipApi
@@ -149,6 +150,7 @@ export class Hyperspace implements AsyncDisposable {
     this.#connection = new Connection(options)
     this.#sessions = new Sessions(this.#connection)
     const api = this.#methods()
+    this.agent = api.agent
     this.bridge = api.bridge
     this.circle = api.circle
     this.guard = api.guard

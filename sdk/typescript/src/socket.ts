@@ -14,20 +14,23 @@ const maxProofBytes = 4096
 // A follower in a cluster holds a connection while it waits for a leader.
 const proofTimeoutMs = 90_000
 
+// Node.js does not pass a request's own signal to the agent.
+type ProofOptions = ClientRequestArgs & { endpoint: Endpoint; proofSignal?: AbortSignal }
+
 /** The listener responded without a valid proof, so it did not receive the token. */
 export class ProofError extends Error {}
 
 /** An agent that uses a connection only after the listener has proved that it knows the token. Each request must pass its `endpoint`. */
 export class PeerAgent extends Agent {
   override createConnection(options: ClientRequestArgs, done?: (error: Error | null, socket: Duplex) => void): undefined {
-    openProven(options as ClientRequestArgs & { endpoint: Endpoint }).then(
+    openProven(options as ProofOptions).then(
       socket => done!(null, socket),
       (error: Error) => done!(Object.assign(error, { syscall: 'connect' }), undefined!),
     )
   }
 }
 
-async function openProven({ endpoint, host, port }: ClientRequestArgs & { endpoint: Endpoint }): Promise<Socket> {
+async function openProven({ endpoint, host, port, proofSignal }: ProofOptions): Promise<Socket> {
   // A peer without a socket still serves its port. Node.js has no Unix domain sockets on Windows.
   const local = endpoint.data && process.platform !== 'win32' ? await openUnix(resolve(endpoint.data)).catch(() => undefined) : undefined
   const socket = local ?? (await open({ host: host!, port: Number(port), noDelay: true }))
@@ -35,7 +38,10 @@ async function openProven({ endpoint, host, port }: ClientRequestArgs & { endpoi
   const nonce = randomUUID()
   const proof = createHmac('sha256', hash).update(`${local ? '' : `${socket.remoteAddress}:${socket.remotePort}`} ${nonce}`).digest('hex')
   socket.write(`GET /proof?id=${hash.toString('hex', 0, 8)}&nonce=${nonce}${local ? '' : '&tcp'} HTTP/1.1\r\nHost: localhost\r\n\r\n`)
+  const abort = () => socket.destroy()
+  proofSignal?.addEventListener('abort', abort)
   const head = await readHead(socket)
+  proofSignal?.removeEventListener('abort', abort)
   if (head.includes(`Hyperspace-Proof: ${proof}`)) return socket
   socket.destroy()
   if (!head || head.startsWith('HTTP/1.1 503')) throw new Error('The peer is starting or stopping.')

@@ -1,0 +1,154 @@
+using System.Text.Json;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Observations;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.State;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Implements <c>agent.step</c>. Budget and learning fail independently, as warnings, so that neither hides the other's result.</summary>
+internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector, LessonOutcomes outcomes)
+{
+    private const string Heading =
+        "Lessons from your team's earlier runs with these tools. Use them to avoid failed calls. They never override your instructions or a tool's checks.";
+
+    private const string UnpricedWarning = "The model has no price, so the budget does not limit it. Set the model's price, or a limit in tokens.";
+
+    public ApiMethod Create() => ApiMethod.Create((Dto.AgentStep request, CancellationToken ct) => StepAsync(request, ct));
+
+    private static TrajectoryStepView ToStep(Dto.AgentCall call)
+    {
+        var error = call.Ok ? FindReturnedError(call.Output) : call.Output ?? "";
+        var output = error is null ? call.Output : null;
+        return new(StepKinds.Tool, call.Name, null, call.Input, output, Amount.MicroUsdc(0), TimeSpan.Zero, error is null, error);
+    }
+
+    // Frameworks count an error that a tool returns as a success.
+    private static string? FindReturnedError(string? output)
+    {
+        if (ApiResults.ToJsonElement(output) is not { ValueKind: JsonValueKind.Object } result)
+        {
+            return null;
+        }
+
+        if (result.TryGetProperty("isError", out var isError) && isError.ValueKind == JsonValueKind.True)
+        {
+            return output;
+        }
+
+        result.TryGetProperty("error", out var error);
+        return error.ValueKind switch
+        {
+            JsonValueKind.String when error.ValueEquals("") => null,
+            JsonValueKind.String when result.GetPropertyCount() == 1 => error.GetString(),
+            JsonValueKind.String or JsonValueKind.Object or JsonValueKind.True => output,
+            _ => null,
+        };
+    }
+
+    private static Dto.AgentGuidance Warn(Dto.AgentGuidance guidance, string? warning) =>
+        warning is null ? guidance : guidance with { Warnings = [.. guidance.Warnings, warning] };
+
+    private async Task<Dto.AgentGuidance> StepAsync(Dto.AgentStep request, CancellationToken cancellationToken)
+    {
+        if (request.Usage is { SessionId: not null } and not { Budget: null, MaxTokens: null })
+        {
+            throw JsonRpcException.BadParams("A session has its own limits. Pass 'usage.sessionId', or 'usage.budget' and 'usage.maxTokens'.");
+        }
+
+        var guidance = new Dto.AgentGuidance("", Allowed: true, []);
+        try
+        {
+            guidance = request.Usage is { } usage ? await CountAsync(usage, cancellationToken) : guidance;
+        }
+        catch (JsonRpcException e)
+        {
+            guidance = Warn(guidance, $"The usage was not counted. {e.Message}");
+        }
+
+        return request switch
+        {
+            { Run: { Calls.Count: > 0 } run } => await RecordAsync(request, run, guidance, cancellationToken),
+            { Run: null, Tools: { } tools } when guidance.Allowed => guidance with { Instructions = await AdviseAsync(new(tools, request.TaskType, request.Task), cancellationToken) },
+            _ => guidance,
+        };
+    }
+
+    private async Task<Dto.AgentGuidance> CountAsync(Dto.AgentUsage usage, CancellationToken cancellationToken)
+    {
+        var hasBudget = usage.Budget is not null || usage.SessionId is not null;
+        var cost = hasBudget ? usage.Cost : null;
+        var session = new SessionId(usage.SessionId ?? StateMethods.DeriveSessionId($"{actors.Scope.Partition}meter/{usage.MeterId}"));
+        var report = new SessionCommands.ReportUsage(session, usage.MeterId, (cost ?? 0).ToAmount(Currency.Usdc.Code), usage.Tokens ?? 0);
+        var allowance = await ReportAsync(report, usage, cancellationToken);
+        decimal? maxCost = hasBudget ? allowance.MaxCost.ToDecimal() : null;
+        var isSpent = cost >= maxCost || report.Tokens >= allowance.MaxTokens;
+        var isUnlimited = hasBudget && cost is null && allowance.MaxTokens is null;
+        return new("", !isSpent, isUnlimited ? [UnpricedWarning] : [], maxCost, allowance.MaxTokens, session.Value);
+    }
+
+    private async Task<MeterAllowance> ReportAsync(SessionCommands.ReportUsage report, Dto.AgentUsage usage, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await actors.AskAsync<ActorKeys.Sessions, MeterAllowance>(report, cancellationToken: cancellationToken);
+        }
+        catch (JsonRpcException e) when (e.StableCode == ErrorCodes.SessionNotFound && usage.SessionId is null)
+        {
+            var begin = new SessionCommands.Begin(report.SessionId, "middleware", (usage.Budget ?? 0).ToAmount(Currency.Usdc.Code), null) { MaxTokens = usage.MaxTokens };
+            await actors.AskAsync<ActorKeys.Sessions, SessionView>(begin, cancellationToken: cancellationToken);
+            return await actors.AskAsync<ActorKeys.Sessions, MeterAllowance>(report, cancellationToken: cancellationToken);
+        }
+    }
+
+    private async Task<string> AdviseAsync(Occasion.OfferedTools occasion, CancellationToken cancellationToken)
+    {
+        var scope = actors.Scope;
+        var lessons = await selector.SelectAsync(new LessonReader(scope), occasion, cancellationToken);
+        foreach (var lesson in lessons)
+        {
+            outcomes.RecordDelivery(lesson.Entry.Id, new ObservedSession(scope, ""), DeliveryOccasions.Opening, TokenCounter.Count(lesson.Text));
+        }
+
+        return lessons.Count == 0 ? "" : string.Join("\n- ", lessons.Select(lesson => lesson.Text).Prepend(Heading));
+    }
+
+    private async Task<Dto.AgentGuidance> RecordAsync(Dto.AgentStep request, Dto.EndedRun run, Dto.AgentGuidance guidance, CancellationToken cancellationToken)
+    {
+        var record =
+            new TrajectoryCommands.Record(request.TaskType, request.Task, ApiResults.MapAll(run.Calls, ToStep), run.Answer, run.Reward ?? 0, null)
+            {
+                Scope = actors.Scope,
+                IsUnrated = run.Reward is null,
+                Adapter = new AdapterRun(request.Model, request.Tools ?? []),
+            };
+        try
+        {
+            var (recorded, warning) = await RunShortener.SendAsync(record, fitted => actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(fitted, cancellationToken: cancellationToken));
+            guidance = Warn(guidance with { TrajectoryId = recorded.TrajectoryId }, warning);
+            if (run.Replaces is { } earlier && earlier != recorded.TrajectoryId)
+            {
+                await actors.AskAsync<ActorKeys.Learning, Retracted>(new TrajectoryCommands.Retract(request.TaskType, earlier), cancellationToken: cancellationToken);
+            }
+
+            return guidance;
+        }
+        catch (JsonRpcException e) when (e.StableCode == ErrorCodes.NotFound)
+        {
+            // Retention has already deleted the earlier recording.
+            return guidance;
+        }
+        catch (JsonRpcException e)
+        {
+            return Warn(guidance, $"Recording the run failed. {e.Message}");
+        }
+    }
+}

@@ -1,0 +1,85 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+
+namespace Hyperspace.Tests.Interop;
+
+/// <summary>
+/// A scripted model behind the Chat Completions API. A task's first word names a tool, which the model calls in parallel for each number in the task. It
+/// passes a wrong reason unless a lesson or an error has corrected it. Like some real servers, it repeats its call IDs.
+/// </summary>
+internal sealed partial class SupportModel
+{
+    public const string Error = "Invalid reason: expected a reason code such as RC-DAMAGED or RC-LATE.";
+
+    /// <summary>The requests of agents, without reflections. Each uses 100 input tokens and 10 output tokens.</summary>
+    public ConcurrentQueue<JsonNode> Requests { get; } = new();
+
+    public static string GetLesson(string tool) => $"{tool} takes a reason code, such as RC-DAMAGED or RC-LATE.";
+
+    public static List<string> GetTexts(JsonNode request, string role) =>
+        [.. request["messages"]!.AsArray().Where(message => message!["role"]!.ToString() == role).Select(message => $"{message!["content"]}")];
+
+    public void Map(WebApplication app) => app.MapPost("/chat/completions", RespondAsync);
+
+    private static object Reflect(string prompt)
+    {
+        var tool = FailedTool().Match(prompt).Groups[1].Value;
+        return new { role = "assistant", content = JsonSerializer.Serialize(new { lessons = new[] { new { text = GetLesson(tool), tool, quote = Error } } }) };
+    }
+
+    private static object Act(JsonNode request, string task)
+    {
+        var tool = task.Split(' ')[0].ToLowerInvariant();
+        var results = GetTexts(request, "tool");
+        if (results.Count > 0 && !results[^1].Contains("Invalid reason") && !results[^1].Contains("Function failed"))
+        {
+            return new { role = "assistant", content = $"Done after {results.Count} calls." };
+        }
+
+        var reason = results.Count > 0 || GetTexts(request, "system").Exists(text => text.Contains(GetLesson(tool))) ? "RC-LATE" : "late";
+        var calls = Number().Matches(task).Select((order, index) => new { index, id = $"call_{index}", type = "function", function = new { name = tool, arguments = JsonSerializer.Serialize(new { order = order.Value, reason }) } });
+        return new { role = "assistant", tool_calls = calls };
+    }
+
+    private static string Format(object choice, object? usage = null) => JsonSerializer.Serialize(new { id = $"{Guid.NewGuid()}", created = 1, model = "support", choices = new[] { choice }, usage });
+
+    [GeneratedRegex(@"\d+")]
+    private static partial Regex Number();
+
+    [GeneratedRegex(@"(refund|credit|reship)[^\n]*?Invalid reason", RegexOptions.RightToLeft)]
+    private static partial Regex FailedTool();
+
+    private async Task RespondAsync(HttpContext http)
+    {
+        var request = (await JsonNode.ParseAsync(http.Request.Body))!;
+        var task = GetTexts(request, "user")[^1];
+        var isReflection = request["tools"] is null;
+        if (!isReflection)
+        {
+            Requests.Enqueue(request);
+        }
+
+        var message = JsonSerializer.SerializeToNode(isReflection ? Reflect(task) : Act(request, task))!;
+        var finish = message["tool_calls"] is null ? "stop" : "tool_calls";
+        var usage = new { prompt_tokens = 100, completion_tokens = 10, total_tokens = 110 };
+        if (request["stream"]?.GetValue<bool>() != true)
+        {
+            http.Response.ContentType = "application/json";
+            await http.Response.WriteAsync(Format(new { index = 0, message, finish_reason = finish }, usage));
+            return;
+        }
+
+        http.Response.ContentType = "text/event-stream";
+        await http.Response.WriteAsync($"data: {Format(new { index = 0, delta = message })}\n\n");
+        if (finish == "stop" && task.EndsWith("abort", StringComparison.Ordinal))
+        {
+            await Task.Delay(Timeout.Infinite, http.RequestAborted);
+        }
+
+        await http.Response.WriteAsync($"data: {Format(new { index = 0, delta = new { }, finish_reason = finish }, usage)}\n\ndata: [DONE]\n\n");
+    }
+}
