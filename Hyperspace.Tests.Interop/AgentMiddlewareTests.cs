@@ -30,7 +30,12 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
     public async Task Agent_in_each_language_teaches_the_other_two_across_peers()
     {
         var peers = await Network.StartCircleAsync(3);
-        (string Language, string Tool, TestPeer Peer)[] agents = [("csharp", "refund", peers[0]), ("typescript", "credit", peers[1]), ("python", "reship", peers[2])];
+        (string Language, string Tool, TestPeer Peer)[] agents =
+        [
+            ("csharp", "refund", peers[0]),
+            ("typescript", "credit", peers[1]),
+            ("python", "reship", peers[2]),
+        ];
         foreach (var (language, tool, peer) in agents)
         {
             var taught = await (CreateAgent(peer, $"{tool} order 4711", $"{tool} parcel 5822 soon") with { Reflect = true }).RunAsync(language);
@@ -41,7 +46,10 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
         foreach (var (language, ownTool, peer) in agents)
         {
             List<string> tools = [.. agents.Select(agent => agent.Tool).Except([ownTool])];
-            await Network.PollAsync(() => peer.CallAsync(new AgentStep(Tools: tools)), step => tools.Select(SupportModel.GetLesson).All(step.Instructions.Contains));
+            await Network.PollAsync(
+                () => peer.CallAsync(new AgentStep(Tools: tools)),
+                step => tools.Select(SupportModel.GetLesson).All(step.Instructions.Contains)
+            );
             _model.Requests.Clear();
 
             var learned = await (CreateAgent(peer, [.. tools.Select(tool => $"{tool} order 9")]) with { Streams = true }).RunAsync(language);
@@ -59,7 +67,12 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
     {
         var peer = await Network.StartAsync("peer");
         var session = await peer.CallAsync(new StateBegin(1000));
-        var agent = CreateAgent(peer, "refund 11 12 13", "credit 21", "credit 0", "reship 31 abort") with { Streams = true, Reward = 0.9, SessionId = session.Id };
+        var agent = CreateAgent(peer, "refund 11 12 13", "credit 21", "credit 0", "reship 31 abort") with
+        {
+            Streams = true,
+            Reward = 0.9,
+            SessionId = session.Id,
+        };
 
         var report = await agent.RunAsync(language);
 
@@ -120,7 +133,9 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
         sdk.SkipIfUnavailable();
         var folder = Path.Combine(TypeScriptSdk.Source, "..", "..", "examples", "support-agent");
         var path = $"PATH={Path.GetDirectoryName(FrameworkAgent.FindProgram("node"))}:{Environment.GetEnvironmentVariable("PATH")}";
-        var output = TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(folder, null, "env", path, "npm", "start", "--silent", "--", $"{Url}", "support"));
+        var output = TypeScriptSdk.AssertSuccess(
+            await TypeScriptSdk.RunAsync(folder, null, "env", path, "npm", "start", "--silent", "--", $"{Url}", "support")
+        );
         Assert.Contains(SupportModel.GetLesson("refund"), output);
         Assert.Contains("Failed calls: 3 without Hyperspace, 0 with Alice's lessons.", output);
     }

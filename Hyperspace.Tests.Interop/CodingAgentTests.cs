@@ -181,8 +181,16 @@ public sealed class CodingAgentTests : IAsyncLifetime
         [
             CallPeer(kind, "remember", """{"note": "Never run `git log` without `-n`.", "shared": true}"""),
             CallPeer(kind, "remember", """{"note": "Use the clock.", "before": [{"edit": "*.cs", "contains": "DateTime.Now"}]}"""),
-            CallPeer(kind, "report_outcome", """{"score": 1, "lessons": [{"text": "Spare the lock.", "before": [{"command": "touch lock", "unless": ["-c"]}]}]}"""),
-            CallPeer(kind, "report_outcome", """{"score": 1, "lessons": [{"text": "Notify.", "before": [{"tool": "close_ticket", "contains": "notify=false"}]}]}"""),
+            CallPeer(
+                kind,
+                "report_outcome",
+                """{"score": 1, "lessons": [{"text": "Spare the lock.", "before": [{"command": "touch lock", "unless": ["-c"]}]}]}"""
+            ),
+            CallPeer(
+                kind,
+                "report_outcome",
+                """{"score": 1, "lessons": [{"text": "Notify.", "before": [{"tool": "close_ticket", "contains": "notify=false"}]}]}"""
+            ),
         ];
         var taught = await RunAsync(teacher, kind, records, "Remember for the team: never run `git log` without `-n`.");
         Assert.True(Count(taught, "It stops an agent once") is [0, 1, 2, 3, 4], taught.Output);
@@ -294,7 +302,10 @@ public sealed class CodingAgentTests : IAsyncLifetime
         var (program, arguments) = SelfProcess.GetCommand();
         new ClientInstaller(client, data).Install(new ServerCommand([program, .. arguments], []).WithDataDirectory(data));
         await RaiseHookTimeoutsAsync(client);
-        await Shell.OutputAsync($"cd '{agent.Project}' && git init -q && git remote add origin git@example.com:team/shop.git", new Dictionary<string, string>());
+        await Shell.OutputAsync(
+            $"cd '{agent.Project}' && git init -q && git remote add origin git@example.com:team/shop.git",
+            new Dictionary<string, string>()
+        );
         return agent;
     }
 

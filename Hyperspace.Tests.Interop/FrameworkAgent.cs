@@ -52,9 +52,10 @@ internal sealed record FrameworkAgent(Uri Url, string Data, params string[] Task
 
         var folder = Path.Combine(TypeScriptSdk.Source, "..", language);
         var job = JsonSerializer.Serialize(this, Json);
-        var run = language == "python"
-            ? await TypeScriptSdk.RunAsync(folder, Data, FindProgram("python"), "-B", "-m", "tests.langchain_agent", job)
-            : await TypeScriptSdk.RunAsync(folder, Data, FindProgram("node"), "scripts/test-agent.mjs", job);
+        var run =
+            language == "python"
+                ? await TypeScriptSdk.RunAsync(folder, Data, FindProgram("python"), "-B", "-m", "tests.langchain_agent", job)
+                : await TypeScriptSdk.RunAsync(folder, Data, FindProgram("node"), "scripts/test-agent.mjs", job);
         return JsonSerializer.Deserialize<Report>(TypeScriptSdk.AssertSuccess(run), Json)!;
     }
 
@@ -73,8 +74,22 @@ internal sealed record FrameworkAgent(Uri Url, string Data, params string[] Task
         var warnings = new ConcurrentQueue<string>();
         using var client = new HyperspaceClient(new() { DataDirectory = Data });
         using var model = new OpenAI.Chat.ChatClient("support", new ApiKeyCredential("none"), new() { Endpoint = Url }).AsIChatClient();
-        await using var hyperspace = new HyperspaceMiddleware(new() { Client = client, Reflect = Reflect, Budget = Budget, MaxTokens = MaxTokens, SessionId = SessionId, Price = (10, 10), MaxWait = TimeSpan.FromMilliseconds(MaxWaitMs), OnWarning = warnings.Enqueue });
-        var tools = UsesCircleTools ? await hyperspace.GetToolsAsync() : [.. "refund credit reship".Split(' ').Select(name => AIFunctionFactory.Create(HandleOrder, name))];
+        await using var hyperspace = new HyperspaceMiddleware(
+            new()
+            {
+                Client = client,
+                Reflect = Reflect,
+                Budget = Budget,
+                MaxTokens = MaxTokens,
+                SessionId = SessionId,
+                Price = (10, 10),
+                MaxWait = TimeSpan.FromMilliseconds(MaxWaitMs),
+                OnWarning = warnings.Enqueue,
+            }
+        );
+        var tools = UsesCircleTools
+            ? await hyperspace.GetToolsAsync()
+            : [.. "refund credit reship".Split(' ').Select(name => AIFunctionFactory.Create(HandleOrder, name))];
         var agent = new ChatClientAgent(hyperspace.Wrap(model), "You are a support agent.", tools: tools);
         var answers = await Task.WhenAll(Tasks.Select(task => AnswerAsync(agent, hyperspace, task)));
         await hyperspace.FlushAsync();

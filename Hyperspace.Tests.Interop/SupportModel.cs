@@ -28,7 +28,24 @@ internal sealed partial class SupportModel
     private static object Reflect(string prompt)
     {
         var tool = FailedTool().Match(prompt).Groups[1].Value;
-        return new { role = "assistant", content = JsonSerializer.Serialize(new { lessons = new[] { new { text = GetLesson(tool), tool, quote = Error } } }) };
+        return new
+        {
+            role = "assistant",
+            content = JsonSerializer.Serialize(
+                new
+                {
+                    lessons = new[]
+                    {
+                        new
+                        {
+                            text = GetLesson(tool),
+                            tool,
+                            quote = Error,
+                        },
+                    },
+                }
+            ),
+        };
     }
 
     private static object Act(JsonNode request, string task)
@@ -41,11 +58,32 @@ internal sealed partial class SupportModel
         }
 
         var reason = results.Count > 0 || GetTexts(request, "system").Exists(text => text.Contains(GetLesson(tool))) ? "RC-LATE" : "late";
-        var calls = Number().Matches(task).Select((order, index) => new { index, id = $"call_{index}", type = "function", function = new { name = tool, arguments = JsonSerializer.Serialize(new { order = order.Value, reason }) } });
+        var calls = Number()
+            .Matches(task)
+            .Select(
+                (order, index) =>
+                    new
+                    {
+                        index,
+                        id = $"call_{index}",
+                        type = "function",
+                        function = new { name = tool, arguments = JsonSerializer.Serialize(new { order = order.Value, reason }) },
+                    }
+            );
         return new { role = "assistant", tool_calls = calls };
     }
 
-    private static string Format(object choice, object? usage = null) => JsonSerializer.Serialize(new { id = $"{Guid.NewGuid()}", created = 1, model = "support", choices = new[] { choice }, usage });
+    private static string Format(object choice, object? usage = null) =>
+        JsonSerializer.Serialize(
+            new
+            {
+                id = $"{Guid.NewGuid()}",
+                created = 1,
+                model = "support",
+                choices = new[] { choice },
+                usage,
+            }
+        );
 
     [GeneratedRegex(@"\d+")]
     private static partial Regex Number();
@@ -65,11 +103,26 @@ internal sealed partial class SupportModel
 
         var message = JsonSerializer.SerializeToNode(isReflection ? Reflect(task) : Act(request, task))!;
         var finish = message["tool_calls"] is null ? "stop" : "tool_calls";
-        var usage = new { prompt_tokens = 100, completion_tokens = 10, total_tokens = 110 };
+        var usage = new
+        {
+            prompt_tokens = 100,
+            completion_tokens = 10,
+            total_tokens = 110,
+        };
         if (request["stream"]?.GetValue<bool>() != true)
         {
             http.Response.ContentType = "application/json";
-            await http.Response.WriteAsync(Format(new { index = 0, message, finish_reason = finish }, usage));
+            await http.Response.WriteAsync(
+                Format(
+                    new
+                    {
+                        index = 0,
+                        message,
+                        finish_reason = finish,
+                    },
+                    usage
+                )
+            );
             return;
         }
 

@@ -80,7 +80,15 @@ public sealed class AgentStepTests : VirtualTimeTest
     public async Task Tool_of_a_stranger_must_be_named_and_a_paid_tool_needs_a_budget()
     {
         var peers = await Network.StartStrangersAsync(2);
-        var registration = new { name = "refund", description = "Refunds an order.", inputSchema = new { type = "object" }, provider = new { type = "http", url = "http://127.0.0.1:9/" }, price = 0.01m, audience = "public" };
+        var registration = new
+        {
+            name = "refund",
+            description = "Refunds an order.",
+            inputSchema = new { type = "object" },
+            provider = new { type = "http", url = "http://127.0.0.1:9/" },
+            price = 0.01m,
+            audience = "public",
+        };
         var id = (await peers[1].CallAsync("tool.register", registration))["toolId"]!.ToString();
         await Network.PollAsync(() => peers[0].CallAsync(new ToolDiscover("refund")), found => found.List!.Any(tool => tool.Id == id));
 
@@ -96,8 +104,24 @@ public sealed class AgentStepTests : VirtualTimeTest
         var session = await peer.CallAsync(new StateBegin(3));
         var api = new PausableApi(peer);
         List<string> warnings = [];
-        var hyperspace = new HyperspaceMiddleware(new() { Client = api, Time = Network.Time, SessionId = session.Id, Price = (1, 0), OnWarning = warnings.Add });
-        using var model = hyperspace.Wrap(new ScriptedChat(_ => new() { Usage = new() { InputTokenCount = 1_000_000, OutputTokenCount = 0 } }));
+        var hyperspace = new HyperspaceMiddleware(
+            new()
+            {
+                Client = api,
+                Time = Network.Time,
+                SessionId = session.Id,
+                Price = (1, 0),
+                OnWarning = warnings.Add,
+            }
+        );
+        using var model = hyperspace.Wrap(
+            new ScriptedChat(_ =>
+                new()
+                {
+                    Usage = new() { InputTokenCount = 1_000_000, OutputTokenCount = 0 },
+                }
+            )
+        );
         await Network.RunAsync(model.GetResponseAsync("one"));
 
         api.IsPaused = true;
@@ -121,8 +145,17 @@ public sealed class AgentStepTests : VirtualTimeTest
     public async Task Run_that_the_framework_abandons_is_recorded_at_disposal(string? conversationId)
     {
         var peer = await Network.StartAsync("peer");
-        var hyperspace = new HyperspaceMiddleware(new() { Client = new PausableApi(peer), Time = Network.Time, Reflect = false });
-        using var model = new ScriptedChat(call => new(new ChatMessage(ChatRole.Assistant, [new FunctionCallContent($"{call}", "refund")])) { ConversationId = conversationId });
+        var hyperspace = new HyperspaceMiddleware(
+            new()
+            {
+                Client = new PausableApi(peer),
+                Time = Network.Time,
+                Reflect = false,
+            }
+        );
+        using var model = new ScriptedChat(call =>
+            new(new ChatMessage(ChatRole.Assistant, [new FunctionCallContent($"{call}", "refund")])) { ConversationId = conversationId }
+        );
         using var agent = hyperspace.Wrap(model).AsBuilder().UseFunctionInvocation().Build();
         var refund = AIFunctionFactory.Create(string () => throw new InvalidOperationException("The order is locked."), "refund");
 
@@ -146,9 +179,14 @@ public sealed class AgentStepTests : VirtualTimeTest
     {
         private int _calls;
 
-        public Task<ChatResponse> GetResponseAsync(IEnumerable<ChatMessage> messages, ChatOptions? options, CancellationToken cancellationToken) => Task.FromResult(respond(_calls++));
+        public Task<ChatResponse> GetResponseAsync(IEnumerable<ChatMessage> messages, ChatOptions? options, CancellationToken cancellationToken) =>
+            Task.FromResult(respond(_calls++));
 
-        public IAsyncEnumerable<ChatResponseUpdate> GetStreamingResponseAsync(IEnumerable<ChatMessage> messages, ChatOptions? options, CancellationToken cancellationToken) => throw new NotSupportedException();
+        public IAsyncEnumerable<ChatResponseUpdate> GetStreamingResponseAsync(
+            IEnumerable<ChatMessage> messages,
+            ChatOptions? options,
+            CancellationToken cancellationToken
+        ) => throw new NotSupportedException();
 
         public object? GetService(Type serviceType, object? serviceKey = null) => null;
 

@@ -189,7 +189,9 @@ internal sealed partial record SessionState
                 $"The context exceeds {SessionLimits.MaxContextBytes} bytes. Store large data elsewhere and reference it in the context."
             );
         Audience? owner = begin.Scope.IsUnrestricted ? null : begin.Scope.Audience;
-        return SessionDecision.FromEvent(new SessionEvents.Begun(begin.SessionId, begin.AgentId, begin.Max, begin.Context, now, owner) { MaxTokens = begin.MaxTokens });
+        return SessionDecision.FromEvent(
+            new SessionEvents.Begun(begin.SessionId, begin.AgentId, begin.Max, begin.Context, now, owner) { MaxTokens = begin.MaxTokens }
+        );
     }
 
     private SessionDecision DecideRepeatedBegin(SessionCommands.Begin begin) =>
@@ -248,7 +250,10 @@ internal sealed partial record SessionState
                 $"The session has reached the maximum of {SessionLimits.MaxOpenReservations} in-flight operations. Wait for some to complete."
             );
         return SessionDecision.FromEvent(
-            new SessionEvents.AmountReserved(reserve.ReservationId, reserve.Amount, reserve.Operation, reserve.ChannelKey, reserve.InputHash, now) { IdempotencyKey = reserve.IdempotencyKey }
+            new SessionEvents.AmountReserved(reserve.ReservationId, reserve.Amount, reserve.Operation, reserve.ChannelKey, reserve.InputHash, now)
+            {
+                IdempotencyKey = reserve.IdempotencyKey,
+            }
         );
     }
 
@@ -261,7 +266,10 @@ internal sealed partial record SessionState
         if (commit.Cost.Currency != open.Amount.Currency)
             return CurrencyMismatch(commit.Cost);
         if (commit.Cost > open.Amount)
-            return new Refusal(ErrorCodes.BudgetExceeded, $"The operation cost {commit.Cost}, but only {open.Amount} was reserved. Reserve the full price first.");
+            return new Refusal(
+                ErrorCodes.BudgetExceeded,
+                $"The operation cost {commit.Cost}, but only {open.Amount} was reserved. Reserve the full price first."
+            );
         return SessionDecision.FromEvent(
             new SessionEvents.Committed(commit.ReservationId, ToTraceStep(commit.Step, commit.Cost))
             {
@@ -324,7 +332,10 @@ internal sealed partial record SessionState
         if (policy.Check(Guard, operation, inputHash, now) is { } refusal)
             return refusal;
         if (operation == SessionCommands.ModelOperation && Tokens >= Begun.MaxTokens)
-            return new Refusal(ErrorCodes.BudgetExceeded, $"The session has used {Tokens} of its {Begun.MaxTokens} tokens. Begin a session with a higher limit.");
+            return new Refusal(
+                ErrorCodes.BudgetExceeded,
+                $"The session has used {Tokens} of its {Begun.MaxTokens} tokens. Begin a session with a higher limit."
+            );
         return cost > Remaining
             ? new Refusal(
                 ErrorCodes.BudgetExceeded,
@@ -341,7 +352,12 @@ internal sealed partial record SessionState
     private SessionState AddUsage(SessionEvents.UsageReported usage)
     {
         var known = GetMeter(usage.MeterId);
-        return this with { Spent = Spent - known.Cost + usage.Cost, Tokens = Tokens - known.Tokens + usage.Tokens, Meters = Meters.SetItem(usage.MeterId, usage) };
+        return this with
+        {
+            Spent = Spent - known.Cost + usage.Cost,
+            Tokens = Tokens - known.Tokens + usage.Tokens,
+            Meters = Meters.SetItem(usage.MeterId, usage),
+        };
     }
 
     private SessionState Commit(SessionEvents.Committed committed)

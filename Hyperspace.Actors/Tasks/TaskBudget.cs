@@ -137,7 +137,11 @@ internal sealed class TaskBudget(TaskServices services)
 
     // A worker's outside costs can exceed the task's budget, which is all that the paying session has reserved.
     private static TaskSettlement ToSettlement(SessionView session) =>
-        new(session.Budget.Spent < session.Budget.Max ? session.Budget.Spent : session.Budget.Max, session.Trace.Any(step => step.Kind == StepKinds.Private), session.AwaitsRefunds);
+        new(
+            session.Budget.Spent < session.Budget.Max ? session.Budget.Spent : session.Budget.Max,
+            session.Trace.Any(step => step.Kind == StepKinds.Private),
+            session.AwaitsRefunds
+        );
 
     private async Task<Refusal?> ReserveAsync(TaskEvents.Begun begun) =>
         CreateReserveCommand(begun) is { } reserve ? (await services.AskSessionAsync<Reserved>(reserve).ConfigureAwait(false)).Refusal : null;

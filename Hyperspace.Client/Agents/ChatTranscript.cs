@@ -12,7 +12,10 @@ internal sealed class ChatTranscript(IReadOnlyList<ChatMessage> messages)
     private const int MaxRunLength = 500_000;
     private static readonly JsonSerializerOptions JsonOptions = new(AIJsonUtilities.DefaultOptions) { WriteIndented = false };
 
-    private readonly List<AIContent> _current = [.. messages.Reverse().TakeWhile(message => !IsFromUser(message)).Reverse().SelectMany(message => message.Contents)];
+    private readonly List<AIContent> _current =
+    [
+        .. messages.Reverse().TakeWhile(message => !IsFromUser(message)).Reverse().SelectMany(message => message.Contents),
+    ];
 
     /// <summary>All messages of the user.</summary>
     public string UserText { get; } = string.Join('\n', messages.Where(IsFromUser).Select(message => message.Text));
@@ -50,7 +53,12 @@ internal sealed class ChatTranscript(IReadOnlyList<ChatMessage> messages)
         }
 
         var maxLength = Math.Min(MaxTextLength, MaxRunLength / Math.Max(1, 2 * calls.Count));
-        calls = calls.ConvertAll(call => new AgentCall(getToolId(call.Name), Shorten(call.Input, warn, maxLength), Shorten(call.Output, warn, maxLength), call.Ok));
+        calls = calls.ConvertAll(call => new AgentCall(
+            getToolId(call.Name),
+            Shorten(call.Input, warn, maxLength),
+            Shorten(call.Output, warn, maxLength),
+            call.Ok
+        ));
         return new(calls, Shorten(answer, warn));
     }
 

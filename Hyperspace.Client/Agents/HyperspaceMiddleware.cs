@@ -21,8 +21,14 @@ public sealed class HyperspaceMiddleware : IAsyncDisposable
     {
         _options = options switch
         {
-            { Budget: < 0 } or { MaxTokens: < 1 } or { Price: (< 0, _) or (_, < 0) } => throw new ArgumentException("Budget and Price must be 0 or more, and MaxTokens must be positive.", nameof(options)),
-            { SessionId: not null } and not { Budget: null, MaxTokens: null } => throw new ArgumentException("A session has its own limits. Set SessionId, or Budget and MaxTokens.", nameof(options)),
+            { Budget: < 0 } or { MaxTokens: < 1 } or { Price: (< 0, _) or (_, < 0) } => throw new ArgumentException(
+                "Budget and Price must be 0 or more, and MaxTokens must be positive.",
+                nameof(options)
+            ),
+            { SessionId: not null } and not { Budget: null, MaxTokens: null } => throw new ArgumentException(
+                "A session has its own limits. Set SessionId, or Budget and MaxTokens.",
+                nameof(options)
+            ),
             _ => options ?? new(),
         };
         _api = _options.Client ?? new HyperspaceClient();

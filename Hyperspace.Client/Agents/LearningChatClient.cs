@@ -9,7 +9,11 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
     public const string RunIdKey = "hyperspace.runId";
     private const int CharactersPerToken = 4;
 
-    public override async Task<ChatResponse> GetResponseAsync(IEnumerable<ChatMessage> messages, ChatOptions? options = null, CancellationToken cancellationToken = default)
+    public override async Task<ChatResponse> GetResponseAsync(
+        IEnumerable<ChatMessage> messages,
+        ChatOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
     {
         List<ChatMessage> request = [.. messages];
         var run = await BeginAsync(request, options).ConfigureAwait(false);

@@ -26,7 +26,8 @@ public sealed record AgentStep(
 /// <param name="Include">The IDs of further tools, in the form PEER/NAME. A stranger's tool is returned only if it is listed here.</param>
 /// <param name="HasBudget">Whether the agent has a budget. Without one, the circle's paid tools are omitted, and including a paid tool is an error.</param>
 [Method("agent.tools"), Repeatable]
-public sealed record AgentTools([MaxLength(32), MaxItemLength(256)] IReadOnlyList<string>? Include = null, bool HasBudget = false) : IRequest<IReadOnlyList<Tool>>;
+public sealed record AgentTools([MaxLength(32), MaxItemLength(256)] IReadOnlyList<string>? Include = null, bool HasBudget = false)
+    : IRequest<IReadOnlyList<Tool>>;
 
 /// <summary>An agent's work between a user's message and its answer.</summary>
 /// <param name="Calls">The tool calls since the user's last message, in order.</param>

@@ -105,7 +105,15 @@ public sealed record ListedSession(
 /// <param name="Currency">The currency of all amounts in the budget.</param>
 /// <param name="Tokens">The input and output tokens that models have used. Absent if there are none.</param>
 /// <param name="MaxTokens">The token limit. Absent if there is none.</param>
-public sealed record Budget(decimal Max, decimal Spent, decimal Reserved, decimal Remaining, string Currency, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? Tokens = null, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? MaxTokens = null);
+public sealed record Budget(
+    decimal Max,
+    decimal Spent,
+    decimal Reserved,
+    decimal Remaining,
+    string Currency,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? Tokens = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? MaxTokens = null
+);
 
 /// <summary>An operation recorded in a session's trace.</summary>
 /// <param name="Index">The zero-based position of the step in the trace.</param>

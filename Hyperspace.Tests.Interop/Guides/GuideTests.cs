@@ -33,7 +33,10 @@ public sealed class GuideTests : IDisposable
         // The SDK's packages must be in npm's cache.
         var missing = await NpmFolder.InstallAsync(TypeScriptSdk.Source);
         Skip.If(missing is not null, missing);
-        var environment = Environment.GetEnvironmentVariables().Keys.Cast<string>().ToDictionary(name => name, name => Environment.GetEnvironmentVariable(name)!);
+        var environment = Environment
+            .GetEnvironmentVariables()
+            .Keys.Cast<string>()
+            .ToDictionary(name => name, name => Environment.GetEnvironmentVariable(name)!);
         var sandbox = await Shell.RunAsync("bwrap --dev-bind / / --unshare-all true", environment);
         Skip.If(sandbox.ExitCode != 0, $"The samples need bubblewrap and user namespaces: {sandbox.Errors}");
 

@@ -266,7 +266,16 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         );
 
     private Task<string> RequestAsync(string command, string session = "s") =>
-        HookAsync(_bob, "PreToolUse", new { session_id = session, tool_name = "Bash", tool_input = new { command } });
+        HookAsync(
+            _bob,
+            "PreToolUse",
+            new
+            {
+                session_id = session,
+                tool_name = "Bash",
+                tool_input = new { command },
+            }
+        );
 
     private Task<string> HookAsync(TestPeer peer, string name, object fields, HookMode mode = HookMode.Deny)
     {

@@ -101,9 +101,8 @@ public class HelpTests
 
     [Fact]
     public void Help_fits_80_columns_except_for_examples() =>
-        Assert.DoesNotContain(
-            GetVisibleCommands(_root).SelectMany(command => HelpText.Format(command, 80, showsAll: true).Split(Environment.NewLine)),
-            line => line.Length > 80 && !line.StartsWith("  hyperspace ", StringComparison.Ordinal)
+        Assert.DoesNotContain(GetVisibleCommands(_root).SelectMany(command => HelpText.Format(command, 80, showsAll: true).Split(Environment.NewLine)), line =>
+            line.Length > 80 && !line.StartsWith("  hyperspace ", StringComparison.Ordinal)
         );
 
     private static string Format(Command command) => HelpText.Format(command, Print.UnlimitedWidth, showsAll: true).ReplaceLineEndings("\n");

@@ -157,7 +157,10 @@ public sealed class ModelPaymentTests() : RealTimeTest(usesTcp: true)
         {
             var options = new InferenceOptions { SessionId = (await peer.CallAsync(new Dto.StateBegin(1, MaxTokens: 100))).Id };
             Assert.IsType<ChatEvent.Finished>((await ChatAsync("90 stop", options: options, buyer: peer))[^1]);
-            Assert.Contains("110 of its 100 tokens", Assert.IsType<ChatEvent.Failed>(Assert.Single(await ChatAsync("1 stop", options: options, buyer: peer))).Error.Message);
+            Assert.Contains(
+                "110 of its 100 tokens",
+                Assert.IsType<ChatEvent.Failed>(Assert.Single(await ChatAsync("1 stop", options: options, buyer: peer))).Error.Message
+            );
         }
     }
 

@@ -102,7 +102,11 @@ public sealed class LessonSelectorTests
 
     [Fact]
     public async Task Trigger_that_another_circle_gave_the_same_text_stops_nothing() =>
-        Assert.StartsWith("Opening", await DeliverAsync(_lesson with { Origins = [new(_team, Self, "shop"), new(_client, Self, "shop") { Before = _lesson.Before }] }), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "Opening",
+            await DeliverAsync(_lesson with { Origins = [new(_team, Self, "shop"), new(_client, Self, "shop") { Before = _lesson.Before }] }),
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public async Task Crowded_opening_has_recurring_traps_and_rules_without_a_trigger()
@@ -126,7 +130,13 @@ public sealed class LessonSelectorTests
         Assert.InRange(texts.Count, 20, 100);
     }
 
-    private BulletView Create(string text) => new(text, "insights", text, 0, 0, 0.5, [], 1) { Author = Self, Audience = _team, Project = "shop" };
+    private BulletView Create(string text) =>
+        new(text, "insights", text, 0, 0, 0.5, [], 1)
+        {
+            Author = Self,
+            Audience = _team,
+            Project = "shop",
+        };
 
     private void Add(IEnumerable<BulletView> lessons) => _catalog.Apply(new([.. lessons.Select(lesson => new LessonEntry("build", lesson))], []));
 

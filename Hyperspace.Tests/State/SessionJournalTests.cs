@@ -150,7 +150,10 @@ public class SessionJournalTests
         var restored = (SessionState)SessionJournal.Format.FromBytes("session-snapshot:1", SessionJournal.Format.ToBytes(session.State!));
         var meters = reports.ToLookup(report => report.Meter);
         var spent = (ulong)meters.Sum(meter => meter.Max(report => report.Cost));
-        var expected = new BudgetView(Micro(100), Micro(spent), Micro(0), Micro(100 - Math.Min(100, spent))) { Tokens = meters.Sum(meter => meter.Max(report => report.Tokens)) };
+        var expected = new BudgetView(Micro(100), Micro(spent), Micro(0), Micro(100 - Math.Min(100, spent)))
+        {
+            Tokens = meters.Sum(meter => meter.Max(report => report.Tokens)),
+        };
         Assert.Equal(expected, session.State!.View(false).Budget);
         Assert.Equal(expected, restored.View(false).Budget);
         Assert.Equal(session.State.GetAllowance("True"), restored.GetAllowance("True"));

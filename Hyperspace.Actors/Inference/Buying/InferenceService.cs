@@ -182,7 +182,10 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
         var hasBudget = options.SessionId is not null || options.TokenId is not null;
         if (hasBudget && seller is { Relation: SellerRelation.Own, BudgetPrice.IsZero: true } && _unpricedModels.TryAdd(seller.Offer.Name, true))
         {
-            log.Warning("Model '{0}' has no price, so money budgets do not limit it. Sell it with a price, or begin sessions with maxTokens.", seller.Offer.Name);
+            log.Warning(
+                "Model '{0}' has no price, so money budgets do not limit it. Sell it with a price, or begin sessions with maxTokens.",
+                seller.Offer.Name
+            );
         }
     }
 

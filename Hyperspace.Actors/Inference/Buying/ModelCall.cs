@@ -252,9 +252,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     {
         if (Price.IsZero || limitMicro > _maxCost.MicroUnits)
         {
-            return Price.IsZero || limitMicro > _hardBound.MicroUnits
-                ? Blame("The seller asked for more than the request can cost.")
-                : FailOverBudget();
+            return Price.IsZero || limitMicro > _hardBound.MicroUnits ? Blame("The seller asked for more than the request can cost.") : FailOverBudget();
         }
 
         await purchase.RaiseAsync(Amount.MicroUsdc(limitMicro)).ConfigureAwait(false);

@@ -35,7 +35,10 @@ internal sealed class ModelDirectory(ToolComponents tools)
                 Price = default,
             },
             null
-        ) { BudgetPrice = model.Offer.Price });
+        )
+        {
+            BudgetPrice = model.Offer.Price,
+        });
         var others =
             from record in services.Store.CircleRecords.Concat(services.Store.LiveRecords)
             from offer in record.Models

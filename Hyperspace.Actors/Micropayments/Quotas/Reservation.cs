@@ -91,7 +91,12 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
 
     /// <summary>Charges the cost. Returns the session, or null if the session could not record the step.</summary>
     public Task<SessionView?> CommitAsync(Amount cost, string? error, string? output = null, KeptAnswer? result = null, bool mayBeRefunded = false) =>
-        EndAsync(cost, id => new SessionCommands.Commit(id, Id, cost, CreateStep(cost, error, output)) { MayBeRefunded = mayBeRefunded, Result = result, Tokens = Tokens });
+        EndAsync(cost, id => new SessionCommands.Commit(id, Id, cost, CreateStep(cost, error, output))
+        {
+            MayBeRefunded = mayBeRefunded,
+            Result = result,
+            Tokens = Tokens,
+        });
 
     /// <summary>Returns the amount to the budget, and returns <paramref name="reason"/>. The key stays in use only if the operation may have run.</summary>
     public async Task<Refusal> ReleaseAsync(Refusal reason, bool mayHaveRun = false)

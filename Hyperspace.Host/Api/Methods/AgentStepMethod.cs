@@ -77,7 +77,10 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
         return request switch
         {
             { Run: { Calls.Count: > 0 } run } => await RecordAsync(request, run, guidance, cancellationToken),
-            { Run: null, Tools: { } tools } when guidance.Allowed => guidance with { Instructions = await AdviseAsync(new(tools, request.TaskType, request.Task), cancellationToken) },
+            { Run: null, Tools: { } tools } when guidance.Allowed => guidance with
+            {
+                Instructions = await AdviseAsync(new(tools, request.TaskType, request.Task), cancellationToken),
+            },
             _ => guidance,
         };
     }
@@ -103,7 +106,10 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
         }
         catch (JsonRpcException e) when (e.StableCode == ErrorCodes.SessionNotFound && usage.SessionId is null)
         {
-            var begin = new SessionCommands.Begin(report.SessionId, "middleware", (usage.Budget ?? 0).ToAmount(Currency.Usdc.Code), null) { MaxTokens = usage.MaxTokens };
+            var begin = new SessionCommands.Begin(report.SessionId, "middleware", (usage.Budget ?? 0).ToAmount(Currency.Usdc.Code), null)
+            {
+                MaxTokens = usage.MaxTokens,
+            };
             await actors.AskAsync<ActorKeys.Sessions, SessionView>(begin, cancellationToken: cancellationToken);
             return await actors.AskAsync<ActorKeys.Sessions, MeterAllowance>(report, cancellationToken: cancellationToken);
         }
@@ -123,20 +129,24 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
 
     private async Task<Dto.AgentGuidance> RecordAsync(Dto.AgentStep request, Dto.EndedRun run, Dto.AgentGuidance guidance, CancellationToken cancellationToken)
     {
-        var record =
-            new TrajectoryCommands.Record(request.TaskType, request.Task, ApiResults.MapAll(run.Calls, ToStep), run.Answer, run.Reward ?? 0, null)
-            {
-                Scope = actors.Scope,
-                IsUnrated = run.Reward is null,
-                Adapter = new AdapterRun(request.Model, request.Tools ?? []),
-            };
+        var record = new TrajectoryCommands.Record(request.TaskType, request.Task, ApiResults.MapAll(run.Calls, ToStep), run.Answer, run.Reward ?? 0, null)
+        {
+            Scope = actors.Scope,
+            IsUnrated = run.Reward is null,
+            Adapter = new AdapterRun(request.Model, request.Tools ?? []),
+        };
         try
         {
-            var (recorded, warning) = await RunShortener.SendAsync(record, fitted => actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(fitted, cancellationToken: cancellationToken));
+            var (recorded, warning) = await RunShortener.SendAsync(record, fitted =>
+                actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(fitted, cancellationToken: cancellationToken)
+            );
             guidance = Warn(guidance with { TrajectoryId = recorded.TrajectoryId }, warning);
             if (run.Replaces is { } earlier && earlier != recorded.TrajectoryId)
             {
-                await actors.AskAsync<ActorKeys.Learning, Retracted>(new TrajectoryCommands.Retract(request.TaskType, earlier), cancellationToken: cancellationToken);
+                await actors.AskAsync<ActorKeys.Learning, Retracted>(
+                    new TrajectoryCommands.Retract(request.TaskType, earlier),
+                    cancellationToken: cancellationToken
+                );
             }
 
             return guidance;

@@ -21,7 +21,8 @@ internal sealed class AgentToolsMethod(PeerActors actors, IPeerDirectory directo
 
     public ApiMethod Create() => ApiMethod.Create((Dto.AgentTools request, CancellationToken ct) => ListAsync(request, ct));
 
-    private static string GetFunctionName(Dto.Tool tool) => string.Concat(tool.Name.Take(MaxNameLength).Select(c => char.IsAsciiLetterOrDigit(c) || c == '-' ? c : '_'));
+    private static string GetFunctionName(Dto.Tool tool) =>
+        string.Concat(tool.Name.Take(MaxNameLength).Select(c => char.IsAsciiLetterOrDigit(c) || c == '-' ? c : '_'));
 
     private static string GetSuffix(Dto.Tool tool) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(tool.Id)).AsSpan(0, 4));
 
@@ -44,7 +45,10 @@ internal sealed class AgentToolsMethod(PeerActors actors, IPeerDirectory directo
             from tool in sameName
             let isAmbiguous = sameName.Count() > 1 || tool.Trust == "stranger"
             orderby sameName.Key, tool.Id
-            select tool with { Name = isAmbiguous ? $"{sameName.Key}_{GetSuffix(tool)}" : sameName.Key },
+            select tool with
+            {
+                Name = isAmbiguous ? $"{sameName.Key}_{GetSuffix(tool)}" : sameName.Key,
+            },
         ];
     }
 
@@ -54,7 +58,9 @@ internal sealed class AgentToolsMethod(PeerActors actors, IPeerDirectory directo
         var found = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, cancellationToken: cancellationToken);
         return found.Tools.Select(tool => ApiResults.From(tool, directory)).FirstOrDefault(tool => tool.Id == id) switch
         {
-            null => throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.ToolNotFound, $"Tool '{id}' was not found. Pass an ID (PEER/NAME) from 'hyperspace discover'.")),
+            null => throw JsonRpcException.FromRefusal(
+                new Refusal(ErrorCodes.ToolNotFound, $"Tool '{id}' was not found. Pass an ID (PEER/NAME) from 'hyperspace discover'.")
+            ),
             { PerTokens: > 0 } => throw JsonRpcException.BadParams($"Tool '{id}' streams its result. Call it with tool.stream."),
             { Price: > 0 } paid when !hasBudget => throw JsonRpcException.BadParams($"Tool '{id}' costs {paid.Price} {paid.Currency} per call. Set a budget."),
             var tool => tool,

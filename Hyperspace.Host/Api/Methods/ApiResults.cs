@@ -229,7 +229,15 @@ internal static class ApiResults
             : throw JsonRpcException.BadParams($"'budget.currency' is {budget.Currency}, but the request is paid in {currency}. Omit 'budget.currency'.");
 
     public static Dto.Budget From(BudgetView budget) =>
-        new(budget.Max.ToDecimal(), budget.Spent.ToDecimal(), budget.Reserved.ToDecimal(), budget.Remaining.ToDecimal(), budget.Max.Currency.Code, budget.Tokens > 0 ? budget.Tokens : null, budget.MaxTokens);
+        new(
+            budget.Max.ToDecimal(),
+            budget.Spent.ToDecimal(),
+            budget.Reserved.ToDecimal(),
+            budget.Remaining.ToDecimal(),
+            budget.Max.Currency.Code,
+            budget.Tokens > 0 ? budget.Tokens : null,
+            budget.MaxTokens
+        );
 
     /// <summary>
     /// Returns whether a string's first and last characters suggest that it is JSON. This check avoids a parser exception for plain text. Throwing that

@@ -168,18 +168,29 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
         // First, because it is safe to repeat, and recording a run is not.
         await TaskMethods.RateSessionAsync(actors, request.SessionId, Math.Clamp(request.Reward, 0, 1), RatedWork.Run, cancellationToken);
         var whole = ToRecordCommand(request) with { AwaitsMembers = true };
-        var (recorded, sizeWarning) = await RunShortener.SendAsync(whole, run => actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(run, cancellationToken: cancellationToken));
+        var (recorded, sizeWarning) = await RunShortener.SendAsync(whole, run =>
+            actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(run, cancellationToken: cancellationToken)
+        );
         var costWarning = await OutsideCosts.ReportAsync(actors, whole, recorded.TrajectoryId, cancellationToken);
         var audience = directory.GetAudienceName(recorded.Audience);
         var hint = recorded.IsWaiting
             ? "The run is waiting: no other member has received it yet. It is sent when a member is online."
             : GetHint(request.Audience, audience);
-        return new Dto.RecordedRun(recorded.TrajectoryId, audience, recorded.HasOutline, hint, Redacted: recorded.Redacted, Warning: costWarning ?? sizeWarning);
+        return new Dto.RecordedRun(
+            recorded.TrajectoryId,
+            audience,
+            recorded.HasOutline,
+            hint,
+            Redacted: recorded.Redacted,
+            Warning: costWarning ?? sizeWarning
+        );
     }
 
     private async Task<Dto.RunPreview> PreviewAsync(Dto.SelfImprovingRecordTrajectory request, CancellationToken cancellationToken)
     {
-        var (preview, _) = await RunShortener.SendAsync(ToRecordCommand(request), run => actors.AskAsync<ActorKeys.Learning, TrajectoryPreview>(new TrajectoryCommands.Preview(run), cancellationToken: cancellationToken));
+        var (preview, _) = await RunShortener.SendAsync(ToRecordCommand(request), run =>
+            actors.AskAsync<ActorKeys.Learning, TrajectoryPreview>(new TrajectoryCommands.Preview(run), cancellationToken: cancellationToken)
+        );
         return new Dto.RunPreview(
             ToApi(preview.Run),
             ApiResults.MapAll(preview.Replacements, r => new Dto.Replacement(r.Field, r.Kind, r.Count)),

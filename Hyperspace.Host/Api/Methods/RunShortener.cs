@@ -18,7 +18,10 @@ internal static class RunShortener
     private const int MaxDivisor = 8;
 
     /// <summary>Sends the run within the limits. Returns the reply, and a warning if anything was removed.</summary>
-    public static async Task<(TReply Reply, string? Warning)> SendAsync<TReply>(TrajectoryCommands.Record run, Func<TrajectoryCommands.Record, Task<TReply>> send)
+    public static async Task<(TReply Reply, string? Warning)> SendAsync<TReply>(
+        TrajectoryCommands.Record run,
+        Func<TrajectoryCommands.Record, Task<TReply>> send
+    )
     {
         for (var divisor = 1; ; divisor *= 2)
         {
@@ -50,7 +53,13 @@ internal static class RunShortener
             return (run, null);
         }
 
-        return (shortened with { Steps = steps }, $"The run was shortened to fit {TrajectoryRules.MaxSteps} steps, {MaxFieldBytes / 1024} KiB per text and {MaxRunBytes / 1024} KiB in total.");
+        return (
+            shortened with
+            {
+                Steps = steps,
+            },
+            $"The run was shortened to fit {TrajectoryRules.MaxSteps} steps, {MaxFieldBytes / 1024} KiB per text and {MaxRunBytes / 1024} KiB in total."
+        );
     }
 
     // Lessons come from a failure and the two calls after it. The run's start and end come next.
@@ -71,7 +80,13 @@ internal static class RunShortener
         StepOverheadBytes + GetBytes(step.Name) + new[] { step.Thought, step.Input, step.Output, step.Error }.Sum(text => Math.Min(GetBytes(text), fieldBytes));
 
     private static TrajectoryStepView Truncate(TrajectoryStepView step, int maxBytes) =>
-        step with { Thought = Truncate(step.Thought, maxBytes), Input = Truncate(step.Input, maxBytes), Output = Truncate(step.Output, maxBytes), Error = Truncate(step.Error, maxBytes) };
+        step with
+        {
+            Thought = Truncate(step.Thought, maxBytes),
+            Input = Truncate(step.Input, maxBytes),
+            Output = Truncate(step.Output, maxBytes),
+            Error = Truncate(step.Error, maxBytes),
+        };
 
     private static string? Truncate(string? text, int maxBytes)
     {

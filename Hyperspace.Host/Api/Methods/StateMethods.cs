@@ -28,7 +28,10 @@ internal static class StateMethods
                         request.AgentId,
                         max,
                         request.Context.ToText()
-                    ) { MaxTokens = request.MaxTokens };
+                    )
+                    {
+                        MaxTokens = request.MaxTokens,
+                    };
                     return ApiResults.From(await actors.AskAsync<ActorKeys.Sessions, SessionView>(begin, cancellationToken: ct));
                 }
             ),

@@ -48,9 +48,7 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
             var isShared = circle is not (Private or "public") && (audience ?? circle) == circle;
             if (!isShared && audience != Private)
             {
-                Print.Notices(
-                    $"The instructions in {project.Key} stay private: only the project's circle can receive them. See 'hyperspace circle use'."
-                );
+                Print.Notices($"The instructions in {project.Key} stay private: only the project's circle can receive them. See 'hyperspace circle use'.");
             }
 
             plans.Add(

@@ -32,11 +32,23 @@ internal static class LessonsCommand
                 .Option(r => r.TokenBudget, "--tokens")
                 .Runs((cli, r) => cli.ShowAsync(r with { Kinds = cli.Get(all) ? null : ["lesson"] }, LessonFormatter.FormatMatches)),
             new ApiCommand<LessonsGet>("show", "Show a lesson, the peers that used it and their ratings.").Shows(LessonFormatter.FormatDetails),
-            new ApiCommand<LessonsAdd>("add", "Record a lesson. Name the situation or the error, and the fix.") { triggers.Before, triggers.Unless, preview, yes }
+            new ApiCommand<LessonsAdd>("add", "Record a lesson. Name the situation or the error, and the fix.")
+            {
+                triggers.Before,
+                triggers.Unless,
+                preview,
+                yes,
+            }
                 .Option(r => r.TaskType, "--tag", "A tag, such as ci-fix (default: general).")
                 .With(r => r.Tools, r => r.AppliesWhen, r => r.Audience)
                 .Runs((cli, r) => AddAsync(cli, r with { Before = triggers.Read(cli) })),
-            new ApiCommand<LessonsAdd>("edit", "Replace a lesson with a correction, which gets a new ID and the same audience.") { triggers.Before, triggers.Unless, preview, yes }
+            new ApiCommand<LessonsAdd>("edit", "Replace a lesson with a correction, which gets a new ID and the same audience.")
+            {
+                triggers.Before,
+                triggers.Unless,
+                preview,
+                yes,
+            }
                 .Argument(r => r.Replaces, "ID", "The lesson's ID, or a unique prefix.")
                 .Argument(r => r.Text)
                 .Runs((cli, r) => EditAsync(cli, r with { Before = triggers.Read(cli) })),
@@ -141,7 +153,9 @@ internal static class LessonsCommand
     }
 
     private static string PreviewTrigger(LessonTrigger trigger, string audience) =>
-        TriggerRules.Describe(TriggerRules.Redact(LessonResults.FromApi(trigger), text => Redactor.Apply(text, audience == Public ? Audience.Public : Audience.Private)));
+        TriggerRules.Describe(
+            TriggerRules.Redact(LessonResults.FromApi(trigger), text => Redactor.Apply(text, audience == Public ? Audience.Public : Audience.Private))
+        );
 
     private static string FormatDeleted(Retraction result) =>
         result.Audiences.Except(["private"]).ToList() is [_, ..] audiences

@@ -18,7 +18,8 @@ internal sealed class TriggerOptions
             Description = """Stop an agent once before a command with these words, or before a JSON trigger such as '{"edit": "gen/**"}'. Can be repeated.""",
         };
 
-    public Option<string[]> Unless { get; } = new("--unless") { HelpName = "TEXT", Description = "Let the action pass if it contains this text. Can be repeated." };
+    public Option<string[]> Unless { get; } =
+        new("--unless") { HelpName = "TEXT", Description = "Let the action pass if it contains this text. Can be repeated." };
 
     /// <summary>Returns the triggers, or null if the command line has none.</summary>
     /// <exception cref="CommandException">A trigger is malformed.</exception>

@@ -129,7 +129,12 @@ internal static class LessonText
     }
 
     private static string? FormatCount(string verb, decimal count) =>
-        count switch { 0 => null, 1 => $"{verb} once", _ => $"{verb} {count} times" };
+        count switch
+        {
+            0 => null,
+            1 => $"{verb} once",
+            _ => $"{verb} {count} times",
+        };
 
     // An author chooses the name, which must not end the header or add evidence to it.
     private static string ToLabel(string name) =>

@@ -49,7 +49,13 @@ internal sealed class OutcomeSummary
     /// <summary>Formats the result for an agent in a scope.</summary>
     public string Format(ProjectScope scope)
     {
-        string?[] parts = [Count(Tasks, "delegated task", "the score of "), Count(_calls, "call", "a run of "), Count(Lessons.Count, "lesson"), Count(Ratings, "rating")];
+        string?[] parts =
+        [
+            Count(Tasks, "delegated task", "the score of "),
+            Count(_calls, "call", "a run of "),
+            Count(Lessons.Count, "lesson"),
+            Count(Ratings, "rating"),
+        ];
         var recorded = string.Join(" and ", parts.OfType<string>());
         var audience = Lessons is [{ HeldFor: null } first, ..] ? first.Audience : Run?.Audience;
         var recipients = LessonText.FormatRecipients(audience, Run?.Hint is not null || Lessons.Exists(lesson => lesson.Delivery == "waiting"), scope);

@@ -78,7 +78,8 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         var recipients = lesson switch
         {
             { HeldFor: not null } => "",
-            { Audience: PeerDirectoryExtensions.PrivateName } when !isShared => " Kept private, for this user's agents. To share it, repeat the call with 'shared'.",
+            { Audience: PeerDirectoryExtensions.PrivateName } when !isShared =>
+                " Kept private, for this user's agents. To share it, repeat the call with 'shared'.",
             _ => LessonText.FormatRecipients(lesson.Audience, lesson.Delivery == "waiting", Caller.Scope),
         };
         return string.Join('\n', LessonText.FormatSaved("The lesson", lesson).Prepend($"Recorded 1 lesson.{recipients}"));

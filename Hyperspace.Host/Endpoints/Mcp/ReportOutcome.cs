@@ -88,12 +88,14 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         outcome switch
         {
             _ when GetLessons(outcome).Count + Clean(outcome.Helped).Count + Clean(outcome.Wrong).Count > 0 => null,
-            _ when !hasCalls => "Nothing to record: no tool was called for this task. Pass 'lessons' with advice for the next run, or lesson IDs in 'helped' or 'wrong'.",
+            _ when !hasCalls =>
+                "Nothing to record: no tool was called for this task. Pass 'lessons' with advice for the next run, or lesson IDs in 'helped' or 'wrong'.",
             { Score: null } => "Nothing to record: 'score' is missing. Pass a number from 0 (failure) to 1 (success).",
             _ => null,
         };
 
-    private static List<NewLesson> GetLessons(Arguments outcome) => [.. (outcome.Lessons ?? []).Where(lesson => !string.IsNullOrWhiteSpace(lesson.Text)).Distinct()];
+    private static List<NewLesson> GetLessons(Arguments outcome) =>
+        [.. (outcome.Lessons ?? []).Where(lesson => !string.IsNullOrWhiteSpace(lesson.Text)).Distinct()];
 
     // A rejected lesson or rating is reported in a note. An error would make the agent repeat the parts that were recorded.
     private async Task AddLessonsAsync(AgentRun run, Arguments outcome, List<TraceStep> steps, OutcomeSummary summary, CancellationToken cancellationToken)
