@@ -42,7 +42,7 @@ let targets: (string * string * string list * (unit -> unit)) list =
       "build", "Build the solution with warnings as errors.", [ "restore" ], fun () -> dotnet [ "build"; solution; "--no-restore" ]
       "test", "Run the tests, including the interop tests.", [ "build" ], fun () -> dotnet [ "test"; solution; "--no-build" ]
       "interop", "Run only the interop tests against third-party software.", [ "build" ],
-      fun () -> dotnet [ "test"; "Hyperspace.Tests.Interop"; "--no-build" ]
+      fun () -> dotnet [ "test"; "Hyperspace.Tests/Interop"; "--no-build" ]
       "format", "Format the code.", [ "restore" ],
       fun () ->
           dotnet [ "format"; "style"; solution; "--no-restore" ]
@@ -56,7 +56,7 @@ let targets: (string * string * string list * (unit -> unit)) list =
            for scenario in [ "loop"; "libp2p"; "payments"; "scale" ] do
                dotnet ([ "run"; "--project"; "Hyperspace.Benchmarks" ] @ release @ [ "--"; scenario ])
       "fuzz", "Fuzz each decoder for ten minutes.", [],
-      fun () -> dotnet ([ "run"; "--project"; "Hyperspace.Fuzz" ] @ release @ [ "--"; "--all"; "--minimise" ])
+      fun () -> dotnet ([ "run"; "--project"; "Hyperspace.Tests/Fuzz" ] @ release @ [ "--"; "--all"; "--minimise" ])
       "contracts", "Compile contracts/src into contracts/compiled with the pinned solc.", [],
       fun () ->
           run "npm" [ "--prefix"; "contracts"; "ci"; "--no-audit"; "--no-fund"; "--ignore-scripts" ]

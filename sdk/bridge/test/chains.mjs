@@ -7,7 +7,7 @@ import { Arbitrum, Base } from '@circle-fin/bridge-kit'
 import { createTestClient, decodeFunctionData, encodeAbiParameters, http, parseAbiParameters, publicActions, slice, walletActions } from 'viem'
 
 const root = new URL('../../../', import.meta.url)
-const anvil = fileURLToPath(new URL('Hyperspace.Tests.Support/Interop/js/anvil/node_modules/@foundry-rs/anvil-linux-amd64/bin/anvil', root))
+const anvil = fileURLToPath(new URL('Hyperspace.Tests/Support/Interop/js/anvil/node_modules/@foundry-rs/anvil-linux-amd64/bin/anvil', root))
 const { abi, bytecode } = JSON.parse(readFileSync(new URL('contracts/compiled/TestCctp.json', root)))
 
 async function start(chain) {

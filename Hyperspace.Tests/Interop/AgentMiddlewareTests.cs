@@ -1,0 +1,148 @@
+using System.Net;
+using System.Net.Sockets;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Tests.Network;
+using Microsoft.AspNetCore.Builder;
+
+namespace Hyperspace.Tests.Interop;
+
+/// <summary>Holds the three middlewares to one contract, with the real frameworks and real peers.</summary>
+[Collection(SdkCollection.Name)]
+public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesTcp: true)
+{
+    private readonly SupportModel _model = new();
+    private WebApplication _server = null!;
+
+    public static TheoryData<string> Languages => ["csharp", "typescript", "python"];
+
+    private Uri Url => new(_server.Urls.Single());
+
+    public override async Task InitializeAsync() => _server = await LoopbackSite.StartAsync(_model.Map);
+
+    public override async Task DisposeAsync()
+    {
+        await base.DisposeAsync();
+        await _server.DisposeAsync();
+    }
+
+    [ThoroughFact]
+    public async Task Agent_in_each_language_teaches_the_other_two_across_peers()
+    {
+        var peers = await Network.StartCircleAsync(3);
+        (string Language, string Tool, TestPeer Peer)[] agents =
+        [
+            ("csharp", "refund", peers[0]),
+            ("typescript", "credit", peers[1]),
+            ("python", "reship", peers[2]),
+        ];
+        foreach (var (language, tool, peer) in agents)
+        {
+            var taught = await (CreateAgent(peer, $"{tool} order 4711", $"{tool} parcel 5822 soon") with { Reflect = true }).RunAsync(language);
+            Assert.Equal(["Done after 2 calls.", "Done after 2 calls."], taught.Answers);
+            Assert.DoesNotContain(taught.Warnings, warning => warning.Contains("failed."));
+        }
+
+        foreach (var (language, ownTool, peer) in agents)
+        {
+            List<string> tools = [.. agents.Select(agent => agent.Tool).Except([ownTool])];
+            await Network.PollAsync(
+                () => peer.CallAsync(new AgentStep(Tools: tools)),
+                step => tools.Select(SupportModel.GetLesson).All(step.Instructions.Contains)
+            );
+            _model.Requests.Clear();
+
+            var learned = await (CreateAgent(peer, [.. tools.Select(tool => $"{tool} order 9")]) with { Streams = true }).RunAsync(language);
+
+            Assert.Equal(["Done after 1 calls.", "Done after 1 calls."], learned.Answers);
+            var instructions = _model.Requests.Select(request => Assert.Single(SupportModel.GetTexts(request, "system")));
+            Assert.All(instructions, text => Assert.StartsWith("You are a support agent.\n\nLessons", text));
+            Assert.DoesNotContain(peer.Wiretap.Read(), stream => stream.Content.Contains("Quillfeather") || stream.Content.Contains("order 4711"));
+        }
+    }
+
+    [ThoroughTheory]
+    [MemberData(nameof(Languages))]
+    public async Task Concurrent_parallel_huge_and_aborted_runs_are_each_recorded_once(string language)
+    {
+        var peer = await Network.StartAsync("peer");
+        var session = await peer.CallAsync(new StateBegin(1000));
+        var agent = CreateAgent(peer, "refund 11 12 13", "credit 21", "credit 0", "reship 31 abort") with
+        {
+            Streams = true,
+            Reward = 0.9,
+            SessionId = session.Id,
+        };
+
+        var report = await agent.RunAsync(language);
+
+        Assert.Equal(["Done after 6 calls.", "Done after 2 calls.", "Done after 2 calls.", "aborted"], report.Answers);
+        Assert.Contains(report.Warnings, warning => warning.Contains("shortened"));
+        var runs = await peer.CallAsync(new SelfImprovingQuery());
+        Assert.Equal(
+            ["credit 0: -+ 0.9", "credit 21: -+ 0.9", "refund 11 12 13: ---+++ 0.9", "reship 31 abort: -+ 0.5"],
+            runs.Select(run => $"{run.Input}: {string.Concat(run.Steps.Select(step => step.Ok ? '+' : '-'))} {run.Reward}").Order()
+        );
+        Assert.All(runs, run => Assert.Contains(SupportModel.Error, run.Steps[0].Error));
+
+        // Eleven calls reported their usage, and the aborted call is estimated.
+        Assert.InRange((await peer.CallAsync(new StateGet(session.Id))).Budget.Tokens!.Value, (11 * 110) + 1, (11 * 110) + 1000);
+    }
+
+    [ThoroughTheory]
+    [MemberData(nameof(Languages))]
+    public async Task Circle_tool_is_native_and_shares_the_budget_with_the_model(string language)
+    {
+        var peers = await Network.StartCircleAsync(2);
+        await using var seller = new HyperspaceClient(new() { DataDirectory = peers[1].DataDirectory });
+        await using var free = await seller.OfferAsync("track", "Tracks an order.", (string order, string reason) => $"Order {order} is in Oslo.");
+        await using var paid = await seller.OfferAsync("insure", "Insures an order.", (string order, string reason) => "Insured.", price: 0.01m);
+        await Network.PollAsync(() => peers[0].CallAsync(new AgentTools(HasBudget: true)), tools => tools.Count == 2);
+
+        var withoutBudget = await (CreateAgent(peers[0], "track 7") with { UsesCircleTools = true }).RunAsync(language);
+        Assert.Equal(["Done after 1 calls."], withoutBudget.Answers);
+        Assert.Single(_model.Requests.Last()["tools"]!.AsArray());
+        Assert.Equal(["Order 7 is in Oslo."], SupportModel.GetTexts(_model.Requests.Last(), "tool"));
+
+        var withBudget = await (CreateAgent(peers[0], "insure 7") with { UsesCircleTools = true, Budget = 0.0111m }).RunAsync(language);
+        Assert.Equal(["BUDGET_EXCEEDED"], withBudget.Answers);
+        Assert.Equal(0.0111m, (await peers[0].CallAsync(new StateList())).Sum(session => session.Budget.Spent));
+        await Network.PollAsync(() => peers[0].CallAsync(new LedgerToday()), today => today.Spent == 0.01m);
+    }
+
+    [ThoroughTheory]
+    [MemberData(nameof(Languages))]
+    public async Task Agent_with_an_unresponsive_peer_warns_once_and_runs_until_its_tokens_are_spent(string language)
+    {
+        var peer = Network.Add("paused");
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        await File.WriteAllTextAsync(Path.Combine(peer.DataDirectory, PeerLocation.UrlFileName), $"http://{silent.LocalEndpoint}/");
+        await File.WriteAllTextAsync(Path.Combine(peer.DataDirectory, PeerLocation.TokenFileName), "token");
+
+        var report = await (CreateAgent(peer, "refund 1") with { MaxTokens = 200, MaxWaitMs = 800 }).RunAsync(language);
+
+        Assert.Equal(["BUDGET_EXCEEDED"], report.Answers);
+        Assert.Equal(2, _model.Requests.Count);
+        Assert.Contains("did not respond in time", Assert.Single(report.Warnings));
+    }
+
+    [ThoroughFact]
+    public async Task Support_example_teaches_its_second_peer()
+    {
+        sdk.SkipIfUnavailable();
+        var folder = Repository.PathOf("examples/support-agent");
+        var path = $"PATH={Path.GetDirectoryName(FrameworkAgent.FindProgram("node"))}:{Environment.GetEnvironmentVariable("PATH")}";
+        var output = TypeScriptSdk.AssertSuccess(
+            await TypeScriptSdk.RunAsync(folder, null, "env", path, "npm", "start", "--silent", "--", $"{Url}", "support")
+        );
+        Assert.Contains(SupportModel.GetLesson("refund"), output);
+        Assert.Contains("Failed calls: 3 without Hyperspace, 0 with Alice's lessons.", output);
+    }
+
+    private FrameworkAgent CreateAgent(TestPeer peer, params string[] tasks)
+    {
+        sdk.SkipIfUnavailable();
+        return new(Url, peer.DataDirectory, tasks);
+    }
+}

@@ -1,0 +1,49 @@
+using System.Runtime.CompilerServices;
+using Hyperspace.Host.Process;
+using Hyperspace.Tests.CommandLine;
+
+namespace Hyperspace.Tests.Interop.Guides;
+
+/// <summary>Runs the samples of the pages that a new user reads first.</summary>
+public sealed class GuideTests : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("hyperspace-guide-");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [ThoroughFact]
+    public Task Readme_runs_as_printed() => RunAsync("README.md");
+
+    [ThoroughFact]
+    public Task Getting_started_runs_as_printed() => RunAsync("docs/getting-started.md");
+
+    [ThoroughFact]
+    public Task SDK_guide_runs_as_printed() => RunAsync("docs/sdk.md");
+
+    [Theory]
+    [InlineData("```js\nconsole.log(1)\n```", "Name the file")]
+    [InlineData("```js\n// a.mjs\n```", "No command runs a.mjs")]
+    public void Block_that_would_not_run_is_rejected(string page, string error) =>
+        Assert.Contains(error, Record.Exception(() => GuideScript.From(page))?.Message, StringComparison.Ordinal);
+
+    private static string Here([CallerFilePath] string file = "") => Path.GetDirectoryName(file)!;
+
+    private async Task RunAsync(string page)
+    {
+        // The SDK's packages must be in npm's cache.
+        var missing = await NpmFolder.InstallAsync(TypeScriptSdk.Source);
+        Skip.If(missing is not null, missing);
+        var environment = Environment
+            .GetEnvironmentVariables()
+            .Keys.Cast<string>()
+            .ToDictionary(name => name, name => Environment.GetEnvironmentVariable(name)!);
+        var sandbox = await Shell.RunAsync("bwrap --dev-bind / / --unshare-all true", environment);
+        Skip.If(sandbox.ExitCode != 0, $"The samples need bubblewrap and user namespaces: {sandbox.Errors}");
+
+        var source = Repository.Root;
+        var script = GuideScript.From(await File.ReadAllTextAsync(Path.Combine(source, page)));
+        await File.WriteAllTextAsync(Path.Combine(_folder.FullName, "page.sh"), $". '{Here()}/prelude.sh'\n{script}");
+        var program = Path.ChangeExtension(typeof(PeerProcess).Assembly.Location, null);
+        await Shell.OutputAsync($"bash '{Here()}/sandbox.sh' '{_folder}' '{source}' '{program}'", environment, TimeSpan.FromMinutes(15));
+    }
+}

@@ -1,0 +1,354 @@
+using System.Reflection;
+using System.Text.RegularExpressions;
+using System.Xml.Linq;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Process;
+using Hyperspace.Libp2p;
+using Mono.Cecil;
+using Mono.Cecil.Cil;
+
+namespace Hyperspace.Tests;
+
+/// <summary>Enforces the dependency rules of docs/architecture.md between projects, folders and subfolders.</summary>
+public partial class ArchitectureTests
+{
+    private const int MaxTypeLines = 800;
+
+    // These types still exceed MaxTypeLines. Entries may only be removed.
+    private static readonly string[] OversizedTypes =
+    [
+        "Hyperspace.Actors.Memory.MemoryActor",
+        "Hyperspace.Libp2p.GossipSub.GossipSubRouter",
+        "Hyperspace.Libp2p.GossipSub.GossipSubService",
+        "Hyperspace.Libp2p.Switch.PeerConnection",
+    ];
+
+    private static readonly Dictionary<string, string[]> ProjectArrows = new()
+    {
+        ["Hyperspace.Contracts"] = [],
+        ["Hyperspace.Libp2p"] = [],
+        ["Hyperspace.Client"] = [],
+        ["Hyperspace.Actors"] = ["Hyperspace.Contracts", "Hyperspace.Libp2p"],
+        ["Hyperspace.Host"] = ["Hyperspace.Actors", "Hyperspace.Client"],
+        ["Hyperspace.Fuzz"] = ["Hyperspace.Libp2p"],
+        ["Hyperspace.Tests.Support"] = ["Hyperspace.Host"],
+        ["Hyperspace.Tests"] = ["Hyperspace.Tests.Support", "Hyperspace.Fuzz"],
+        ["Hyperspace.Tests.Interop"] = ["Hyperspace.Tests.Support"],
+        ["Hyperspace.Tests.Libp2p"] = ["Hyperspace.Fuzz"],
+        ["Hyperspace.Tests.Network"] = ["Hyperspace.Tests.Support"],
+        ["Hyperspace.Benchmarks"] = ["Hyperspace.Tests.Support"],
+    };
+
+    private static readonly string[] Infrastructure =
+    [
+        "Common",
+        "Configuration",
+        "Persistence",
+        "Engine",
+        "Telemetry",
+        "Models",
+        "Evm",
+        "Identity",
+        "Access",
+        "Cluster",
+        "Retention",
+        "Search",
+        "Indexing",
+        "Replication",
+        "Records",
+        "Tokens",
+    ];
+
+    // Primitives exchange the records of Contracts. A direct dependency is for shared code, and must be listed here.
+    private static readonly OrderedDictionary<string, string[]> PrimitiveDependencies = new()
+    {
+        ["Guard"] = [],
+        ["Transport"] = [],
+        ["Circles"] = [],
+        ["Sharing"] = ["Guard"],
+        ["Chain"] = [],
+        ["State"] = ["Guard"],
+        ["Skills"] = ["Guard"],
+        ["Micropayments"] = ["Chain"],
+        ["Reputation"] = [],
+        ["Memory"] = ["Guard", "Reputation"],
+        ["Matrix"] = ["Guard", "Reputation"],
+        ["Learning"] = ["Guard", "Reputation"],
+        ["Tools"] = ["Chain", "Guard", "Matrix", "Micropayments", "Reputation"],
+        ["Tasks"] = ["Guard", "Reputation", "State", "Tools"],
+        ["Inference"] = ["Guard", "Micropayments", "Reputation", "Tools"],
+    };
+
+    // Lowest layer first. A folder may use only the folders before it. Files in a project's root wire the folders together and may use all of them.
+    private static readonly Dictionary<string, string[]> Layers = new()
+    {
+        ["Hyperspace.Actors"] = [.. Infrastructure, .. PrimitiveDependencies.Keys, "Upgrade"],
+        ["Hyperspace.Host"] = ["Common", "Api", "Endpoints", "Process", "Cli"],
+    };
+
+    // The subfolders of these primitives still depend on each other in a cycle. Entries may only be removed.
+    private static readonly string[] FoldersWithCycles = ["Hyperspace.Actors.Learning", "Hyperspace.Actors.Matrix", "Hyperspace.Actors.Memory"];
+
+    // This code runs outside a peer, or waits for a disk, a database or another program. BannedSymbols.txt bans every other way to read the system clock.
+    private static readonly string[] RealTimeUsers =
+    [
+        "Actors/Chain/EvmRpc.cs",
+        "Actors/Cluster",
+        "Actors/Common/ActorClock.cs",
+        "Actors/Common/PrivateFiles.cs",
+        "Actors/Engine/RuntimeScheduler.cs",
+        "Actors/Micropayments/Channels/AcceptedPaymentTerms.cs",
+        "Actors/Micropayments/Channels/ChainCheck.cs",
+        "Actors/PeerExtensions.cs",
+        "Actors/Persistence/",
+        "Actors/Tools/A2a/",
+        "Actors/Tools/Mcp/",
+        "Actors/Tools/Runners/",
+        "Host/Api/Health/",
+        "Host/Cli/",
+        "Host/Common/",
+        "Host/Endpoints/",
+        "Host/Process/",
+        "Libp2p/GossipSub/GossipSubOptions.cs",
+        "Libp2p/ISwitch.cs",
+        "Libp2p/Switch/SwitchOptions.cs",
+    ];
+
+    // Read from the compiled code: source text would miss relative names and count comments.
+    private static readonly Lazy<HashSet<(string From, string To)>> NamespaceDependencies = new(() =>
+        [.. CompiledDependencies.Read(typeof(PeerOptions).Assembly.Location), .. CompiledDependencies.Read(typeof(PeerProcess).Assembly.Location)]
+    );
+
+    [Fact]
+    public void Project_references_are_the_arrows_of_the_design()
+    {
+        foreach (var (project, expected) in ProjectArrows)
+        {
+            var file = Path.Combine(GetProjectFolder(project), project + ".csproj");
+            var references = XDocument
+                .Load(file)
+                .Descendants("ProjectReference")
+                .Select(r => Path.GetFileNameWithoutExtension(r.Attribute("Include")!.Value))
+                .Order(StringComparer.Ordinal);
+            Assert.Equal(expected.Order(StringComparer.Ordinal), references);
+        }
+    }
+
+    [Fact]
+    public void Libp2p_and_contracts_know_neither_each_other_nor_akka()
+    {
+        foreach (var assembly in new[] { typeof(PeerId).Assembly, typeof(Refusal).Assembly })
+        {
+            Assert.DoesNotContain(assembly.GetReferencedAssemblies(), IsOursOrAkka);
+        }
+    }
+
+    [Theory]
+    [InlineData("Hyperspace.Actors")]
+    [InlineData("Hyperspace.Host")]
+    public void Folders_depend_only_on_lower_layers(string project)
+    {
+        string[] layers = [.. Layers[project], ""];
+        Assert.Equal(Layers[project].Order(StringComparer.Ordinal), SubfoldersOf(project).Order(StringComparer.Ordinal));
+        Assert.DoesNotContain(DependenciesWithin(project), dependency => Array.IndexOf(layers, dependency.From) < Array.IndexOf(layers, dependency.To));
+    }
+
+    [Fact]
+    public void Primitives_depend_on_each_other_exactly_as_listed()
+    {
+        var actual = DependenciesWithin("Hyperspace.Actors").Where(d => PrimitiveDependencies.ContainsKey(d.From) && PrimitiveDependencies.ContainsKey(d.To));
+        var expected = PrimitiveDependencies.SelectMany(primitive => primitive.Value.Select(other => (primitive.Key, other)));
+        Assert.Equal(expected.Order(), actual.Order());
+    }
+
+    [Fact]
+    public void Subfolders_have_no_dependency_cycles()
+    {
+        var cyclic = Layers.Keys.SelectMany(FolderAndDescendants).Where(folder => HasCycle(DependenciesWithin(folder)));
+        Assert.Equal(FoldersWithCycles, cyclic.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public void Namespaces_match_folders()
+    {
+        // The dependency tests read namespaces, so they check folders only if both agree.
+        var misplaced =
+            from project in Layers.Keys
+            from folder in FolderAndDescendants(project)
+            from file in Directory.EnumerateFiles(PathOf(folder), "*.cs")
+            where Path.GetFileName(file) != "Program.cs" && !File.ReadLines(file).Contains($"namespace {folder};")
+            select file;
+        Assert.Empty(misplaced);
+    }
+
+    [Fact]
+    public void Only_the_exchange_publishes_records_or_subscribes_to_them()
+    {
+        using var module = ModuleDefinition.ReadModule(typeof(PeerOptions).Assembly.Location);
+        var folders =
+            from type in module.GetTypes()
+            from method in type.Methods
+            where method.HasBody
+            from called in method.Body.Instructions.Select(instruction => instruction.Operand).OfType<MethodReference>()
+            where
+                (called.DeclaringType.Name, called.Name) is ("IIndex" or "IndexService", "Publish" or "Observe") or ("IPubSub", "PublishAsync" or "Subscribe")
+                || called.DeclaringType.DeclaringType?.Name == nameof(Contracts.Transport.GossipCommands)
+            select type.FullName.Split('.')[2];
+
+        // Sharing logs the calls, and Transport serves users' own topics. Task offers are requests for bids, which nobody stores.
+        Assert.Equal(["Records", "Sharing", "Tasks", "Transport"], folders.Distinct().Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public void Json_is_parsed_strictly_and_in_one_place()
+    {
+        // The parser of .NET takes strings that throw when they are read.
+        var loose =
+            from project in (string[])["Hyperspace.Actors", "Hyperspace.Host"]
+            from file in Directory.EnumerateFiles(GetProjectFolder(project), "*.cs", SearchOption.AllDirectories)
+            let path = Path.GetRelativePath(Repository.Root, file).Replace('\\', '/')
+            where !path.Contains("/obj/", StringComparison.Ordinal)
+            where LooseJson().IsMatch(File.ReadAllText(file))
+            select path;
+        Assert.Empty(loose);
+    }
+
+    [Fact]
+    public void Real_time_is_used_only_where_the_peer_meets_other_programs()
+    {
+        var users =
+            from project in Layers.Keys.Append("Hyperspace.Libp2p")
+            from file in Directory.EnumerateFiles(GetProjectFolder(project), "*.cs", SearchOption.AllDirectories)
+            where File.ReadAllText(file).Contains($"{nameof(RealTime)}.", StringComparison.Ordinal)
+            select Path.GetRelativePath(Repository.Root, file).Replace('\\', '/');
+        Assert.DoesNotContain(users, path => !RealTimeUsers.Any(allowed => path.StartsWith($"Hyperspace.{allowed}", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void Asynchronous_replies_are_typed()
+    {
+        var untyped =
+            from project in (string[])[.. Layers.Keys, "Hyperspace.Client", "Hyperspace.Contracts", "Hyperspace.Libp2p"]
+            from file in Directory.EnumerateFiles(GetProjectFolder(project), "*.cs", SearchOption.AllDirectories)
+            let path = Path.GetRelativePath(Repository.Root, file).Replace('\\', '/')
+            where !path.Contains("/obj/", StringComparison.Ordinal)
+            where UntypedTask().IsMatch(File.ReadAllText(file))
+            select path;
+        Assert.Empty(untyped);
+    }
+
+    [Theory]
+    [InlineData(typeof(PeerOptions))]
+    [InlineData(typeof(PeerProcess))]
+    public void Replies_are_never_boxed(Type typeInAssembly)
+    {
+        // A reply that is passed as an object compiles, but matches neither its value's type nor Refusal.
+        using var module = ModuleDefinition.ReadModule(typeInAssembly.Assembly.Location);
+        var boxing =
+            from type in module.GetTypes()
+            from method in type.Methods
+            where method.HasBody
+            from instruction in method.Body.Instructions
+            where instruction.OpCode == OpCodes.Box && ((TypeReference)instruction.Operand).GetElementType().FullName == typeof(Reply<>).FullName
+            select method.FullName;
+        Assert.Empty(boxing);
+    }
+
+    [Fact]
+    public void Lines_have_at_most_160_characters()
+    {
+        // CSharpier wraps no strings and comments. What has no space to wrap at may be longer: encoded bytes, addresses, JSON without spaces.
+        var tooLong =
+            from project in ProjectArrows.Keys
+            from file in Directory.EnumerateFiles(GetProjectFolder(project), "*.cs", SearchOption.AllDirectories)
+            let path = Path.GetRelativePath(Repository.Root, file).Replace('\\', '/')
+            where !path.Contains("/obj/", StringComparison.Ordinal)
+            from line in File.ReadLines(file).Index()
+            where line.Item.Length > 160 && line.Item.Split(' ').All(word => word.Length <= 100)
+            select $"{path}:{line.Index + 1}";
+        Assert.Empty(tooLong);
+    }
+
+    [Fact]
+    public void Types_have_at_most_800_lines_over_all_their_files()
+    {
+        var oversized = (
+            from project in ProjectArrows.Keys
+            from file in Directory.EnumerateFiles(GetProjectFolder(project), "*.cs", SearchOption.AllDirectories)
+            where !Path.GetRelativePath(Repository.Root, file).Split(Path.DirectorySeparatorChar).Any(folder => folder is "obj" or "node_modules")
+            let source = File.ReadAllText(file).ReplaceLineEndings("\n")
+            from type in TopLevelType().Matches(source)
+            group type.Value.Split('\n').Length by $"{FileNamespace().Match(source).Groups[1]}.{type.Groups[1]}" into parts
+            where parts.Sum() > MaxTypeLines
+            select (parts.Key, parts.Sum())
+        ).ToDictionary();
+        Assert.All(oversized, type => Assert.True(OversizedTypes.Contains(type.Key), $"{type.Key} has {type.Value} lines. Extract another type from it."));
+        Assert.All(OversizedTypes, name => Assert.True(oversized.ContainsKey(name), $"{name} is within the limit. Remove it from {nameof(OversizedTypes)}."));
+    }
+
+    private static bool IsOursOrAkka(AssemblyName name) =>
+        name.Name!.StartsWith("Hyperspace", StringComparison.Ordinal) || name.Name.StartsWith("Akka", StringComparison.Ordinal);
+
+    /// <summary>The dependencies between the direct subfolders of a namespace. The folder's own files have the empty name.</summary>
+    private static HashSet<(string From, string To)> DependenciesWithin(string folder)
+    {
+        var subfolders = SubfoldersOf(folder).ToList();
+
+        // Generated protobuf code has a namespace without a folder and is left out.
+        string? Child(string name) => name == folder ? "" : subfolders.Find(child => $"{name}.".StartsWith($"{folder}.{child}.", StringComparison.Ordinal));
+
+        return
+        [
+            .. from dependency in NamespaceDependencies.Value
+            where dependency.From.StartsWith(folder, StringComparison.Ordinal)
+            let source = Child(dependency.From)
+            let target = Child(dependency.To)
+            where source is not null && target is not null && source != target
+            select (source, target),
+        ];
+    }
+
+    private static bool HasCycle(HashSet<(string From, string To)> dependencies)
+    {
+        // Repeatedly removes dependencies on folders that have none of their own. Only a cycle survives.
+        while (dependencies.RemoveWhere(dependency => dependencies.All(other => other.From != dependency.To)) > 0) { }
+
+        return dependencies.Count > 0;
+    }
+
+    private static IEnumerable<string> FolderAndDescendants(string folder) =>
+        SubfoldersOf(folder).SelectMany(child => FolderAndDescendants($"{folder}.{child}")).Prepend(folder);
+
+    private static IEnumerable<string> SubfoldersOf(string folder) =>
+        new DirectoryInfo(PathOf(folder)).EnumerateDirectories().Select(directory => directory.Name).Where(name => name is not ("bin" or "obj"));
+
+    private static string PathOf(string folder)
+    {
+        var parts = folder.Split('.');
+        return Path.Combine([Repository.Root, $"{parts[0]}.{parts[1]}", .. parts[2..]]);
+    }
+
+    // In formatted code, each line of a type after the first is indented or starts with a bracket or a directive. Nested types count toward the outer type.
+    [GeneratedRegex(@"(?m)^(?:[a-z]+ )*(?:class|struct|record|interface|enum) (\w+).*(?:\n+[ {})#].*)*")]
+    private static partial Regex TopLevelType();
+
+    [GeneratedRegex("(?m)^namespace (.+);")]
+    private static partial Regex FileNamespace();
+
+    [GeneratedRegex(@"Json(Document|Node)\.Parse\(")]
+    private static partial Regex LooseJson();
+
+    [GeneratedRegex(@"Task<object\??>")]
+    private static partial Regex UntypedTask();
+
+    private static string GetProjectFolder(string project) =>
+        project.Split('.') switch
+        {
+            [_, "Tests"] => Repository.PathOf("Hyperspace.Tests/Peer"),
+            [_, "Fuzz"] => Repository.PathOf("Hyperspace.Tests/Fuzz"),
+            [var product, var parent, var child] => Repository.PathOf($"{product}.{parent}/{child}"),
+            _ => Repository.PathOf(project),
+        };
+}
