@@ -110,7 +110,9 @@ public sealed record LessonsAdd(
     [MaxLength(8)] IReadOnlyList<LessonTrigger>? Before = null
 ) : IRequest<Lesson>;
 
-/// <summary>An action before which a lesson applies. Set one of command, edit and tool. In every field, * is a wildcard. The limit is 512 bytes in all.</summary>
+/// <summary>
+/// An action before which a lesson applies. Set one of command, edit and tool. In every field, * is a wildcard. The limit is 512 bytes in all.
+/// </summary>
 /// <param name="Command">The words that one shell command contains, starting with the program, such as "helm upgrade".</param>
 /// <param name="Edit">A glob of the edited file's path, such as "gen/**".</param>
 /// <param name="Tool">The name of the called tool, such as "close_ticket".</param>

@@ -1,6 +1,8 @@
 namespace Hyperspace.Contracts.SelfImproving;
 
-/// <summary>An action before which a lesson applies. A trigger has at most one of a command, an edit and a tool. In every field, <c>*</c> is a wildcard.</summary>
+/// <summary>
+/// An action before which a lesson applies. A trigger has at most one of a command, an edit and a tool. In every field, <c>*</c> is a wildcard.
+/// </summary>
 /// <param name="Command">The words that one shell command contains, starting with the program.</param>
 /// <param name="Edit">A glob of the edited file's path.</param>
 /// <param name="Tool">The name of the called tool.</param>

@@ -340,7 +340,8 @@ public partial class ArchitectureTests
     [GeneratedRegex(@"Json(Document|Node)\.Parse\(")]
     private static partial Regex LooseJson();
 
-    [GeneratedRegex(@"Task<object\??>")]
+    // An override has the signature that its library chose.
+    [GeneratedRegex(@"(?<!override .*)Task<object\??>")]
     private static partial Regex UntypedTask();
 
     private static string GetProjectFolder(string project) =>

@@ -47,7 +47,9 @@ public sealed class LessonOutcomes(
         }
     }
 
-    /// <summary>Records that a lesson denied an action, or that the agent then changed or repeated it. A repeat replaces a change in the same session.</summary>
+    /// <summary>
+    /// Records that a lesson denied an action, or that the agent then changed or repeated it. A repeat replaces a change in the same session.
+    /// </summary>
     public void RecordAction(string id, ObservedSession session, OutcomeResult result)
     {
         if (Find(id, session.Scope) is not { } entry)

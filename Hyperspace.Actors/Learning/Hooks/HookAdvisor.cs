@@ -8,7 +8,9 @@ using Hyperspace.Contracts.Records;
 
 namespace Hyperspace.Actors.Learning.Hooks;
 
-/// <summary>Follows the contexts of coding agents, and turns their events into occasions for the <see cref="LessonSelector"/>. This type is thread-safe.</summary>
+/// <summary>
+/// Follows the contexts of coding agents, and turns their events into occasions for the <see cref="LessonSelector"/>. This type is thread-safe.
+/// </summary>
 public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes, IPeerDirectory directory, TimeProvider time)
 {
     private const int MaxReasons = 5;

@@ -3,7 +3,9 @@ using Hyperspace.Actors.Learning.Observations;
 
 namespace Hyperspace.Actors.Learning.Hooks;
 
-/// <summary>Follows a context's errors until the agent gets past them. After an edit or five calls, a success no longer shows how an error was avoided.</summary>
+/// <summary>
+/// Follows a context's errors until the agent gets past them. After an edit or five calls, a success no longer shows how an error was avoided.
+/// </summary>
 public sealed record RecentErrors
 {
     private const int MaxCalls = 5;

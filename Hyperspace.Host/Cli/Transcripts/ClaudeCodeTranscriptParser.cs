@@ -138,7 +138,7 @@ internal sealed partial class ClaudeCodeTranscriptParser(RunCollector runs)
 
         foreach (var block in message.FindMember("content").EnumerateItems())
         {
-            if (block.FindString("type") == "tool_use" && block.FindString("name") is { } name && AgentTools.IsWork(name))
+            if (block.FindString("type") == "tool_use" && block.FindString("name") is { } name && TranscriptTools.IsWork(name))
             {
                 runs.AddToolCall(block.FindString("id") ?? "", name, block.FindMember("input") ?? default, at);
             }

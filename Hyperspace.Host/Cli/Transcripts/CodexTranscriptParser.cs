@@ -134,7 +134,7 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
 
     private void AddCall(string id, string tool, JsonElement input, DateTimeOffset? at)
     {
-        if (_toolNames.TryAdd(id, tool) && AgentTools.IsWork(tool))
+        if (_toolNames.TryAdd(id, tool) && TranscriptTools.IsWork(tool))
         {
             runs.AddToolCall(id, tool, input, at);
         }
@@ -192,12 +192,12 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
             return text.StartsWith("Success", StringComparison.Ordinal);
         }
 
-        if (AgentTools.IsShell(tool) || Failure().IsMatch(text))
+        if (TranscriptTools.IsShell(tool) || Failure().IsMatch(text))
         {
             return false;
         }
 
-        if (AgentTools.IsBuiltIn(tool))
+        if (TranscriptTools.IsBuiltIn(tool))
         {
             return true;
         }

@@ -52,7 +52,7 @@ internal sealed partial class RunCollector
     /// <summary>Records a tool call by the agent.</summary>
     public void AddToolCall(string id, string name, JsonElement input, DateTimeOffset? at)
     {
-        if (_current is { } run && name.Length > 0 && !AgentTools.IsExcluded(name))
+        if (_current is { } run && name.Length > 0 && !TranscriptTools.IsExcluded(name))
         {
             run.IsAnswered = false;
             run.CallFolders.Add(_folder);

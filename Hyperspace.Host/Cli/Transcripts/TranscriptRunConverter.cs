@@ -63,8 +63,8 @@ internal static partial class TranscriptRunConverter
     /// </summary>
     private static string InferTaskType(TranscriptRun run, PersonalDataRedactor? details)
     {
-        var known = AgentTools.Kinds.FirstOrDefault(kind => run.Calls.Any(call => kind.Tools.Contains(call.Name))).TaskType;
-        var otherCalls = run.Calls.Where(call => !AgentTools.IsBuiltIn(call.Name)).ToList();
+        var known = TranscriptTools.Kinds.FirstOrDefault(kind => run.Calls.Any(call => kind.Tools.Contains(call.Name))).TaskType;
+        var otherCalls = run.Calls.Where(call => !TranscriptTools.IsBuiltIn(call.Name)).ToList();
         if (known is "code-change" || otherCalls.Count == 0)
         {
             return known ?? "general";

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Common;
 
 /// <summary>Extension methods that give an owner to a task that no caller awaits. A discarded task would fail silently.</summary>
-public static partial class BackgroundTasks
+public static partial class TaskLogging
 {
     /// <summary>Logs a warning if a task fails. Cancellation and disposal are part of a normal shutdown, and are not logged.</summary>
     /// <param name="task">The running task.</param>

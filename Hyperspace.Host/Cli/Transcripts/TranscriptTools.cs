@@ -1,7 +1,7 @@
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>Classifies the tools that appear in transcripts.</summary>
-internal static class AgentTools
+internal static class TranscriptTools
 {
     private const string OwnToolPrefix = "mcp__hyperspace__";
 
