@@ -22,7 +22,6 @@ internal sealed class ApiClient : IDisposable
     public static readonly string[] AgentVariables =
         "AI_AGENT CLAUDECODE CODEX_THREAD_ID CODEX_SANDBOX GEMINI_CLI OPENCODE COPILOT_CLI CURSOR_AGENT QWEN_CODE".Split(' ');
 
-    private static string? _lastNotice;
     private readonly HttpClient _http;
     private int _lastId;
 
@@ -46,8 +45,12 @@ internal sealed class ApiClient : IDisposable
         }
     }
 
-    /// <summary>The headers that select the scope of this process's calls.</summary>
-    public static IReadOnlyList<(string Name, string Value)> ScopeHeaders { get; private set; } = [];
+    /// <summary>The headers that select the scope of the command's calls.</summary>
+    public static IReadOnlyList<(string Name, string Value)> ScopeHeaders
+    {
+        get => CommandEnvironment.Current.ScopeHeaders;
+        private set => CommandEnvironment.Current.ScopeHeaders = value;
+    }
 
     /// <summary>The API's address and bearer token.</summary>
     public (Uri Url, string Token) Address => (_http.BaseAddress!, _http.DefaultRequestHeaders.Authorization!.Parameter!);
@@ -56,7 +59,7 @@ internal sealed class ApiClient : IDisposable
     public static void UseProject(string? circle, bool? isAgent = null)
     {
         // A deleted working directory has no path. The peer treats a relative path as an unknown project.
-        var folder = Directory.Exists(".") ? Environment.CurrentDirectory : ".";
+        var folder = Directory.Exists(".") ? Terminal.Folder : ".";
         ScopeHeaders =
         [
             (HyperspaceClientOptions.ProjectHeader, Uri.EscapeDataString(folder)),
@@ -66,7 +69,7 @@ internal sealed class ApiClient : IDisposable
     }
 
     /// <summary>Whether a coding agent started this process.</summary>
-    public static bool IsAgentShell => AgentVariables.Any(name => Environment.GetEnvironmentVariable(name) is { Length: > 0 });
+    public static bool IsAgentShell => AgentVariables.Any(name => Terminal.GetVariable(name) is { Length: > 0 });
 
     /// <summary>Makes this client's calls use the scope of another folder. Returns the client.</summary>
     public ApiClient InProject(string folder)
@@ -218,9 +221,10 @@ internal sealed class ApiClient : IDisposable
             );
         }
 
-        if (ScopeHeaders.Count > 0 && reply.RootElement.FindString("notice") is { } notice && Interlocked.Exchange(ref _lastNotice, notice) != notice)
+        if (ScopeHeaders.Count > 0 && reply.RootElement.FindString("notice") is { } notice && CommandEnvironment.Current.LastNotice != notice)
         {
-            await Console.Error.WriteLineAsync(notice);
+            CommandEnvironment.Current.LastNotice = notice;
+            await Terminal.Error.WriteLineAsync(notice);
         }
 
         // Printed here, so that no command can omit the report. A preview shows the redacted text itself.
@@ -229,7 +233,7 @@ internal sealed class ApiClient : IDisposable
             && StrictJson.ParseNode(parameters)!["preview"]?.GetValueKind() != JsonValueKind.True
         )
         {
-            await Console.Error.WriteLineAsync(report);
+            await Terminal.Error.WriteLineAsync(report);
         }
 
         return reply;
@@ -310,7 +314,7 @@ internal sealed class ApiClient : IDisposable
         }
         catch (CommandException e)
         {
-            await Console.Error.WriteLineAsync($"Cannot end session {id}: {e.Message}");
+            await Terminal.Error.WriteLineAsync($"Cannot end session {id}: {e.Message}");
         }
     }
 

@@ -152,7 +152,7 @@ internal static class ChainsFile
         if (text.StartsWith(EnvironmentPrefix, StringComparison.Ordinal))
         {
             var variable = text[EnvironmentPrefix.Length..];
-            text = Environment.GetEnvironmentVariable(variable) is { Length: > 0 } set
+            text = Terminal.GetVariable(variable) is { Length: > 0 } set
                 ? set
                 : throw node.CreateError(member, $"refers to the environment variable {variable}, which is not set");
         }

@@ -9,6 +9,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.ContentRouting;
@@ -126,7 +127,7 @@ internal sealed class NodeMethods(
             LongRunningWork.List(system),
             ToStatus(state),
             ToStatus(monitor.Traffic),
-            [.. PeerSettings.All.Where(s => s.IsDeployment).Select(s => s.Variable).Where(name => Environment.GetEnvironmentVariable(name) is [_, ..])]
+            [.. PeerSettings.All.Where(s => s.IsDeployment).Select(s => s.Variable).Where(name => Terminal.GetVariable(name) is [_, ..])]
         );
     }
 

@@ -53,7 +53,7 @@ internal static class BackgroundCommands
             await StopAsync(cli.Data, cli.Token);
             if (!cli.IsJson)
             {
-                Console.Out.WriteLine("The peer has stopped.");
+                Terminal.Out.WriteLine("The peer has stopped.");
             }
         });
 
@@ -72,13 +72,13 @@ internal static class BackgroundCommands
             await using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
             using var reader = new StreamReader(file);
             var saved = (await reader.ReadToEndAsync(cli.Token)).Split('\n', StringSplitOptions.RemoveEmptyEntries);
-            saved.TakeLast(cli.Get(lines)).ToList().ForEach(Console.Out.WriteLine);
+            saved.TakeLast(cli.Get(lines)).ToList().ForEach(Terminal.Out.WriteLine);
 
             while (cli.Get(follow))
             {
                 // Rotation truncates the file.
                 file.Position = file.Position > file.Length ? 0 : file.Position;
-                Console.Out.Write(await reader.ReadToEndAsync(cli.Token));
+                Terminal.Out.Write(await reader.ReadToEndAsync(cli.Token));
                 await Task.Delay(PollInterval, RealTime.Clock, cli.Token);
             }
         });

@@ -41,7 +41,7 @@ internal static partial class BackgroundPeer
     private static readonly TimeSpan MaxRestartInterval = TimeSpan.FromMinutes(5);
 
     /// <summary>Whether this process is a background peer, whose output goes to the log file.</summary>
-    public static bool IsCurrentProcess => Environment.GetEnvironmentVariable(BackgroundVariable) is not null;
+    public static bool IsCurrentProcess => Terminal.GetVariable(BackgroundVariable) is not null;
 
     /// <summary>
     /// Starts a background peer and waits until its API is ready. Returns false if the data directory is in use by another peer process, including one that is
@@ -174,7 +174,7 @@ internal static partial class BackgroundPeer
             {
                 // The cause may pass, such as a full disk or another agent's restart of the same peer.
                 timer.Period = timer.Period * 2 < MaxRestartInterval ? timer.Period * 2 : MaxRestartInterval;
-                await Console.Error.WriteLineAsync($"Cannot restart the peer yet. {e.Message}");
+                await Terminal.Error.WriteLineAsync($"Cannot restart the peer yet. {e.Message}");
             }
         }
 
@@ -248,9 +248,9 @@ internal static partial class BackgroundPeer
             _ = SetSession();
         }
 
-        if (Environment.GetEnvironmentVariable(BackgroundVariable) == PasswordOnStdin)
+        if (Terminal.GetVariable(BackgroundVariable) == PasswordOnStdin)
         {
-            using var input = new StreamReader(Console.OpenStandardInput());
+            using var input = new StreamReader(Terminal.OpenStandardInput());
             WalletPassword.Inherited = input.ReadToEnd();
         }
     }

@@ -30,7 +30,7 @@ internal static class BackupCommands
             var target = cli.Get(file)!;
             if (target == Pipe)
             {
-                await using var output = Console.OpenStandardOutput();
+                await using var output = Terminal.OpenStandardOutput();
                 await Backup.WriteAsync(data, output, ReportProgress, cli.Token);
                 return;
             }
@@ -109,7 +109,7 @@ internal static class BackupCommands
     private static async Task<Stream> BufferStandardInputAsync(CancellationToken cancellationToken)
     {
         var buffer = PrivateFiles.Open(Path.Combine(Path.GetTempPath(), Path.GetRandomFileName()), FileMode.CreateNew, FileOptions.DeleteOnClose);
-        await using var input = Console.OpenStandardInput();
+        await using var input = Terminal.OpenStandardInput();
         await input.CopyToAsync(buffer, cancellationToken);
         buffer.Position = 0;
         return buffer;
@@ -118,9 +118,9 @@ internal static class BackupCommands
     /// <summary>Prints the name and size of a large file to the terminal, because copying the file takes noticeable time.</summary>
     private static void ReportProgress(string file, long bytes)
     {
-        if (!Console.IsErrorRedirected && bytes > Megabyte)
+        if (!Terminal.IsErrorRedirected && bytes > Megabyte)
         {
-            Console.Error.WriteLine($"{file}, {bytes / Megabyte} MB …");
+            Terminal.Error.WriteLine($"{file}, {bytes / Megabyte} MB …");
         }
     }
 

@@ -12,7 +12,7 @@ internal static class CircleCommand
 {
     private const string TicketVariable = "HYPERSPACE_TICKET";
 
-    private static string? TicketFromEnvironment => Environment.GetEnvironmentVariable(TicketVariable) is { Length: > 0 } ticket ? ticket : null;
+    private static string? TicketFromEnvironment => Terminal.GetVariable(TicketVariable) is { Length: > 0 } ticket ? ticket : null;
 
     public static Command Create()
     {
@@ -162,8 +162,8 @@ internal static class CircleCommand
     // The key is not an argument, which would stay in the shell's history.
     private static async Task RecoverAsync(CommandContext cli, CircleRecover request)
     {
-        await Console.Error.WriteAsync(Console.IsInputRedirected ? "" : "Recovery key: ");
-        var circle = await cli.CallAsync(request with { RecoveryKey = await Console.In.ReadLineAsync(cli.Token) ?? "" });
+        await Terminal.Error.WriteAsync(Terminal.IsInputRedirected ? "" : "Recovery key: ");
+        var circle = await cli.CallAsync(request with { RecoveryKey = await Terminal.In.ReadLineAsync(cli.Token) ?? "" });
         await cli.ReportAsync(circle, $"This peer is now an admin. To check the other members, run: hyperspace circle members {circle.Name}");
     }
 

@@ -46,7 +46,7 @@ internal static class ClusterCommand
             var target = cli.Get(file)!;
             if (target == Pipe)
             {
-                await using var output = Console.OpenStandardOutput();
+                await using var output = Terminal.OpenStandardOutput();
                 await output.WriteAsync(keys.ToBytes(), cli.Token);
                 return;
             }
@@ -73,7 +73,7 @@ internal static class ClusterCommand
                 var data = cli.Data;
                 var source = cli.Get(file);
                 using var text = new MemoryStream();
-                await using var input = source == Pipe ? Console.OpenStandardInput() : File.OpenRead(source);
+                await using var input = source == Pipe ? Terminal.OpenStandardInput() : File.OpenRead(source);
                 await input.CopyToAsync(text, cli.Token);
 
                 var keys = ClusterKeys.Parse(text.ToArray());

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
@@ -23,7 +24,7 @@ internal static class CompletionCommand
             async (_, cancellationToken) =>
             {
                 await using var script = typeof(CompletionCommand).Assembly.GetManifestResourceStream($"completion.{shell}")!;
-                await using var output = Console.OpenStandardOutput();
+                await using var output = Terminal.OpenStandardOutput();
                 await script.CopyToAsync(output, cancellationToken);
                 return 0;
             }

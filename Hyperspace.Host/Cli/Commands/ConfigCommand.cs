@@ -97,7 +97,7 @@ internal static class ConfigCommand
         var value = new Argument<string>("VALUE") { Description = "The value. Separate list items with commas. Use - to read a secret from standard input." };
         return new Command("set", "Save a setting. It applies from the next start.") { name, value }.Runs(cli =>
         {
-            var text = cli.Get(value) is "-" ? Console.In.ReadLine() : cli.Get(value);
+            var text = cli.Get(value) is "-" ? Terminal.In.ReadLine() : cli.Get(value);
             return string.IsNullOrWhiteSpace(text)
                 ? throw CommandException.Usage("The value is empty. To restore the default, run 'hyperspace config unset NAME'.")
                 : ChangeAndPrintAsync(cli, PeerSettings.Get(cli.Get(name)!), text);

@@ -57,7 +57,7 @@ internal static class ImportCommand
             var imported = new ImportLog(cli.Data, isSharing: target != "private");
             var instructions = await InstructionImport.PlanAsync(cli.Data, imported, path, target, cli.Token);
             var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
-            var folders = TranscriptFolders.GetDefaults(home, Environment.GetEnvironmentVariable);
+            var folders = TranscriptFolders.GetDefaults(home, Terminal.GetVariable);
             FoundRuns found;
             var previews = new List<PreviewedRun>();
             using (ProgressIndicator.Start("Reading transcripts"))
@@ -162,7 +162,7 @@ internal static class ImportCommand
         taskType = taskType is null ? null : TaskTypes.Normalize(taskType);
 
         // The run's own folder selects the audience, so that a run from one project does not go to another project's circle.
-        var folder = run.Folder is { } own && LocalUserIdentifiers.IsLocal(own) ? own : Environment.CurrentDirectory;
+        var folder = run.Folder is { } own && LocalUserIdentifiers.IsLocal(own) ? own : Terminal.Folder;
         var parameters = TranscriptRunConverter.ToRecordParameters(run, taskType, details: null) with { Folder = folder, Audience = target };
         try
         {
@@ -202,7 +202,7 @@ internal static class ImportCommand
         foreach (var run in runs.Reverse())
         {
             var recorded = (await cli.Api.CallAsync(run.Parameters, cli.Token)).TrajectoryId;
-            var folder = Uri.EscapeDataString(run.Parameters.Folder ?? Environment.CurrentDirectory);
+            var folder = Uri.EscapeDataString(run.Parameters.Folder ?? Terminal.Folder);
             await imported.SetAsync(run.Id, run.Preview.Audience == "private" ? [run.TaskType, recorded, folder] : []);
             if (imported.Find(run.Id) is [var taskType, var privateCopy, var project])
             {
@@ -221,7 +221,7 @@ internal static class ImportCommand
 
     private static bool Confirm(IReadOnlyList<PreviewedRun> previews)
     {
-        if (Console.IsInputRedirected)
+        if (Terminal.IsInputRedirected)
         {
             Print.Lines("Cannot ask for confirmation because standard input is not a terminal. Pass --yes to import.");
             return false;
@@ -229,8 +229,8 @@ internal static class ImportCommand
 
         while (true)
         {
-            Console.Out.Write("Import? [y/N, a: show full text] ");
-            var answer = Console.In.ReadLine()?.Trim().ToLowerInvariant();
+            Terminal.Out.Write("Import? [y/N, a: show full text] ");
+            var answer = Terminal.In.ReadLine()?.Trim().ToLowerInvariant();
             if (answer is not "a")
             {
                 return answer is "y" or "yes";

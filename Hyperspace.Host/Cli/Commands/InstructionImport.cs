@@ -28,7 +28,7 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
     /// <summary>Plans the import of a path, or else of the current project and the clients' memories. A null audience is the project's circle.</summary>
     public static async Task<List<InstructionImport>> PlanAsync(string data, ImportLog log, string? path, string? audience, CancellationToken cancellationToken)
     {
-        var current = GitRepository.Find(Environment.CurrentDirectory);
+        var current = GitRepository.Find(Terminal.Folder);
         var paths =
             path is null
                 ?
@@ -91,7 +91,7 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
             Print.Lines(string.Join("\n  + ", file.Select(lesson => lesson.Text).Prepend(file.Key)));
         }
 
-        Console.Out.Write(string.Concat(Removed.Select(lesson => $"  - ({lesson.Source}, {lesson.Audience}) {lesson.Text}\n")));
+        Terminal.Out.Write(string.Concat(Removed.Select(lesson => $"  - ({lesson.Source}, {lesson.Audience}) {lesson.Text}\n")));
         Print.Lines(
             $"Lessons in {Print.EscapeLine(Root)}: {Added.Count} to add, {Removed.Count} to remove, {Unchanged} unchanged or deleted by you. "
                 + $"Skipped {Skipped} diagrams and long examples."

@@ -136,7 +136,7 @@ internal static class InvokeCommands
             new("context", session.Context),
             new("result", session.Result),
         ]);
-        Console.Out.WriteLine();
+        Terminal.Out.WriteLine();
         new Table<TraceStep>("The session has no calls.")
             .Label("CALL", step => PeerNames.Replace(step.Name))
             .Number("COST", step => step.Cost)

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
@@ -100,7 +101,7 @@ internal static class LedgerCommand
         PrintNext(page.Next);
     }
 
-    private static void PrintNext(string? cursor) => Console.Out.Write(cursor is null ? "" : $"Next page: --after {cursor}\n");
+    private static void PrintNext(string? cursor) => Terminal.Out.Write(cursor is null ? "" : $"Next page: --after {cursor}\n");
 
     private static void PrintAudit(Audit audit)
     {
@@ -139,6 +140,6 @@ internal static class LedgerCommand
             .Number("THIS ROUND", line => line.Net)
             .Number("TOTAL", line => Quantities.Money(line.Position, line.Currency))
             .Print(settlement.Lines);
-        Console.Out.WriteLine();
+        Terminal.Out.WriteLine();
     }
 }

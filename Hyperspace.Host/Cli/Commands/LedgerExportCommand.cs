@@ -20,7 +20,7 @@ internal static partial class LedgerExportCommand
         {
             try
             {
-                await using var output = new StreamWriter(Console.OpenStandardOutput());
+                await using var output = new StreamWriter(Terminal.OpenStandardOutput());
                 if (await WriteAsync(after => cli.Api.CallAsync(new LedgerLines(after), cli.Token), output, cli.IsJson))
                 {
                     Print.Notices($"{Compacted} To keep entries longer, start the peer with a higher --ledger-retention.");

@@ -28,8 +28,8 @@ internal static class LedgerSettleCommand
 
                 // Debts that need confirmation go to stderr with the prompt, so that they are visible when stdout is redirected.
                 var payable = cli.Get(preview) ? [] : debts.FindAll(debt => debt.Payable > 0);
-                var output = cli.IsJson ? TextWriter.Null : Console.Out;
-                var writer = payable.Count > 0 && !cli.Get(transfers.Yes) ? Console.Error : output;
+                var output = cli.IsJson ? TextWriter.Null : Terminal.Out;
+                var writer = payable.Count > 0 && !cli.Get(transfers.Yes) ? Terminal.Error : output;
                 await PeerNames.PrintAsync(cli.Api, () => PrintDebts(debts, writer), cli.Token);
                 List<WalletTransfer> sent = [];
                 if (payable.Count > 0)

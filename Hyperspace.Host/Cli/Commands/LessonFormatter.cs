@@ -2,6 +2,7 @@ using System.Globalization;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
@@ -270,7 +271,7 @@ internal static class LessonFormatter
     // All peer IDs share a prefix, so the end identifies the peer.
     private static string NameAuthor(string peerId, string? name) => name ?? $"peer …{peerId[^Math.Min(peerId.Length, ShortPeerIdLength)..]}";
 
-    private static string FormatAge(DateTimeOffset time) => Console.IsOutputRedirected ? FormatDate(time) : Print.Format(time);
+    private static string FormatAge(DateTimeOffset time) => Terminal.IsOutputRedirected ? FormatDate(time) : Print.Format(time);
 
     private static string FormatDate(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
 }

@@ -6,6 +6,7 @@ using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Practice;
+using Hyperspace.Host.Common;
 using Audience = Hyperspace.Contracts.Circles.Audience;
 
 namespace Hyperspace.Host.Cli.Commands;
@@ -125,9 +126,7 @@ internal static class LessonsCommand
     private static async Task ShareAsync(CommandContext cli, IRequest<Lesson> request, LessonsAdd content, Func<Lesson, string> format)
     {
         // Only the peer knows the redacted text and the default audience, which is the public under --share public.
-        var preview = await cli.CallAsync(
-            new LearningReflect("success", [content.Text], Audience: content.Audience, Folder: Environment.CurrentDirectory, Preview: true)
-        );
+        var preview = await cli.CallAsync(new LearningReflect("success", [content.Text], Audience: content.Audience, Folder: Terminal.Folder, Preview: true));
         var shared = new
         {
             Text = string.Join(' ', preview.Bullets.Select(bullet => bullet.Text)),
@@ -145,7 +144,7 @@ internal static class LessonsCommand
         if (preview.Audience == Public && !cli.Parsed.GetValue<bool>("--yes"))
         {
             // The preview goes to stderr with the prompt, so that it is visible when stdout is redirected.
-            Print.Rows([.. Print.Flatten("", shared)], Console.Error);
+            Print.Rows([.. Print.Flatten("", shared)], Terminal.Error);
             await Confirmation.ConfirmAsync("Anyone can read public data and keep a copy. Publish?", "Nothing was published.", "publish", cli.Token);
         }
 

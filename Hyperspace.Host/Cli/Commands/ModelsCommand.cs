@@ -68,7 +68,7 @@ internal static class ModelsCommand
             .Number("CONTEXT", model => model.ContextTokens)
             .Optional("FEATURES", model => model.Features)
             .Print(catalog.Available);
-        Console.Out.WriteLine();
+        Terminal.Out.WriteLine();
         Print.Lines($"{PriceNote}\nTo use a model, create a token with 'hyperspace token create NAME --scope models', and set these variables:");
         Print.Verbatim(FormatEnvironment(cli, "KEY"));
     }
@@ -86,12 +86,12 @@ internal static class ModelsCommand
             .Optional("BACKEND", model => model.Backend)
             .Optional("CONCURRENCY", model => model.Concurrency)
             .Print(models);
-        Console.Out.WriteLine();
+        Terminal.Out.WriteLine();
     }
 
     // The error omits the name, because a user may have passed the key itself.
     private static string ReadKey(string variable) =>
-        Environment.GetEnvironmentVariable(variable) is { Length: > 0 } key
+        Terminal.GetVariable(variable) is { Length: > 0 } key
             ? key
             : throw CommandException.Usage("The environment variable is not set. Export the key, and pass the variable's name without '$'.");
 }

@@ -32,7 +32,7 @@ internal static class NotesImportCommand
         var number = 0;
         try
         {
-            using var reader = path == "-" ? new StreamReader(Console.OpenStandardInput()) : new StreamReader(path);
+            using var reader = path == "-" ? new StreamReader(Terminal.OpenStandardInput()) : new StreamReader(path);
             while (await reader.ReadLineAsync(cancellationToken) is { } line)
             {
                 number++;

@@ -44,7 +44,7 @@ internal static class PeerCommands
         new ApiCommand<ReputationExplain>("reputation", "Show a peer's reputation and the reasons for it.").Shows(view =>
         {
             Print.Fields(view with { Reasons = null });
-            Console.Out.WriteLine();
+            Terminal.Out.WriteLine();
             new Table<ReputationReason>("There is no evidence about this peer.")
                 .Number("FOR", reason => Quantities.Score(reason.For))
                 .Number("AGAINST", reason => Quantities.Score(reason.Against))

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
@@ -60,7 +61,7 @@ internal static class RunsCommand
             .Runs(
                 (cli, r) =>
                 {
-                    var given = Values.ToElement(Values.Object(cli.Get(json) == "-" ? Console.In.ReadToEnd() : cli.Get(json)));
+                    var given = Values.ToElement(Values.Object(cli.Get(json) == "-" ? Terminal.In.ReadToEnd() : cli.Get(json)));
                     var run = (SelfImprovingRecordTrajectory)RequestReader.Read(ApiRecord.For(r.GetType()), given);
                     run = run with { Audience = r.Audience ?? run.Audience, Folder = run.Folder ?? r.Folder, Preview = r.Preview || run.Preview };
                     return cli.ShowAsync(run, PrintRecorded);
@@ -118,7 +119,7 @@ internal static class RunsCommand
         foreach (var (index, step) in run.Steps.Index())
         {
             var summary = $"{step.Kind} {PeerNames.Replace(step.Name)}: {(step.Ok ? "ok" : "failed")}";
-            Console.Out.WriteLine();
+            Terminal.Out.WriteLine();
             Print.Rows([
                 new($"step {index + 1, -3}", $"{summary} in {Quantities.Milliseconds(step.DurationMs)}, cost {step.Cost}"),
                 new("thought", step.Thought),

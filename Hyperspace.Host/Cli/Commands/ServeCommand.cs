@@ -50,7 +50,7 @@ internal static class ServeCommand
                     ? throw CommandException.Usage(
                         "A worker has no sandbox, so strangers' tasks could use your files, credentials and network. Pass --no-sandbox to publish it."
                     )
-                    : new TaskWorker(cli.Data, r, (task, ct) => RunProgramAsync(task, cli.Get(program), ct), Console.Error).RunAsync(cli.Token)
+                    : new TaskWorker(cli.Data, r, (task, ct) => RunProgramAsync(task, cli.Get(program), ct), Terminal.Error).RunAsync(cli.Token)
         );
     }
 
@@ -68,7 +68,7 @@ internal static class ServeCommand
         catch (System.ComponentModel.Win32Exception e)
         {
             // The exception message reveals details of this machine, so print it locally and do not return it to the caller.
-            await Console.Error.WriteLineAsync(Print.EscapeLine(e.Message));
+            await Terminal.Error.WriteLineAsync(Print.EscapeLine(e.Message));
             return (null, "The agent's program could not be started.");
         }
 

@@ -66,7 +66,7 @@ internal static class SkillsCommand
             return skill;
         }
 
-        await Console.Error.WriteLineAsync(Print.EscapeLines(diff));
+        await Terminal.Error.WriteLineAsync(Print.EscapeLines(diff));
         await Confirmation.ConfirmAsync(
             "Your agents may run this content. Install?",
             "Nothing was installed.",

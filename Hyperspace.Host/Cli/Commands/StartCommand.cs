@@ -189,7 +189,7 @@ internal static class StartCommand
     /// <summary>Prints the JSON line that announces this process's role. <paramref name="leader"/> is null if this process is a follower.</summary>
     private static void PrintReadyEvent(string peerId, Uri? api, string tokenFile, PeerProcess? leader)
     {
-        Console.Out.WriteLine(
+        Terminal.Out.WriteLine(
             new JsonObject
             {
                 ["event"] = "ready",
@@ -202,7 +202,7 @@ internal static class StartCommand
                 ["akka"] = leader?.RemoteAddress,
             }.ToJsonString(JsonText.Plain)
         );
-        Console.Out.Flush();
+        Terminal.Out.Flush();
     }
 
     private static void PrintReady(PeerProcess peer, bool json)
@@ -220,14 +220,14 @@ internal static class StartCommand
             new("pay", peer.PayUrl is { } payUrl ? $"{payUrl}pay/{{toolId}}" : null),
             new("akka", peer.RemoteAddress),
         ]);
-        Console.Out.WriteLine(BackgroundPeer.IsCurrentProcess ? "Run 'hyperspace stop' to stop the peer." : "Press Ctrl-C to stop the peer.");
+        Terminal.Out.WriteLine(BackgroundPeer.IsCurrentProcess ? "Run 'hyperspace stop' to stop the peer." : "Press Ctrl-C to stop the peer.");
     }
 
     /// <summary>Cancels the token source when stdin closes. Uses a dedicated thread, because console reads block even through the async methods.</summary>
     private static void StopWithStdin(CancellationTokenSource stop) =>
         new Thread(() =>
         {
-            Console.OpenStandardInput().CopyTo(Stream.Null);
+            Terminal.OpenStandardInput().CopyTo(Stream.Null);
 
             stop.Cancel();
         })

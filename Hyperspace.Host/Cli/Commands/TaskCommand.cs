@@ -114,7 +114,7 @@ internal static class TaskCommand
                 .Number("COST", step => step.Cost)
                 .Label("ERROR", step => CliErrorTranslator.Translate(parsed, step.Error ?? ""))
                 .Print(task.Steps);
-            Console.Out.WriteLine();
+            Terminal.Out.WriteLine();
         }
 
         PrintValues(task.Text, task.Output);

@@ -65,7 +65,7 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
         {
             return await cli.CallAsync(request, progress);
         }
-        catch (CommandException e) when (e.Code == ErrorCodes.LoginRequired && !Console.IsInputRedirected && !Console.IsErrorRedirected)
+        catch (CommandException e) when (e.Code == ErrorCodes.LoginRequired && !Terminal.IsInputRedirected && !Terminal.IsErrorRedirected)
         {
             await ToolsLoginCommand.LogInAsync(cli.Api, request.Url, new(), link => ToolsLoginCommand.ShowLink(link, open: true), cli.Token);
             return await cli.CallAsync(request, progress);
@@ -76,7 +76,7 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
     {
         var server = words.FirstOrDefault() ?? throw CommandException.Usage("Specify the server's URL, a command after --, or a client with --from.");
         var isUrl = server.StartsWith("http://", StringComparison.OrdinalIgnoreCase) || server.StartsWith("https://", StringComparison.OrdinalIgnoreCase);
-        var request = given with { Url = isUrl ? server : $"stdio://{server}", Args = words[1..], Cwd = isUrl ? null : Environment.CurrentDirectory };
+        var request = given with { Url = isUrl ? server : $"stdio://{server}", Args = words[1..], Cwd = isUrl ? null : Terminal.Folder };
         await OfferOptions.ConfirmAsync(cli, request);
         await cli.PrintAsync(await RegisterAsync(request), PrintImported);
     }
@@ -84,7 +84,7 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
     private async Task ImportAllAsync(string source, string[] names, Dictionary<string, string> inputs)
     {
         var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify);
-        var variables = new ClientVariables(home, Environment.CurrentDirectory, Environment.GetEnvironmentVariable, inputs);
+        var variables = new ClientVariables(home, Terminal.Folder, Terminal.GetVariable, inputs);
         var (configured, note) = new ClientServerReader(variables, cli.Api.Address.Url).Read(source);
         List<Outcome> servers = [];
         foreach (var server in Select(names, configured))
@@ -177,7 +177,7 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
     {
         if (outcome.Result is null)
         {
-            var (writer, verdict) = outcome.Error is null ? (Console.Out, "Skipped") : (Console.Error, "Failed");
+            var (writer, verdict) = outcome.Error is null ? (Terminal.Out, "Skipped") : (Terminal.Error, "Failed");
             writer.WriteLine(Print.EscapeIndented($"{verdict} {outcome.Name}: {outcome.Error ?? outcome.Skipped}"));
             return;
         }
@@ -188,7 +188,7 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
         PrintList("runs without these settings:", outcome.UnusedSettings);
 
         void PrintList(string text, IReadOnlyList<string>? items) =>
-            Console.Out.Write(items is [_, ..] ? $"{Print.EscapeLine(outcome.Name)} {text} {Print.Format(items)}.\n" : "");
+            Terminal.Out.Write(items is [_, ..] ? $"{Print.EscapeLine(outcome.Name)} {text} {Print.Format(items)}.\n" : "");
     }
 
     private void PrintImported(BridgedTools result)

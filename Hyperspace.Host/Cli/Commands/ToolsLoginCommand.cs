@@ -55,7 +55,7 @@ internal static class ToolsLoginCommand
     {
         var advice =
             open && Browser.TryOpen(link.AbsoluteUri) ? "Log in with the page that opened in your browser" : "Open this link in a browser on this machine";
-        Console.Error.WriteLine($"{advice}:{Environment.NewLine}{link.AbsoluteUri}");
+        Terminal.Error.WriteLine($"{advice}:{Environment.NewLine}{link.AbsoluteUri}");
     }
 
     /// <summary>Logs in to a server and stores the login on the peer. Returns the result of <c>bridge.storeMCPLogin</c>.</summary>

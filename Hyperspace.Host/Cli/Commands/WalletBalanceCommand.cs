@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
 using static System.FormattableString;
 
 namespace Hyperspace.Host.Cli.Commands;
@@ -26,7 +27,7 @@ internal static class WalletBalanceCommand
         Print.Lines($"Wallet {wallet.Address}");
         foreach (var chain in wallet.Chains)
         {
-            Console.Out.WriteLine();
+            Terminal.Out.WriteLine();
             Print.Rows([
                 new("chain", chain.Testnet ? $"{chain.Chain} (testnet: the tokens have no value)" : chain.Chain),
                 new("balance", Format(chain.Balance, chain.Currency) ?? "unknown"),

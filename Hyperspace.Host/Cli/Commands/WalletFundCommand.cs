@@ -2,6 +2,7 @@ using System.CommandLine;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 using static System.FormattableString;
 
@@ -26,17 +27,17 @@ internal static class WalletFundCommand
                 var configured = await setup.ApplyAsync(cli, peer, null);
                 var address = EvmAddress.Checksummed(peer.Address.Span);
                 var status = configured.Status;
-                Console.Out.WriteLine(json ? ToJson("configured", address, configured, status) : FormatInstructions(address, configured));
+                Terminal.Out.WriteLine(json ? ToJson("configured", address, configured, status) : FormatInstructions(address, configured));
                 if (!status.HasTokens && !cli.Get(noWait))
                 {
                     var minimum = Invariant($"{WalletReport.ToTokens(ChainStatus.MinDepositMicro)} {configured.Chain.Token.Currency}");
-                    await Console.Error.WriteLineAsync($"Waiting for a balance of at least {minimum}. Ctrl-C stops waiting and loses nothing.");
+                    await Terminal.Error.WriteLineAsync($"Waiting for a balance of at least {minimum}. Ctrl-C stops waiting and loses nothing.");
                     status = await WaitForTokensAsync(configured, peer.Address, cli.Token);
                 }
 
                 if (status is null)
                 {
-                    await Console.Error.WriteLineAsync("Stopped waiting. The peer uses the funds when they arrive. See 'hyperspace wallet balance'.");
+                    await Terminal.Error.WriteLineAsync("Stopped waiting. The peer uses the funds when they arrive. See 'hyperspace wallet balance'.");
                     cli.ExitCode = 1;
                     return;
                 }
@@ -47,7 +48,7 @@ internal static class WalletFundCommand
                     var message = configured.Status.HasTokens
                         ? $"The wallet already holds {balance}, and paid calls use it automatically."
                         : $"Received {balance}. Paid calls now use it automatically.";
-                    Console.Out.WriteLine(json ? ToJson("funded", address, configured, status) : message);
+                    Terminal.Out.WriteLine(json ? ToJson("funded", address, configured, status) : message);
                 }
             });
     }
@@ -65,7 +66,7 @@ internal static class WalletFundCommand
                 status = await ChainStatus.ReadAsync(configured.Chain, wallet, ChainSetup.RpcTimeout, cancellationToken);
                 if (status.Problem is not null && previous is null)
                 {
-                    await Console.Error.WriteLineAsync($"{Print.EscapeLine(status.Problem)} Retrying.");
+                    await Terminal.Error.WriteLineAsync($"{Print.EscapeLine(status.Problem)} Retrying.");
                 }
             }
 
@@ -89,7 +90,7 @@ internal static class WalletFundCommand
             $"  {address}",
             "",
             // The code holds only the address. A wallet that misreads an EIP-681 token transfer would pay the token contract.
-            TerminalQrCode.Draw(address, useColors: !Console.IsOutputRedirected),
+            TerminalQrCode.Draw(address, useColors: !Terminal.IsOutputRedirected),
             configured.IsTestnet
                 ? $"- {title} is a testnet. Never send real money. Test {currency} is free at https://faucet.circle.com."
                 : $"- Select {currency} and the network {title} (chain {configured.Chain.ChainId}). The peer cannot use other tokens or networks.",

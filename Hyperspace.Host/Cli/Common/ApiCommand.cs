@@ -6,6 +6,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Common;
 
@@ -75,7 +76,7 @@ internal abstract class ApiCommand(Type request, string name, string description
             return Read(member.Type, parsed);
         }
 
-        return member.Name == "folder" ? Environment.CurrentDirectory : member.Default;
+        return member.Name == "folder" ? Terminal.Folder : member.Default;
     }
 }
 

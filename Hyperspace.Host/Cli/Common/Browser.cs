@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Common;
 
@@ -9,8 +10,8 @@ internal static class Browser
     private static bool HasDesktop =>
         OperatingSystem.IsWindows()
         || OperatingSystem.IsMacOS()
-        || !string.IsNullOrEmpty(Environment.GetEnvironmentVariable("DISPLAY"))
-        || !string.IsNullOrEmpty(Environment.GetEnvironmentVariable("WAYLAND_DISPLAY"));
+        || !string.IsNullOrEmpty(Terminal.GetVariable("DISPLAY"))
+        || !string.IsNullOrEmpty(Terminal.GetVariable("WAYLAND_DISPLAY"));
 
     /// <summary>Opens a URL in the default browser. Returns false if no program is available to open it.</summary>
     public static bool TryOpen(string url)

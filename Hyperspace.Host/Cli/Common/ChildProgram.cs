@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text;
 using Hyperspace.Actors.Common;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Common;
@@ -58,7 +59,7 @@ internal static class ChildProgram
             var read = process.StandardOutput.BaseStream.ReadAsync(buffer, CancellationToken.None).AsTask();
             if (await Task.WhenAny(read, deadline) != read)
             {
-                await Console.Error.WriteLineAsync("The program exited, but a background process still holds its stdout. Later output is discarded.");
+                await Terminal.Error.WriteLineAsync("The program exited, but a background process still holds its stdout. Later output is discarded.");
                 break;
             }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Common;
 
@@ -56,7 +57,7 @@ internal sealed class CommandContext(ParseResult parsed, CancellationToken token
 
     /// <summary>Prints a result as JSON under <c>--json</c>, and otherwise with <paramref name="print"/>, which can use <see cref="PeerNames"/>.</summary>
     public Task PrintAsync<T>(T result, Action<T> print) =>
-        IsJson ? Console.Out.WriteLineAsync(Print.ToJson(result)) : PeerNames.PrintAsync(_api, () => print(result), token);
+        IsJson ? Terminal.Out.WriteLineAsync(Print.ToJson(result)) : PeerNames.PrintAsync(_api, () => print(result), token);
 
     /// <summary>Prints a result as JSON under <c>--json</c>, and otherwise the lines that are not null.</summary>
     public Task ReportAsync(object result, params IEnumerable<string?> lines) =>

@@ -80,13 +80,13 @@ internal static class CommonOptions
     {
         if (json)
         {
-            Console.Out.WriteLine(Print.ToJson(new { error = new { failure.Code, failure.Message } }));
+            Terminal.Out.WriteLine(Print.ToJson(new { error = new { failure.Code, failure.Message } }));
         }
         else
         {
             // Only the peer's errors use the API's names.
             var error = $"{failure.Code ?? "Error"}: {failure.Message}";
-            Print.Wrapped(Console.Error, failure.JsonRpcCode is null ? Print.EscapeLine(error) : CliErrorTranslator.FormatError(parsed, error));
+            Print.Wrapped(Terminal.Error, failure.JsonRpcCode is null ? Print.EscapeLine(error) : CliErrorTranslator.FormatError(parsed, error));
         }
 
         return failure.ExitCode;

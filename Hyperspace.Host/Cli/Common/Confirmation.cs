@@ -8,7 +8,7 @@ internal static class Confirmation
     /// <summary>Asks a question on the terminal, and throws <see cref="CommandException"/> unless the user agrees.</summary>
     public static async Task ConfirmAsync(string question, string outcome, string action, CancellationToken cancellationToken, string option = "--yes")
     {
-        if (Console.IsInputRedirected || Console.IsErrorRedirected)
+        if (Terminal.IsInputRedirected || Terminal.IsErrorRedirected)
         {
             throw CommandException.Usage($"Cannot ask for confirmation without a terminal. {outcome} Pass {option} to {action}.");
         }
@@ -22,10 +22,10 @@ internal static class Confirmation
     /// <summary>Asks a question on the terminal, and returns whether the user agrees.</summary>
     public static async Task<bool> AskAsync(string question, CancellationToken cancellationToken)
     {
-        await Console.Error.WriteAsync(TextLayout.Wrap($"{question} [y/N]", Print.Width) + " ");
+        await Terminal.Error.WriteAsync(TextLayout.Wrap($"{question} [y/N]", Print.Width) + " ");
 
         // Console reads ignore cancellation. Read on another thread, so that Ctrl-C exits immediately.
-        var answer = await Task.Run(Console.ReadLine, cancellationToken).WaitAsync(cancellationToken);
+        var answer = await Task.Run(Terminal.In.ReadLine, cancellationToken).WaitAsync(cancellationToken);
         return answer?.Trim().ToLowerInvariant() is "y" or "yes";
     }
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
 using Hyperspace.Contracts;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Common;
 
@@ -17,7 +18,7 @@ internal static partial class MisspelledOptions
         {
             argument.Validators.Add(result =>
             {
-                if (result.Tokens.FirstOrDefault(t => OptionPattern().IsMatch(t.Value)) is { } unknown && !Environment.GetCommandLineArgs().Contains("--"))
+                if (result.Tokens.FirstOrDefault(t => OptionPattern().IsMatch(t.Value)) is { } unknown && !CommandEnvironment.Current.Arguments.Contains("--"))
                 {
                     var isVariadic = argument.Arity.MaximumNumberOfValues > 1;
                     result.AddError(

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Hyperspace.Client;
 using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 using Spectre.Console;
 
@@ -22,14 +23,14 @@ internal static class Print
     public const int UnlimitedWidth = 100_000;
 
     /// <summary>The width of standard output in columns, or <see cref="UnlimitedWidth"/> if it is redirected.</summary>
-    public static int Width => GetWidth(Console.Out);
+    public static int Width => GetWidth(Terminal.Out);
 
     /// <summary>The console for colors. It wraps lines only on a terminal. Its first use is slow.</summary>
     public static IAnsiConsole Rich
     {
         get
         {
-            AnsiConsole.Profile.Width = Console.IsOutputRedirected ? UnlimitedWidth : AnsiConsole.Profile.Width;
+            AnsiConsole.Profile.Width = Terminal.IsOutputRedirected ? UnlimitedWidth : AnsiConsole.Profile.Width;
             return AnsiConsole.Console;
         }
     }
@@ -45,7 +46,7 @@ internal static class Print
     {
         rows = rows.FindAll(row => row.Value is not null);
         var width = rows.Max(row => row.Name.Length);
-        rows.ForEach(row => Wrapped(writer ?? Console.Out, $"{EscapeLine(row.Name).PadRight(width)}  {PeerNames.Annotate(Format(row.Value))}"));
+        rows.ForEach(row => Wrapped(writer ?? Terminal.Out, $"{EscapeLine(row.Name).PadRight(width)}  {PeerNames.Annotate(Format(row.Value))}"));
     }
 
     /// <summary>Returns the members of a record and of its nested records.</summary>
@@ -61,7 +62,7 @@ internal static class Print
 
     /// <summary>Prints each message that is not null to stderr, as one escaped paragraph.</summary>
     public static void Notices(params IEnumerable<string?> messages) =>
-        messages.OfType<string>().ToList().ForEach(message => Wrapped(Console.Error, EscapeLine(message)));
+        messages.OfType<string>().ToList().ForEach(message => Wrapped(Terminal.Error, EscapeLine(message)));
 
     /// <summary>Formats a value of a result as one escaped line. Times are relative on a terminal.</summary>
     public static string Format(object? value) =>
@@ -69,7 +70,7 @@ internal static class Print
         {
             bool flag => flag ? "yes" : "no",
             double number => number.ToString("0.###", CultureInfo.InvariantCulture),
-            DateTimeOffset time when !Console.IsOutputRedirected => Quantities.Relative(time, RealTime.Clock.GetUtcNow()),
+            DateTimeOffset time when !Terminal.IsOutputRedirected => Quantities.Relative(time, RealTime.Clock.GetUtcNow()),
             DateTimeOffset time => time.ToString("u", CultureInfo.InvariantCulture),
             JsonElement { ValueKind: not JsonValueKind.String } json => EscapeLine(json.GetRawText()),
             IEnumerable<object> list => string.Join(", ", list.Select(Format)),
@@ -77,10 +78,10 @@ internal static class Print
         };
 
     /// <summary>Prints untrusted prose. The text is escaped and wrapped on a terminal, and unchanged if the output is redirected.</summary>
-    public static void Lines(string text) => Wrapped(Console.Out, Console.IsOutputRedirected ? text : EscapeLines(text));
+    public static void Lines(string text) => Wrapped(Terminal.Out, Terminal.IsOutputRedirected ? text : EscapeLines(text));
 
     /// <summary>Prints untrusted data or shell commands like <see cref="Lines"/>, but adds no line breaks.</summary>
-    public static void Verbatim(string text) => Console.Out.WriteLine(Console.IsOutputRedirected ? text : EscapeLines(text));
+    public static void Verbatim(string text) => Terminal.Out.WriteLine(Terminal.IsOutputRedirected ? text : EscapeLines(text));
 
     /// <summary>Escapes each line of untrusted text with <see cref="EscapeLine"/>, preserving line breaks and tabs.</summary>
     internal static string EscapeLines(string text) =>
@@ -127,7 +128,7 @@ internal static class Print
 
     private static int GetWidth(TextWriter writer)
     {
-        if (writer == Console.Error ? Console.IsErrorRedirected : Console.IsOutputRedirected)
+        if (writer == Terminal.Error ? Terminal.IsErrorRedirected : Terminal.IsOutputRedirected)
         {
             return UnlimitedWidth;
         }

@@ -1,3 +1,4 @@
+using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Common;
@@ -31,7 +32,7 @@ internal sealed class ProgressIndicator : IDisposable
     /// <summary>Starts a progress indicator on stderr, or returns null if stderr is not a terminal or the message is empty.</summary>
     /// <param name="message">The message to show, such as "Starting the peer".</param>
     public static ProgressIndicator? Start(string message) =>
-        Console.IsErrorRedirected || message.Length == 0 ? null : Start(message, Console.Error, RealTime.Clock);
+        Terminal.IsErrorRedirected || message.Length == 0 ? null : Start(message, Terminal.Error, RealTime.Clock);
 
     /// <summary>Starts a progress indicator with the specified writer and time provider.</summary>
     internal static ProgressIndicator Start(string message, TextWriter terminal, TimeProvider time) => new(message, terminal, time);

@@ -89,12 +89,12 @@ internal static class ResultFiles
         try
         {
             var data = Convert.FromBase64String(base64);
-            var path = Write(data, ExtensionsByMediaType.GetValueOrDefault(type, ".bin"), folder?.FullName ?? Environment.CurrentDirectory);
-            Console.Out.WriteLine($"saved {path} ({(type.Length > 0 ? Print.EscapeLine(type) : "unknown type")}, {data.Length} bytes)");
+            var path = Write(data, ExtensionsByMediaType.GetValueOrDefault(type, ".bin"), folder?.FullName ?? Terminal.Folder);
+            Terminal.Out.WriteLine($"saved {path} ({(type.Length > 0 ? Print.EscapeLine(type) : "unknown type")}, {data.Length} bytes)");
         }
         catch (FormatException)
         {
-            Console.Error.WriteLine("A file in the result is not valid base64 and was not saved. Use --json to see the raw result.");
+            Terminal.Error.WriteLine("A file in the result is not valid base64 and was not saved. Use --json to see the raw result.");
         }
     }
 

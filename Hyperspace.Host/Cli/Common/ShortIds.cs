@@ -1,4 +1,5 @@
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Common;
 
@@ -28,5 +29,5 @@ internal static class ShortIds
     public static bool HasShortId(Channel channel, IReadOnlyList<PeerName> names) =>
         channel.ChannelId is not null && (channel.Side == "payer" || names.Any(peer => peer.PeerId == channel.PeerId));
 
-    private static string Take(string id, Range part) => Console.IsOutputRedirected || id.Length <= NoteLength ? id : id[part];
+    private static string Take(string id, Range part) => Terminal.IsOutputRedirected || id.Length <= NoteLength ? id : id[part];
 }

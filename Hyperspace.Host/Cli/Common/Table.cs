@@ -1,3 +1,5 @@
+using Hyperspace.Host.Common;
+
 namespace Hyperspace.Host.Cli.Common;
 
 /// <summary>The columns of a listing. Values are formatted and escaped with <see cref="Print.Format"/>, and a column without values is omitted.</summary>
@@ -23,7 +25,7 @@ internal sealed class Table<T>(string? emptyMessage = null)
     {
         if (rows.Count > 0)
         {
-            Console.Out.WriteLine(Format(rows, Common.Print.Width));
+            Terminal.Out.WriteLine(Format(rows, Common.Print.Width));
         }
         else if (emptyMessage is not null)
         {

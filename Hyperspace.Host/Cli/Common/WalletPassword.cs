@@ -13,12 +13,16 @@ internal static class WalletPassword
     private const int MaxFileLength = 4096;
 
     /// <summary>The password from the environment or from the parent process, or null if there is none.</summary>
-    public static string? Inherited { get; set; }
+    public static string? Inherited
+    {
+        get => CommandEnvironment.Current.WalletPassword;
+        set => CommandEnvironment.Current.WalletPassword = value;
+    }
 
     /// <summary>Moves the password from the environment to <see cref="Inherited"/>, so that no child process inherits it.</summary>
     public static void TakeFromEnvironment()
     {
-        if (Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } password)
+        if (Terminal.GetVariable(Variable) is { Length: > 0 } password)
         {
             Inherited = password;
             Environment.SetEnvironmentVariable(Variable, null);
@@ -49,7 +53,7 @@ internal static class WalletPassword
             : throw new CommandException("The passwords do not match. Nothing was changed.");
     }
 
-    private static bool HasTerminal => !Console.IsInputRedirected && !Console.IsErrorRedirected;
+    private static bool HasTerminal => !Terminal.IsInputRedirected && !Terminal.IsErrorRedirected;
 
     private static string? ReadFile(string? file)
     {
@@ -65,7 +69,7 @@ internal static class WalletPassword
 
     private static async Task<string> PromptAsync(string prompt, CancellationToken cancellationToken)
     {
-        await Console.Error.WriteAsync(prompt);
+        await Terminal.Error.WriteAsync(prompt);
         try
         {
             // Console reads ignore cancellation. Read on another thread, so that Ctrl-C exits immediately.
@@ -73,7 +77,7 @@ internal static class WalletPassword
         }
         finally
         {
-            await Console.Error.WriteLineAsync();
+            await Terminal.Error.WriteLineAsync();
         }
     }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using Hyperspace.Client;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
 using Spectre.Console;
 
 namespace Hyperspace.Host.Cli.Demo;
@@ -27,7 +28,7 @@ internal static class DemoCommand
                     var report = await scenario.RunAsync();
                     if (json)
                     {
-                        Console.Out.WriteLine(JsonSerializer.Serialize(report, ApiJson.Options));
+                        Terminal.Out.WriteLine(JsonSerializer.Serialize(report, ApiJson.Options));
                     }
                     else
                     {
@@ -40,7 +41,7 @@ internal static class DemoCommand
                 {
                     if (parsed.GetValue(keep))
                     {
-                        Console.Error.WriteLine($"Data: {directory.FullName}");
+                        Terminal.Error.WriteLine($"Data: {directory.FullName}");
                     }
                     else
                     {

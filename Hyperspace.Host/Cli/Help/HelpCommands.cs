@@ -19,7 +19,7 @@ internal static class HelpCommands
                     ?? throw CommandException.Usage($"{CommandSuggestions.Describe(command, word)} See '{command.GetFullName()} --help'.");
             }
 
-            return Console.Out.WriteAsync(HelpText.Format(command, Print.Width, showsAll: false));
+            return Terminal.Out.WriteAsync(HelpText.Format(command, Print.Width, showsAll: false));
         });
     }
 

@@ -32,7 +32,7 @@ internal static class McpCommand
         }.Runs(async cli =>
         {
             var maxSpend = ParseBudget(cli.Get(budget));
-            var sharedId = cli.Get(run) ?? Environment.GetEnvironmentVariable("HYPERSPACE_RUN");
+            var sharedId = cli.Get(run) ?? Terminal.GetVariable("HYPERSPACE_RUN");
             var id = sharedId ?? AgentRunCache.NewId();
             using var peer = new McpForwarder(cli.Data, id, maxSpend, cli.Get(pin)!, (data, token) =>
                 BackgroundPeer.StartAsync(data, [], isAutomatic: true, token)
@@ -41,8 +41,8 @@ internal static class McpCommand
 
             // After a failed restart, the next tool call reports the reason.
             _ = BackgroundPeer.SuperviseAsync(cli.Data, cli.Token);
-            using var input = new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false));
-            await using var output = Console.OpenStandardOutput();
+            using var input = new StreamReader(Terminal.OpenStandardInput(), new UTF8Encoding(false));
+            await using var output = Terminal.OpenStandardOutput();
             try
             {
                 // Console reads ignore cancellation, and most clients end this process with a signal.

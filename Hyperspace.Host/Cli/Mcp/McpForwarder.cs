@@ -118,7 +118,7 @@ internal sealed class McpForwarder(
         }
         catch (Exception e) when (e is HttpRequestException or IOException or SocketException or OperationCanceledException)
         {
-            await Console.Error.WriteLineAsync($"The peer did not confirm the end of the agent's session: {e.Message}");
+            await Terminal.Error.WriteLineAsync($"The peer did not confirm the end of the agent's session: {e.Message}");
         }
     }
 

@@ -64,8 +64,8 @@ internal static class NetCommand
                 try
                 {
                     await using var peer = await NetPeer.StartAsync(options, cancellationToken);
-                    using var output = new NetOutput(Console.OpenStandardOutput());
-                    await new NetSession(peer, output).RunAsync(Console.OpenStandardInput(), cancellationToken);
+                    using var output = new NetOutput(Terminal.OpenStandardOutput());
+                    await new NetSession(peer, output).RunAsync(Terminal.OpenStandardInput(), cancellationToken);
                     return 0;
                 }
                 catch (IOException e)

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Hyperspace.Contracts;
+using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
 
@@ -207,7 +208,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
         catch (Exception e)
         {
             // This is a bug. Write the stack trace to stderr, fail this command and keep serving the others.
-            await Console.Error.WriteLineAsync(e.ToString());
+            await Terminal.Error.WriteLineAsync(e.ToString());
             reply = new FailureReply($"{request.Cmd} failed: {e.GetType().Name}: {e.Message}");
         }
 

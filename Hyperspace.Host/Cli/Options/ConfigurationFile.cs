@@ -124,7 +124,7 @@ internal sealed class ConfigurationFile
             }
 
             // Nothing is loosened: a directory without a network mode stays off.
-            Console.Error.WriteLine($"Warning: {problem} the network mode to it.");
+            Terminal.Error.WriteLine($"Warning: {problem} the network mode to it.");
         }
     }
 

@@ -34,7 +34,7 @@ internal sealed class Settings
         _directory = dataDirectory;
         _isAutomatic = isAutomatic;
         File = ConfigurationFile.Read(dataDirectory);
-        environment ??= Environment.GetEnvironmentVariable;
+        environment ??= Terminal.GetVariable;
         foreach (var setting in PeerSettings.All)
         {
             var value = options?.GetValueOrDefault(setting) is { } option ? setting.CreateValue(option, setting.Option) : null;

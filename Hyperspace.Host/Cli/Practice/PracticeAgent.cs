@@ -82,7 +82,7 @@ internal sealed record PracticeAgent(string Agent, string Check, string Folder, 
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                await Console.Error.WriteLineAsync($"Cannot delete the working copy {copy}: {Print.EscapeLine(e.Message)}");
+                await Terminal.Error.WriteLineAsync($"Cannot delete the working copy {copy}: {Print.EscapeLine(e.Message)}");
             }
         }
     }

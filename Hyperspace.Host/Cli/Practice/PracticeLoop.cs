@@ -168,7 +168,7 @@ internal sealed class PracticeLoop(
         repaired.ForEach(run => Export("repair", run.Prompt, run.Result.Answer, run.Reward, null, null));
         if (!new HeldOutScore(_heldOut.ConvertAll(_ => true)).Beats(current))
         {
-            await Console.Error.WriteLineAsync("Too few held-out tasks fail to show a gain. To learn more, add harder tasks.");
+            await Terminal.Error.WriteLineAsync("Too few held-out tasks fail to show a gain. To learn more, add harder tasks.");
             return current;
         }
 
@@ -181,7 +181,7 @@ internal sealed class PracticeLoop(
         {
             var lesson = await api.CallAsync(new LessonsAdd(text, tag), cancellationToken);
             await api.CallAsync(new LessonsRecordTest(lesson.Id, score.Tasks, score.Passed, current.Passed), cancellationToken);
-            await Console.Error.WriteLineAsync($"Saved lesson {lesson.Id} (audience: {Print.EscapeLine(lesson.Audience)}).");
+            await Terminal.Error.WriteLineAsync($"Saved lesson {lesson.Id} (audience: {Print.EscapeLine(lesson.Audience)}).");
             _lessons.Add(lesson.Id);
         }
 
@@ -204,7 +204,7 @@ internal sealed class PracticeLoop(
         {
             var result = await EvaluateAsync($"with {name}", candidate);
             var isKept = result.Beats(current);
-            await Console.Error.WriteLineAsync(
+            await Terminal.Error.WriteLineAsync(
                 $"{(isKept ? "Keeping" : "Discarding")} {name}: {result.Passed} of {result.Tasks} passed, against {current.Passed}."
             );
             kept.AddRange(isKept ? candidate : []);
@@ -221,7 +221,7 @@ internal sealed class PracticeLoop(
         );
         var text = PlaybookRules.Sanitize(reply[0].Answer.Split("<lesson>")[^1].Split("</lesson>")[0]);
         var isValid = PlaybookRules.IsValidText(text);
-        await Console.Error.WriteLineAsync(isValid ? $"Candidate: {text}" : $"Discarding the lesson: expected 1 to {PlaybookRules.MaxTextBytes} bytes.");
+        await Terminal.Error.WriteLineAsync(isValid ? $"Candidate: {text}" : $"Discarding the lesson: expected 1 to {PlaybookRules.MaxTextBytes} bytes.");
         return isValid ? text : null;
     }
 

@@ -37,14 +37,14 @@ internal sealed record ClientPlan(
             if (Changes is not [])
             {
                 new ClientInstaller(Client, Server!.DataDirectory!).Install(Server);
-                Console.Out.WriteLine($"Connected {Client.Title}.");
+                Terminal.Out.WriteLine($"Connected {Client.Title}.");
             }
 
             return true;
         }
         catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException)
         {
-            Console.Error.WriteLine($"Cannot connect {Client.Title}: {e.Message} Check that its files and their folders are writable.");
+            Terminal.Error.WriteLine($"Cannot connect {Client.Title}: {e.Message} Check that its files and their folders are writable.");
             return false;
         }
     }

@@ -86,23 +86,25 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
 
         if (circle is null && !parsed.GetValue(NoSkills))
         {
-            Console.Out.WriteLine("Setup installed no skills, because your projects may use different circles. See 'hyperspace skills follow --help'.");
+            Terminal.Out.WriteLine("Setup installed no skills, because your projects may use different circles. See 'hyperspace skills follow --help'.");
         }
 
         var importCode = parsed.GetValue(NoImport) ? 0 : await InvokeAsync("lessons", "import", $"--yes={parsed.GetValue(Yes)}");
-        Console.Out.WriteLine("\nChecking the peer, and sending a test lesson through the hook:");
+        Terminal.Out.WriteLine("\nChecking the peer, and sending a test lesson through the hook:");
         var peer = await api.CallAsync(new NodeDiagnose(), cancellationToken);
         var diagnosis = await SetupDiagnosis.ExtendAsync(peer, data, isRunning: true, cancellationToken);
         DoctorCommand.PrintDiagnosis(diagnosis);
 
         if (peer.Findings.Any(Findings.IsBroken))
         {
-            Console.Out.WriteLine("Setup continues despite the peer's problems above. Without internet access, teammates can join only from your own network.");
+            Terminal.Out.WriteLine(
+                "Setup continues despite the peer's problems above. Without internet access, teammates can join only from your own network."
+            );
         }
 
         // Repeating setup cannot fix the peer's own findings, such as a missing internet connection.
         var code = failedClients.Count > 0 || diagnosis.Findings.Except(peer.Findings).Any(Findings.IsBroken) ? 1 : importCode;
-        Console.Out.WriteLine(code == 0 ? "\nSetup is complete. Restart your coding agents." : "\nFix the problems above, then run 'hyperspace setup' again.");
+        Terminal.Out.WriteLine(code == 0 ? "\nSetup is complete. Restart your coding agents." : "\nFix the problems above, then run 'hyperspace setup' again.");
         if (circle is { Role: "admin", Members: 1 })
         {
             await InviteAsync(api, circle.Name, options, expectsRelay: options.JoinsNetwork && !peer.Findings.Any(Findings.IsBroken));
@@ -117,14 +119,14 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         await StopIfAsync(isChanged: false);
         await BackgroundPeer.EnsureRunningAsync(data, cancellationToken);
         var failedClients = ClientPlan.ForDetected(data).FindAll(client => client.IsConnected && !client.TryApply());
-        Console.Out.WriteLine("The peer is running this version.");
+        Terminal.Out.WriteLine("The peer is running this version.");
         return failedClients.Count > 0 ? 1 : 0;
     }
 
     private string? TakeTicket()
     {
         const string Variable = "HYPERSPACE_TICKET";
-        var ticket = parsed.GetValue(Ticket) ?? (Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } value ? value : null);
+        var ticket = parsed.GetValue(Ticket) ?? (Terminal.GetVariable(Variable) is { Length: > 0 } value ? value : null);
 
         // The later steps of a CI job, including its agent, can read the environment that the peer inherits.
         Environment.SetEnvironmentVariable(Variable, null);
@@ -143,7 +145,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
                 throw CommandException.Usage(problem);
             }
 
-            Console.Error.WriteLine($"Warning: {problem}");
+            Terminal.Error.WriteLine($"Warning: {problem}");
         }
     }
 
@@ -180,15 +182,15 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             .. new NetworkNotice(data).Describe(options.JoinsNetwork ? options.Network : NetworkMode.Off),
             "The wallet is empty and no tool is public until you change that. Lessons need neither.",
         ];
-        Console.Out.WriteLine($"Setup will:\n  - {string.Join("\n  - ", changes.OfType<string>())}\n\nSharing:\n  {string.Join("\n  ", shared)}");
-        Console.Out.WriteLine("\n'hyperspace uninstall' undoes the changes and keeps the data.\n");
+        Terminal.Out.WriteLine($"Setup will:\n  - {string.Join("\n  - ", changes.OfType<string>())}\n\nSharing:\n  {string.Join("\n  ", shared)}");
+        Terminal.Out.WriteLine("\n'hyperspace uninstall' undoes the changes and keeps the data.\n");
     }
 
     private async Task StartAsync(UserService? service)
     {
         await SettingsUpgrade.RunAsync(data, cancellationToken);
         var settings = Settings.For(parsed);
-        settings.Warnings.ForEach(Console.Error.WriteLine);
+        settings.Warnings.ForEach(Terminal.Error.WriteLine);
         var isServiceNew =
             service is not null
             && (
@@ -205,11 +207,11 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         await File.WriteAllTextAsync(UserService.SetupFile, data + "\n", cancellationToken);
         if (isServiceNew && await service!.InstallAsync(cancellationToken) is { } error)
         {
-            await Console.Error.WriteLineAsync($"Cannot register the {service.Title} ({error}). Your agents start the peer when needed.");
+            await Terminal.Error.WriteLineAsync($"Cannot register the {service.Title} ({error}). Your agents start the peer when needed.");
         }
 
         await BackgroundPeer.EnsureRunningAsync(data, cancellationToken);
-        Console.Out.WriteLine("The peer is running.");
+        Terminal.Out.WriteLine("The peer is running.");
     }
 
     /// <summary>Stops a running peer whose configuration has changed or whose program is out of date.</summary>
@@ -246,7 +248,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         if (before is [{ Name: DefaultCircle, Members: 1, IsDefault: true }] && after.FirstOrDefault(circle => circle.Name != DefaultCircle) is { } joined)
         {
             after = await api.CallAsync(new CircleSetDefault(joined.Name), cancellationToken);
-            Console.Out.WriteLine($"Setup has made '{joined.Name}' the default for all projects, because you are alone in '{DefaultCircle}'.");
+            Terminal.Out.WriteLine($"Setup has made '{joined.Name}' the default for all projects, because you are alone in '{DefaultCircle}'.");
         }
 
         return after is [{ IsDefault: true } only] ? only : null;
@@ -263,22 +265,22 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         {
             if (!expectsRelay || seconds == MaxRelayWaitSeconds)
             {
-                await Console.Error.WriteLineAsync(warning);
+                await Terminal.Error.WriteLineAsync(warning);
                 break;
             }
 
-            Console.Out.Write(seconds == 0 ? "Looking for a relay, so that teammates on other networks can join.\n" : "");
+            Terminal.Out.Write(seconds == 0 ? "Looking for a relay, so that teammates on other networks can join.\n" : "");
             await Task.Delay(TimeSpan.FromSeconds(1), RealTime.Clock, cancellationToken);
         }
 
         // The teammate's peer would otherwise disclose more than this user chose to.
         var privacy = (options.Network == NetworkMode.Circles ? " --network circles" : "") + (options.Share == ShareMode.None ? " --share none" : "");
         var invitation = await api.CallAsync(new CircleInvite(circle), cancellationToken);
-        Console.Out.WriteLine(
+        Terminal.Out.WriteLine(
             $"Send this command privately to a teammate, and stay online until they have run it:\n\n  hyperspace setup {invitation.Ticket}{privacy}\n"
         );
-        Console.Out.WriteLine("If a recovery key is shown above, move it to a password manager now.");
-        Console.Out.WriteLine($"The ticket admits one machine within 24 hours. For another ticket, run: hyperspace circle invite {circle}");
+        Terminal.Out.WriteLine("If a recovery key is shown above, move it to a password manager now.");
+        Terminal.Out.WriteLine($"The ticket admits one machine within 24 hours. For another ticket, run: hyperspace circle invite {circle}");
     }
 
     private Task<int> InvokeAsync(params string[] arguments) =>

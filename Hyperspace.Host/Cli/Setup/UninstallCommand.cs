@@ -19,7 +19,7 @@ internal static class UninstallCommand
                 var given = parsed.GetValue(CommonOptions.Data)!.FullName;
                 var (data, code) = (parsed.GetResult(CommonOptions.Data) is { Implicit: false } ? given : UserService.DataDirectory ?? given, 0);
                 var steps = Plan(data, cancellationToken).ToList();
-                steps.ForEach(step => Console.Out.WriteLine($"  - {step.Description}"));
+                steps.ForEach(step => Terminal.Out.WriteLine($"  - {step.Description}"));
                 if (steps.Count > 0 && !parsed.GetValue(yes))
                 {
                     await Confirmation.ConfirmAsync("Continue?", "Nothing was changed.", "uninstall", cancellationToken);
@@ -37,7 +37,7 @@ internal static class UninstallCommand
                     }
                 }
 
-                Console.Out.WriteLine(
+                Terminal.Out.WriteLine(
                     $"{(code == 0 ? "Uninstalled" : "Partly uninstalled")}. Restart your coding agents. Your keys, funds and lessons remain in {data}."
                 );
                 return code;

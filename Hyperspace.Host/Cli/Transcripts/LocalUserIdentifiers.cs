@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Transcripts;
 
@@ -53,7 +54,9 @@ internal static partial class LocalUserIdentifiers
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            Console.Error.WriteLine($"Cannot read the Git configuration {path}, so the names in it will not be redacted from shared data. Reason: {e.Message}");
+            Terminal.Error.WriteLine(
+                $"Cannot read the Git configuration {path}, so the names in it will not be redacted from shared data. Reason: {e.Message}"
+            );
             return [];
         }
     }

@@ -234,7 +234,7 @@ internal static class SettingTypes
     /// <summary>Returns whether a value is a keyword, in any case.</summary>
     public static bool Is(SettingValue value, string keyword) => value.Text.Equals(keyword, StringComparison.OrdinalIgnoreCase);
 
-    private static string? ReadKey(string variable) => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } key ? key : null;
+    private static string? ReadKey(string variable) => Terminal.GetVariable(variable) is { Length: > 0 } key ? key : null;
 
     private static string FormatDuration(TimeSpan duration)
     {

@@ -16,7 +16,7 @@ internal sealed record LogSettings(LogLevel Level, bool IsJson = false)
     /// Returns the settings for a peer that is not run by the <c>start</c> command. The level is Warning unless the environment sets another level.
     /// </summary>
     public static LogSettings FromEnvironment() =>
-        new(Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } level ? ParseLevel((level, Variable)) : LogLevel.Warning);
+        new(Terminal.GetVariable(Variable) is { Length: > 0 } level ? ParseLevel((level, Variable)) : LogLevel.Warning);
 
     /// <summary>Parses the name of a log level.</summary>
     /// <exception cref="CommandException">The name is not a log level.</exception>

@@ -1,12 +1,21 @@
 using System.Diagnostics;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Host.Cli;
 using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.CommandLine;
 
-/// <summary>Runs the CLI as a child process, with no <c>HYPERSPACE_</c> environment variables except those of <see cref="NetworkGuard"/>.</summary>
+/// <summary>Runs the CLI with no <c>HYPERSPACE_</c> environment variables except those of <see cref="NetworkGuard"/>.</summary>
 internal static class Cli
 {
+    public const string VariablePrefix = "HYPERSPACE_";
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
+
+    // These commands run a peer, start programs that inherit their variables, or describe the executable.
+    private static readonly string[] ProcessCommands = ["start", "restart", "setup", "uninstall", "mcp", "demo", "practice", "api-docs", "--version"];
+
+    // Libraries read these variables from the process. The same can be true of any variable without the prefix.
+    private static readonly string[] ProcessVariables = ["HYPERSPACE_DATA", "HYPERSPACE_SKILLS_HOME", KnownChains.UrlOverrideVariable];
 
     public static Process Start(IReadOnlyDictionary<string, string>? environment, params IEnumerable<string> arguments) => StartIn("", environment, arguments);
 
@@ -24,7 +33,7 @@ internal static class Cli
             start.ArgumentList.Add(argument);
         }
 
-        foreach (var name in start.Environment.Keys.Where(k => k.StartsWith("HYPERSPACE_", StringComparison.Ordinal)).ToList())
+        foreach (var name in start.Environment.Keys.Where(k => k.StartsWith(VariablePrefix, StringComparison.Ordinal)).ToList())
         {
             start.Environment.Remove(name);
         }
@@ -38,7 +47,25 @@ internal static class Cli
         return Process.Start(start)!;
     }
 
-    public static async Task<CliResult> RunAsync(IReadOnlyDictionary<string, string>? environment, params IEnumerable<string> arguments)
+    /// <summary>Runs a command in this process, unless the command or one of its variables needs a process of its own.</summary>
+    public static Task<CliResult> RunAsync(IReadOnlyDictionary<string, string>? environment, params IEnumerable<string> arguments)
+    {
+        string[] words = [.. arguments];
+        var needsProcess = ProcessCommands.Contains(words.FirstOrDefault()) || environment?.Keys.Any(IsReadFromProcess) == true;
+        return needsProcess ? RunProcessAsync(environment, words) : RunInAsync(Environment.CurrentDirectory, environment, words);
+    }
+
+    /// <summary>Runs a command in this process, for the project in a folder. Relative paths do not refer to that folder.</summary>
+    public static async Task<CliResult> RunInAsync(string folder, IReadOnlyDictionary<string, string>? environment, params string[] arguments)
+    {
+        using var captured = new CapturedEnvironment(folder, environment);
+        using var deadline = new CancellationTokenSource(Timeout);
+        var exitCode = await Task.Run(() => CommandRunner.RunAsync(arguments, captured, deadline.Token)).WaitAsync(deadline.Token);
+        return captured.GetResult(exitCode);
+    }
+
+    /// <summary>Runs a command as a child process.</summary>
+    public static async Task<CliResult> RunProcessAsync(IReadOnlyDictionary<string, string>? environment, params IEnumerable<string> arguments)
     {
         using var process = Start(environment, arguments);
         return await WaitForExitAsync(process);
@@ -62,6 +89,9 @@ internal static class Cli
 
         return new CliResult(process.ExitCode, await output, await errors);
     }
+
+    private static bool IsReadFromProcess(string variable) =>
+        !variable.StartsWith(VariablePrefix, StringComparison.Ordinal) || ProcessVariables.Contains(variable);
 }
 
 /// <summary>The exit code, standard output and standard error of a CLI run.</summary>
