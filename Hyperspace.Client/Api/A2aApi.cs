@@ -22,7 +22,7 @@ namespace Hyperspace.Client.Api;
 /// The peers that can find and call the agent: "public", "private" or a circle's name. Defaults to your circle, or to private without one.
 /// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
-[Method("bridge.announceA2AAgent"), Repeatable]
+[Method("bridge.announceA2AAgent", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record BridgeAnnounceA2AAgent(
     [MaxLength(64 * 1024)] JsonElement AgentCard,
     decimal? Price = null,
@@ -37,7 +37,7 @@ public sealed record BridgeAnnounceA2AAgent(
 /// card's contents for that information.
 /// </summary>
 /// <param name="ToolId">The agent's tool ID, as returned by tool.discover or matrix.search.</param>
-[Method("bridge.agentCard"), Repeatable]
+[Method("bridge.agentCard", Allow.Owner, ResultText.FromTool), Repeatable]
 public sealed record BridgeAgentCard([MaxLength(256)] string ToolId) : IRequest<AgentCard>;
 
 /// <summary>An A2A agent that was announced as a tool.</summary>

@@ -12,7 +12,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Task">All of the user's messages in the conversation. Lessons that repeat their words are not shared.</param>
 /// <param name="Run">A run that has ended. A large run is shortened, and a run without calls is not stored.</param>
 /// <param name="Usage">The agent's total usage so far, and its limits. If omitted, no budget applies.</param>
-[Method("agent.step")]
+[Method("agent.step", Allow.Agent, ResultText.Trusted)]
 public sealed record AgentStep(
     string TaskType = "general",
     [MaxLength(256)] string Model = "",
@@ -25,7 +25,7 @@ public sealed record AgentStep(
 /// <summary>Returns the tools of the project's circle for an agent to offer to its model. Each name is unique, and valid as a model's function name.</summary>
 /// <param name="Include">The IDs of further tools, in the form PEER/NAME. A stranger's tool is returned only if it is listed here.</param>
 /// <param name="HasBudget">Whether the agent has a budget. Without one, the circle's paid tools are omitted, and including a paid tool is an error.</param>
-[Method("agent.tools"), Repeatable]
+[Method("agent.tools", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record AgentTools([MaxLength(32), MaxItemLength(256)] IReadOnlyList<string>? Include = null, bool HasBudget = false)
     : IRequest<IReadOnlyList<Tool>>;
 

@@ -4,7 +4,7 @@ namespace Hyperspace.Client.Api;
 
 /// <summary>Creates a circle, which is a private group of peers. This peer is its first admin. A first and only circle is the default.</summary>
 /// <param name="Name">The circle's name: 1 to 32 lowercase letters, digits or hyphens. Only members see it.</param>
-[Method("circle.create")]
+[Method("circle.create", Allow.Dashboard, ResultText.Trusted)]
 public sealed record CircleCreate([MaxLength(64)] string Name) : IRequest<Circle>;
 
 /// <summary>Issues a ticket that admits a peer to a circle. Only admins can invite. Any admin that is online can honor the ticket.</summary>
@@ -14,7 +14,7 @@ public sealed record CircleCreate([MaxLength(64)] string Name) : IRequest<Circle
 /// <param name="Role">The role of the admitted peers. The default is "reader" for guests, and "member" otherwise.</param>
 /// <param name="GuestSeconds">If set, the ticket admits any number of guests, such as CI jobs, whose memberships expire after this time.</param>
 /// <param name="DeviceOf">The peer ID or name of a member. The admitted peers are further devices of that member's owner.</param>
-[Method("circle.invite")]
+[Method("circle.invite", Allow.Owner, ResultText.Trusted)]
 public sealed record CircleInvite(
     [MaxLength(64)] string Name,
     [Range(1, 366 * 86_400)] int ExpiresInSeconds = 86_400,
@@ -26,40 +26,40 @@ public sealed record CircleInvite(
 
 /// <summary>Lists the open tickets of all admins of a circle. The list contains no secrets.</summary>
 /// <param name="Name">The circle's name.</param>
-[Method("circle.tickets"), Repeatable]
+[Method("circle.tickets", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record CircleTickets([MaxLength(64)] string Name) : IRequest<IReadOnlyList<OpenTicket>>;
 
 /// <summary>Revokes a ticket and the access of its guest readers, and returns the open tickets. Only admins can revoke tickets.</summary>
 /// <param name="Name">The circle's name.</param>
 /// <param name="TicketId">The ID from circle.invite or circle.tickets.</param>
-[Method("circle.revoke"), Repeatable]
+[Method("circle.revoke", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record CircleRevoke([MaxLength(64)] string Name, [MaxLength(64)] string TicketId) : IRequest<IReadOnlyList<OpenTicket>>;
 
 /// <summary>Makes this peer an admin of a circle of which it is a member, or from which it was removed.</summary>
 /// <param name="Name">The circle's name.</param>
 /// <param name="RecoveryKey">The key that circle.create returned.</param>
-[Method("circle.recover")]
+[Method("circle.recover", Allow.Owner, ResultText.Trusted)]
 public sealed record CircleRecover([MaxLength(64)] string Name, [MaxLength(128)] string RecoveryKey) : IRequest<Circle>;
 
 /// <summary>Joins a circle with a ticket. Returns when the circle's lessons are searchable.</summary>
 /// <param name="Ticket">The ticket from circle.invite.</param>
-[Method("circle.join"), Repeatable]
+[Method("circle.join", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record CircleJoin([MaxLength(4096)] string Ticket) : IRequest<Circle>;
 
 /// <summary>Lists this peer's circles.</summary>
-[Method("circle.list"), Repeatable]
+[Method("circle.list", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record CircleList : IRequest<IReadOnlyList<Circle>>;
 
 /// <summary>Lists the members of a circle.</summary>
 /// <param name="Name">The circle's name.</param>
-[Method("circle.members"), Repeatable]
+[Method("circle.members", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record CircleMembers([MaxLength(64)] string Name) : IRequest<IReadOnlyList<CircleMember>>;
 
 /// <summary>Changes another member's role. Only admins can change roles.</summary>
 /// <param name="Name">The circle's name.</param>
 /// <param name="PeerId">The member's peer ID or display name.</param>
 /// <param name="Role">An admin manages the circle. A reader receives its records, but cannot write or use its tools, models and workers.</param>
-[Method("circle.promote"), Repeatable]
+[Method("circle.promote", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record CirclePromote(
     [MaxLength(64)] string Name,
     [MaxLength(128)] string PeerId,
@@ -74,31 +74,31 @@ public sealed record CirclePromote(
 /// <param name="PeerId">The member's peer ID or display name.</param>
 /// <param name="Compromised">Whether to exclude the member's earlier records too. This also works for a member that was removed before.</param>
 /// <param name="AllDevices">Whether to remove all linked devices of the member's owner, except this peer.</param>
-[Method("circle.remove")]
+[Method("circle.remove", Allow.Dashboard, ResultText.Trusted)]
 public sealed record CircleRemove([MaxLength(64)] string Name, [MaxLength(128)] string PeerId, bool Compromised = false, bool AllDevices = false)
     : IRequest<Circle>;
 
 /// <summary>Leaves a circle, and returns the remaining circles. The last admin must promote another member first.</summary>
 /// <param name="Name">The circle's name.</param>
-[Method("circle.leave")]
+[Method("circle.leave", Allow.Dashboard, ResultText.Trusted)]
 public sealed record CircleLeave([MaxLength(64)] string Name) : IRequest<IReadOnlyList<Circle>>;
 
 /// <summary>Sets the default audience for runs, lessons and shared notes, and returns all circles.</summary>
 /// <param name="Name">A circle's name, or "private" to share no text by default.</param>
 /// <param name="Folder">The absolute path of a project folder. If set, the default applies only to agents that work in this folder or its subfolders.</param>
-[Method("circle.setDefault"), Repeatable]
+[Method("circle.setDefault", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record CircleSetDefault([MaxLength(64)] string Name, [MaxLength(4096)] string? Folder = null) : IRequest<IReadOnlyList<Circle>>;
 
 /// <summary>Changes the settings of a circle. An omitted setting stays unchanged.</summary>
 /// <param name="Name">The circle's name.</param>
 /// <param name="ShareResults">Whether to include tool results when a run that an agent reports over MCP is shared with the circle.</param>
 /// <param name="ReviewLessons">Whether members' new lessons need an admin's approval. Only an admin can set it, and it applies to all members.</param>
-[Method("circle.configure"), Repeatable]
+[Method("circle.configure", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record CircleConfigure([MaxLength(64)] string Name, bool? ShareResults = null, bool? ReviewLessons = null) : IRequest<Circle>;
 
 /// <summary>Returns the default audience for runs, lessons and shared notes.</summary>
 /// <param name="Folder">The absolute path of the agent's working directory. If omitted, the peer-wide default is returned.</param>
-[Method("circle.getDefault"), Repeatable]
+[Method("circle.getDefault", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record CircleGetDefault([MaxLength(4096)] string? Folder = null) : IRequest<DefaultAudience>;
 
 /// <summary>Trusts or blocks a single peer, or resets it to a stranger.</summary>
@@ -107,12 +107,12 @@ public sealed record CircleGetDefault([MaxLength(4096)] string? Folder = null) :
 /// "trusted" gives the peer credit and lets its public text reach your agents, but shares nothing with it. "blocked" rejects its connections and records.
 /// "stranger" clears the setting.
 /// </param>
-[Method("trust.set"), Repeatable]
+[Method("trust.set", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record TrustSet([MaxLength(128)] string PeerId, [AllowedValues("trusted", "blocked", "stranger")] string Relation = "trusted")
     : IRequest<IReadOnlyList<TrustSetting>>;
 
 /// <summary>Lists the peers that are trusted or blocked individually.</summary>
-[Method("trust.list"), Repeatable]
+[Method("trust.list", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record TrustList : IRequest<IReadOnlyList<TrustSetting>>;
 
 /// <summary>A private group of peers.</summary>

@@ -9,13 +9,54 @@ namespace Hyperspace.Client.Api;
 /// <typeparam name="TResult">The result type.</typeparam>
 public interface IRequest<TResult>;
 
-/// <summary>Specifies the JSON-RPC method that handles a request record.</summary>
+/// <summary>The scoped tokens that may call a method. The owner's token may call every method.</summary>
+[Flags]
+public enum Allow
+{
+    /// <summary>No scoped token. Use it if a method starts a program, grants a folder, offers a service, returns a key or gives anyone access.</summary>
+    Owner = 0,
+
+    /// <summary>An agent's token, and callers without a token, such as hooks and remote actor systems.</summary>
+    Agent = 1,
+
+    /// <summary>A dashboard session.</summary>
+    Dashboard = 2,
+
+    /// <summary>Another peer's search token.</summary>
+    Search = 4,
+}
+
+/// <summary>The source of the text in a method's result and notifications. It determines the origin of the text that the caller writes afterwards.</summary>
+public enum ResultText
+{
+    /// <summary>Each item has an author or an origin, which the peer inspects. An item of an unknown type counts as a stranger's text.</summary>
+    HasOrigin,
+
+    /// <summary>The text comes from the provider of the tool that the request names.</summary>
+    FromTool,
+
+    /// <summary>The text comes from a web server.</summary>
+    Web,
+
+    /// <summary>The result has only numbers, identifiers, and text from the caller, this peer or trusted peers.</summary>
+    Trusted,
+}
+
+/// <summary>Specifies the JSON-RPC method that handles a request record, its permitted callers and the source of its result's text.</summary>
 /// <param name="name">The method name, such as <c>tool.invoke</c>.</param>
+/// <param name="allow">The scoped tokens that may call the method.</param>
+/// <param name="text">The source of the result's text.</param>
 [AttributeUsage(AttributeTargets.Class)]
-public sealed class MethodAttribute(string name) : Attribute
+public sealed class MethodAttribute(string name, Allow allow, ResultText text) : Attribute
 {
     /// <summary>The JSON-RPC method name.</summary>
     public string Name { get; } = name;
+
+    /// <summary>The scoped tokens that may call the method.</summary>
+    public Allow Allow { get; } = allow;
+
+    /// <summary>The source of the result's text.</summary>
+    public ResultText Text { get; } = text;
 }
 
 /// <summary>

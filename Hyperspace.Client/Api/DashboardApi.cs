@@ -4,7 +4,7 @@ namespace Hyperspace.Client.Api;
 /// Creates a sign-in link that opens the dashboard in a browser on this machine. The link can be used once and expires after two minutes. The dashboard session
 /// lasts twelve hours.
 /// </summary>
-[Method("dashboard.link")]
+[Method("dashboard.link", Allow.Owner, ResultText.Trusted)]
 public sealed record DashboardLink : IRequest<DashboardAddress>;
 
 /// <summary>A single-use sign-in link for the dashboard.</summary>

@@ -4,7 +4,7 @@ namespace Hyperspace.Client.Api;
 
 /// <summary>Returns the observations about lessons on this peer and in its circles. They show what followed a lesson, not what it caused.</summary>
 /// <param name="Days">The number of UTC days to cover, including today.</param>
-[Method("lessons.stats"), Repeatable]
+[Method("lessons.stats", Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record LessonsStats([Range(1, 90)] int Days = 30) : IRequest<LessonStatistics>;
 
 /// <summary>Lists the events behind this peer's counts, newest first: each lesson's latest 64 deliveries, and the sessions that met an error.</summary>
@@ -13,7 +13,7 @@ public sealed record LessonsStats([Range(1, 90)] int Days = 30) : IRequest<Lesso
 /// <param name="Result">Only the deliveries with this result. "stopped" includes "changed" and "repeated".</param>
 /// <param name="Day">Only the events of this UTC day, as YYYY-MM-DD.</param>
 /// <param name="Limit">The maximum number of events.</param>
-[Method("lessons.events"), Repeatable]
+[Method("lessons.events", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record LessonsEvents(
     [MaxLength(64)] string? Id = null,
     [MaxLength(256)] string? Error = null,
@@ -50,7 +50,7 @@ public sealed record ErrorTrend(int ErrorsBefore, int SessionsBefore, int Errors
 
 /// <summary>Confirms that a lesson is right. Its conflicts with earlier lessons are resolved, and observations no longer withhold it from this user.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
-[Method("lessons.confirm"), Repeatable]
+[Method("lessons.confirm", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record LessonsConfirm([MaxLength(64)] string Id) : IRequest<Lesson>;
 
 /// <summary>The observations about lessons in a period.</summary>

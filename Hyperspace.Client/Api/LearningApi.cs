@@ -30,7 +30,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle.</param>
 /// <param name="PrivateTaskType">Whether to omit the task type from the public outline. Set this if a model chose the task type's name.</param>
 /// <param name="Preview">Whether to return the data that would be shared, without recording anything.</param>
-[Method("selfImproving.recordTrajectory")]
+[Method("selfImproving.recordTrajectory", Allow.Agent, ResultText.Trusted)]
 [TakesBack(typeof(Run))]
 public sealed record SelfImprovingRecordTrajectory(
     [Optional, DefaultParameterValue("general")] string TaskType,
@@ -64,7 +64,7 @@ public sealed record SelfImprovingRecordTrajectory(
 /// </param>
 /// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle.</param>
 /// <param name="PrivateTaskType">Whether to omit the task type from the public outline. Set this if a model chose the task type's name.</param>
-[Method("selfImproving.preview"), Repeatable]
+[Method("selfImproving.preview", Allow.Agent, ResultText.Trusted), Repeatable]
 [TakesBack(typeof(Run))]
 public sealed record SelfImprovingPreview(
     [Optional, DefaultParameterValue("general")] string TaskType,
@@ -120,7 +120,7 @@ public sealed record RunStep(
 /// </summary>
 /// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 /// <param name="Limit">The maximum number of goals to return.</param>
-[Method("selfImproving.curriculum"), Repeatable]
+[Method("selfImproving.curriculum", Allow.Agent, ResultText.Trusted), Repeatable]
 public sealed record SelfImprovingCurriculum(string TaskType = "general", [Range(1, 100)] int Limit = 10) : IRequest<IReadOnlyList<PracticeGoal>>;
 
 /// <summary>Returns the best known runs of a task type, ordered by similarity to the input. Strangers' runs come last and are marked as untrusted.</summary>
@@ -128,7 +128,7 @@ public sealed record SelfImprovingCurriculum(string TaskType = "general", [Range
 /// <param name="Input">The task input to find similar runs for.</param>
 /// <param name="Limit">The maximum number of runs to return.</param>
 /// <param name="TrustedOnly">Whether to omit strangers' runs.</param>
-[Method("selfImproving.query"), Repeatable]
+[Method("selfImproving.query", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record SelfImprovingQuery(string TaskType = "general", JsonElement? Input = null, [Range(1, 1000)] int Limit = 10, bool TrustedOnly = false)
     : IRequest<IReadOnlyList<Run>>;
 
@@ -139,7 +139,7 @@ public sealed record SelfImprovingQuery(string TaskType = "general", JsonElement
 /// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 /// <param name="TrajectoryId">The trajectory ID: 64 lowercase hex digits.</param>
 /// <param name="Full">Whether to fetch the complete run if the stored run is truncated.</param>
-[Method("selfImproving.get"), Repeatable]
+[Method("selfImproving.get", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record SelfImprovingGet([Optional, DefaultParameterValue("general")] string TaskType, [MaxLength(64)] string TrajectoryId, bool Full = false)
     : IRequest<Run>;
 
@@ -154,7 +154,7 @@ public sealed record SelfImprovingGet([Optional, DefaultParameterValue("general"
 /// </param>
 /// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle and names the project.</param>
 /// <param name="Preview">Whether to return the data that would be shared, without recording anything.</param>
-[Method("learning.reflect")]
+[Method("learning.reflect", Allow.Agent, ResultText.Trusted)]
 public sealed record LearningReflect(
     [AllowedValues("success", "failure")] string Outcome,
     [MaxLength(32), MaxItemLength(2048)] IReadOnlyList<string> Insights,
@@ -168,7 +168,7 @@ public sealed record LearningReflect(
 /// <summary>Retracts one of this peer's runs or lessons. Peers that receive the retraction delete their copies. A run's outline stays public.</summary>
 /// <param name="TaskType">The task type of the run or lesson.</param>
 /// <param name="Id">The run's trajectory ID, or the lesson's bullet ID.</param>
-[Method("learning.retract")]
+[Method("learning.retract", Allow.Owner, ResultText.Trusted)]
 public sealed record LearningRetract([Optional, DefaultParameterValue("general")] string TaskType, [MaxLength(64)] string Id) : IRequest<Retraction>;
 
 /// <summary>
@@ -176,21 +176,21 @@ public sealed record LearningRetract([Optional, DefaultParameterValue("general")
 /// pauses while the task type is unused or exceeds its traffic budget. Runs and lessons from circles need no subscription.
 /// </summary>
 /// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
-[Method("learning.follow"), Repeatable]
+[Method("learning.follow", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record LearningFollow(string TaskType) : IRequest<FollowedTaskType>;
 
 /// <summary>Lists the task types that this peer, its circles or its connected peers use. The types that best match the query come first.</summary>
 /// <param name="Query">A natural-language description of the task. If omitted, all task types match.</param>
 /// <param name="Limit">The maximum number of task types to return.</param>
 /// <param name="TrustedOnly">Whether to omit the task types that only strangers use, whose names are untrusted text.</param>
-[Method("learning.taskTypes"), Repeatable]
+[Method("learning.taskTypes", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record LearningTaskTypes([MaxLength(2048)] string? Query = null, [Range(1, 1000)] int Limit = 100, bool TrustedOnly = false)
     : IRequest<IReadOnlyList<KnownTaskType>>;
 
 /// <summary>Returns the playbook of a task type, which contains the advice of this peer, its circles and its trusted peers.</summary>
 /// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 /// <param name="IncludePublic">Whether to also return strangers' lessons, in publicBullets.</param>
-[Method("learning.playbook"), Repeatable]
+[Method("learning.playbook", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record LearningPlaybook(string TaskType = "general", bool IncludePublic = false) : IRequest<PlaybookBullets>;
 
 /// <summary>
@@ -210,7 +210,7 @@ public sealed record LearningPlaybook(string TaskType = "general", bool IncludeP
 /// <param name="PrivateTaskType">
 /// Whether to skip the subscription that includePublic creates, which other peers can see. Set this if a model chose the task type's name.
 /// </param>
-[Method("learning.context"), Repeatable]
+[Method("learning.context", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record LearningContext(
     string TaskType = "general",
     JsonElement? Input = null,

@@ -11,7 +11,7 @@ namespace Hyperspace.Client.Api;
 /// </param>
 /// <param name="After">The account after which to continue. Pass the next field of the previous page.</param>
 /// <param name="Limit">The maximum number of accounts to return.</param>
-[Method("ledger.balances"), Repeatable]
+[Method("ledger.balances", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record LedgerBalances([MaxLength(240)] string? Prefix = null, [MaxLength(240)] string? After = null, [Range(1, 1000)] int Limit = 100)
     : IRequest<AccountBalances>;
 
@@ -20,7 +20,7 @@ public sealed record LedgerBalances([MaxLength(240)] string? Prefix = null, [Max
 /// <param name="Currency">Returns only lines in this currency.</param>
 /// <param name="After">The cursor after which to continue. Pass the next field of the previous page.</param>
 /// <param name="Limit">The maximum number of lines to return.</param>
-[Method("ledger.statement"), Repeatable]
+[Method("ledger.statement", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record LedgerStatement(
     [MaxLength(240)] string Account,
     [MaxLength(32)] string? Currency = null,
@@ -31,7 +31,7 @@ public sealed record LedgerStatement(
 /// <summary>Lists the lines of all ledger accounts, oldest first. Fails with CONFLICT if the line at the cursor has been compacted in the meantime.</summary>
 /// <param name="After">The cursor after which to continue. Pass the next field of the previous page.</param>
 /// <param name="Limit">The maximum number of lines to return.</param>
-[Method("ledger.lines"), Repeatable]
+[Method("ledger.lines", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record LedgerLines([MaxLength(32)] string? After = null, [Range(1, 1000)] int Limit = 1000) : IRequest<LedgerLinePage>;
 
 /// <summary>
@@ -39,7 +39,7 @@ public sealed record LedgerLines([MaxLength(32)] string? After = null, [Range(1,
 /// balances in each currency sum to zero, and that the ledger agrees with the state of each payment channel.
 /// </summary>
 /// <param name="Account">Audits only the lines and balance of this account.</param>
-[Method("ledger.audit"), Repeatable]
+[Method("ledger.audit", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record LedgerAudit([MaxLength(240)] string? Account = null) : IRequest<Audit>;
 
 /// <summary>
@@ -50,14 +50,14 @@ public sealed record LedgerAudit([MaxLength(240)] string? Account = null) : IReq
 /// <param name="PeerId">
 /// The ID of a peer whose settlements to fetch from the network. The received settlements are then limited to those by or about that peer.
 /// </param>
-[Method("ledger.settlements"), Repeatable]
+[Method("ledger.settlements", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record LedgerSettlements([MaxLength(32)] string? Round = null, [MaxLength(128)] string? PeerId = null) : IRequest<Settlements>;
 
 /// <summary>
 /// Ends the current settlement period (round) immediately, and publishes this peer's statement of its net debts for that period. Rounds also end automatically
 /// on a schedule. No money moves.
 /// </summary>
-[Method("ledger.closeRound")]
+[Method("ledger.closeRound", Allow.Owner, ResultText.Trusted)]
 public sealed record LedgerCloseRound : IRequest<Settlement>;
 
 /// <summary>
@@ -65,7 +65,7 @@ public sealed record LedgerCloseRound : IRequest<Settlement>;
 /// see the same figures.
 /// </summary>
 /// <param name="Peer">The ID of the other peer.</param>
-[Method("ledger.credit"), Repeatable]
+[Method("ledger.credit", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record LedgerCredit([MaxLength(240)] string Peer) : IRequest<IReadOnlyList<Credit>>;
 
 /// <summary>
@@ -78,7 +78,7 @@ public sealed record LedgerCredit([MaxLength(240)] string Peer) : IRequest<IRead
 /// for all strangers (--stranger-credit).
 /// </param>
 /// <param name="Currency">The currency of the limit.</param>
-[Method("ledger.limit"), Repeatable]
+[Method("ledger.limit", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record LedgerLimit([MaxLength(240)] string Peer, decimal? Limit = null, [CurrencyCode] string Currency = "USDC")
     : IRequest<IReadOnlyList<Credit>>;
 
@@ -88,7 +88,7 @@ public sealed record LedgerLimit([MaxLength(240)] string Peer, decimal? Limit = 
 /// <param name="Currency">The currency of the amount.</param>
 /// <param name="Reference">A unique reference for the payment. Payments with the same reference are counted only once.</param>
 /// <param name="Memo">A description of the payment.</param>
-[Method("ledger.received")]
+[Method("ledger.received", Allow.Owner, ResultText.Trusted)]
 public sealed record LedgerReceived(
     [MaxLength(240)] string Peer,
     decimal Amount,
@@ -103,7 +103,7 @@ public sealed record LedgerReceived(
 /// <param name="Currency">The currency of the amount.</param>
 /// <param name="Reference">A unique reference for the payment. Payments with the same reference are counted only once.</param>
 /// <param name="Memo">A description of the payment.</param>
-[Method("ledger.paid")]
+[Method("ledger.paid", Allow.Owner, ResultText.Trusted)]
 public sealed record LedgerPaid(
     [MaxLength(240)] string Peer,
     decimal Amount,
@@ -116,7 +116,7 @@ public sealed record LedgerPaid(
 /// <param name="By">The field to group by. Days are in UTC.</param>
 /// <param name="Since">Includes only income from the UTC day of this timestamp onward. If omitted, all income is included.</param>
 /// <param name="Limit">The maximum number of groups to return. The largest totals come first, or the most recent days when grouping by day.</param>
-[Method("ledger.income"), Repeatable]
+[Method("ledger.income", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record LedgerIncome([AllowedValues("tool", "buyer", "day")] string By = "tool", DateTimeOffset? Since = null, [Range(1, 1000)] int Limit = 100)
     : IRequest<IReadOnlyList<Income>>;
 
@@ -136,7 +136,7 @@ public sealed record Income(string? Name, string Currency, ExactNumber Amount, l
 /// <summary>
 /// Returns today's spending, and how much of the daily quotas strangers have used. The limits are start options, and no method can change them.
 /// </summary>
-[Method("ledger.today"), Repeatable]
+[Method("ledger.today", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record LedgerToday : IRequest<DailyUsage>;
 
 /// <summary>The usage of this peer's daily limits on the current UTC day. Amounts are in USDC.</summary>

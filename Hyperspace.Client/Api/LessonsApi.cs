@@ -18,7 +18,7 @@ namespace Hyperspace.Client.Api;
 /// prompt or to a failed call's output, and usually nothing.
 /// </param>
 /// <param name="Command">The failed command or tool, for the mode "failure".</param>
-[Method("learning.recall"), Repeatable]
+[Method("learning.recall", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record LearningRecall(
     [MaxLength(16_384)] string Query,
     string? TaskType = null,
@@ -54,7 +54,7 @@ public static class RecallModes
 /// <param name="Evidence">Selects the lessons with mostly good or mostly bad evidence, with no delivery in 90 days, or with unresolved conflicts.</param>
 /// <param name="Sort">The order: best or worst evidence first, most deliveries first, or by name. The default is newest first.</param>
 /// <param name="ForExport">Selects the lessons that may be given to agents without a peer. An unapproved lesson's text then starts with a label.</param>
-[Method("lessons.list"), Repeatable]
+[Method("lessons.list", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record LessonsList(
     string? TaskType = null,
     [MaxLength(64)] string? Project = null,
@@ -70,7 +70,7 @@ public sealed record LessonsList(
 
 /// <summary>Returns a lesson.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix of at least 6 characters.</param>
-[Method("lessons.get"), Repeatable]
+[Method("lessons.get", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record LessonsGet([MaxLength(64)] string Id) : IRequest<Lesson>;
 
 /// <summary>Records a lesson and sends it to its audience.</summary>
@@ -96,7 +96,7 @@ public sealed record LessonsGet([MaxLength(64)] string Id) : IRequest<Lesson>;
 /// The actions before which the lesson applies. A coding agent's hook stops such an action once per context. Without triggers, "Never run `X`" in the text is
 /// one, and "without `Y`" can follow it. By default, a correction keeps the triggers of the replaced lesson.
 /// </param>
-[Method("lessons.add"), Repeatable]
+[Method("lessons.add", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record LessonsAdd(
     [MaxLength(2048)] string Text,
     string? TaskType = null,
@@ -129,7 +129,7 @@ public sealed record LessonTrigger(
 /// <summary>Reports that a lesson helped or was wrong. The lesson's audience counts one rating per person, and none from its author.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
 /// <param name="Rating">The rating.</param>
-[Method("lessons.rate")]
+[Method("lessons.rate", Allow.Agent, ResultText.HasOrigin)]
 public sealed record LessonsRate([MaxLength(64)] string Id, [AllowedValues("helpful", "wrong")] string Rating) : IRequest<Lesson>;
 
 /// <summary>Attaches a test on held-out tasks to a lesson, and sends the counts to the lesson's audience. It replaces this peer's earlier test.</summary>
@@ -137,7 +137,7 @@ public sealed record LessonsRate([MaxLength(64)] string Id, [AllowedValues("help
 /// <param name="Tasks">The number of tasks. Each ran once with the lesson and once without it.</param>
 /// <param name="PassedWith">The number of tasks that passed with the lesson.</param>
 /// <param name="PassedWithout">The number of tasks that passed without the lesson.</param>
-[Method("lessons.recordTest"), Repeatable]
+[Method("lessons.recordTest", Allow.Owner, ResultText.HasOrigin), Repeatable]
 public sealed record LessonsRecordTest(
     [MaxLength(64)] string Id,
     [Range(1, 10_000)] int Tasks,
@@ -155,13 +155,13 @@ public sealed record PeerTest(string PeerId, string? Name, int Tasks, int Passed
 
 /// <summary>Deletes a lesson. This peer's own lesson is retracted from its audience. Any other lesson is hidden on this peer only.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
-[Method("lessons.delete")]
+[Method("lessons.delete", Allow.Agent | Allow.Dashboard, ResultText.Trusted)]
 public sealed record LessonsDelete([MaxLength(64)] string Id) : IRequest<Retraction>;
 
 /// <summary>Shares one of this peer's lessons with an additional audience.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
 /// <param name="Audience">"public" or a circle's name.</param>
-[Method("lessons.publish"), Repeatable]
+[Method("lessons.publish", Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record LessonsPublish([MaxLength(64)] string Id, [MaxLength(64)] string Audience) : IRequest<Lesson>;
 
 /// <summary>A page of lessons.</summary>

@@ -18,7 +18,7 @@ namespace Hyperspace.Client.Api;
 /// are skipped.
 /// </param>
 /// <param name="SuitableOnly">Whether to return only the suitable results that this peer already knows, without waiting for the network.</param>
-[Method("matrix.search"), Repeatable]
+[Method("matrix.search", Allow.Agent | Allow.Search, ResultText.HasOrigin), Repeatable]
 public sealed record MatrixSearch(
     [MaxLength(2048)] string Query,
     [MaxLength(3), MaxItemLength(16)] IReadOnlyList<string>? Types = null,
@@ -37,7 +37,7 @@ public sealed record MatrixSearch(
 /// The peers that can find the agent: "public", "private" or a circle's name. Defaults to your circle, or to private without one.
 /// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
-[Method("matrix.register"), Repeatable]
+[Method("matrix.register", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record MatrixRegister(
     [AllowedValues("agent")] string Type,
     [MaxLength(128)] string Name,
@@ -49,7 +49,7 @@ public sealed record MatrixRegister(
 /// <summary>Withdraws an agent that this peer registered with matrix.register.</summary>
 /// <param name="Type">The capability type.</param>
 /// <param name="Name">The capability name.</param>
-[Method("matrix.unregister"), Repeatable]
+[Method("matrix.unregister", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record MatrixUnregister([AllowedValues("agent")] string Type, [MaxLength(128)] string Name) : IRequest<CapabilityName>;
 
 /// <summary>
@@ -65,7 +65,7 @@ public sealed record MatrixUnregister([AllowedValues("agent")] string Type, [Max
 /// shared either.
 /// </param>
 /// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle.</param>
-[Method("matrix.feedback")]
+[Method("matrix.feedback", Allow.Agent, ResultText.Trusted)]
 public sealed record MatrixFeedback(
     [AllowedValues(1, -1)] int Vote,
     [MaxLength(256)] string? Id = null,

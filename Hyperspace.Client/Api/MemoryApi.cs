@@ -29,7 +29,7 @@ namespace Hyperspace.Client.Api;
 /// again.
 /// </param>
 /// <param name="Owner">The "owner" of an exported note. A private note then returns to that circle or project. Requires the API token.</param>
-[Method("memory.store")]
+[Method("memory.store", Allow.Agent, ResultText.Trusted)]
 public sealed record MemoryStore(
     [MaxLength(1024 * 1024)] JsonElement Content,
     [MaxLength(128)] string? SessionId = null,
@@ -55,7 +55,7 @@ public sealed record MemoryStore(
 /// <param name="Since">Returns only notes written at or after this time.</param>
 /// <param name="Until">Returns only notes written before this time.</param>
 /// <param name="Limit">The maximum number of notes to return.</param>
-[Method("memory.recall"), Repeatable]
+[Method("memory.recall", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record MemoryRecall(
     [MaxLength(16_384)] string Query,
     [AllowedValues("circles", "mine", "session", "network")] string Scope = "circles",
@@ -68,14 +68,14 @@ public sealed record MemoryRecall(
 
 /// <summary>Returns one of your notes, a note of your circles or a public note, by ID.</summary>
 /// <param name="Id">The note ID. For your own notes and circle notes, the first 8 characters are enough.</param>
-[Method("memory.get"), Repeatable]
+[Method("memory.get", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record MemoryGet([MaxLength(67)] string Id) : IRequest<KeptMemory>;
 
 /// <summary>Lists your notes, newest first.</summary>
 /// <param name="SessionId">Returns only notes from this session.</param>
 /// <param name="Before">The pagination cursor: the ID of the last note on the previous page.</param>
 /// <param name="Limit">The maximum number of notes to return.</param>
-[Method("memory.list"), Repeatable]
+[Method("memory.list", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record MemoryList([MaxLength(128)] string? SessionId = null, [MaxLength(67)] string? Before = null, [Range(1, 100)] int Limit = 100)
     : IRequest<IReadOnlyList<KeptMemory>>;
 
@@ -83,14 +83,14 @@ public sealed record MemoryList([MaxLength(128)] string? SessionId = null, [MaxL
 /// <param name="Id">The ID of the note to delete, or its first 8 or more characters.</param>
 /// <param name="SessionId">The ID of the session whose notes to delete.</param>
 /// <param name="All">Whether to delete all of your notes.</param>
-[Method("memory.forget"), Repeatable]
+[Method("memory.forget", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record MemoryForget([MaxLength(67)] string? Id = null, [MaxLength(128)] string? SessionId = null, bool All = false) : IRequest<ForgottenMemories>;
 
 /// <summary>Exports your notes, newest first. The export can also include the encryption key for your private notes.</summary>
 /// <param name="Before">The pagination cursor: the ID of the last note on the previous page.</param>
 /// <param name="Limit">The maximum number of notes to return.</param>
 /// <param name="WithKey">Whether to include the encryption key. Anyone who has the key can read your private notes.</param>
-[Method("memory.export"), Repeatable]
+[Method("memory.export", Allow.Owner, ResultText.HasOrigin), Repeatable]
 public sealed record MemoryExport([MaxLength(67)] string? Before = null, [Range(1, 1000)] int Limit = 1000, bool WithKey = false) : IRequest<ExportedMemories>;
 
 /// <summary>
@@ -98,11 +98,11 @@ public sealed record MemoryExport([MaxLength(67)] string? Before = null, [Range(
 /// private notes also requires their encryption key.
 /// </summary>
 /// <param name="Key">The encryption key for private notes, as returned by memory.export. Defaults to this peer's current key.</param>
-[Method("memory.restore"), Repeatable]
+[Method("memory.restore", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record MemoryRestore([MaxLength(64)] string? Key = null) : IRequest<RestoredMemories>;
 
 /// <summary>Returns statistics about the notes and replicas that this peer stores.</summary>
-[Method("memory.status"), Repeatable]
+[Method("memory.status", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record MemoryGetStatus : IRequest<MemoryState>;
 
 /// <summary>The result of storing a note.</summary>

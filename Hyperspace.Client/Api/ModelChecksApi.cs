@@ -13,7 +13,7 @@ namespace Hyperspace.Client.Api;
 /// The peer ID of the reference seller: this peer, a circle member or a trusted peer. Defaults to this peer if it sells the model, and otherwise to the
 /// cheapest of those sellers.
 /// </param>
-[Method("models.check")]
+[Method("models.check", Allow.Owner, ResultText.Trusted)]
 public sealed record ModelsCheck([MaxLength(200)] string Name, [MaxLength(128)] string? Seller = null, [MaxLength(128)] string? Reference = null)
     : IRequest<IReadOnlyList<SellerCheck>>;
 

@@ -14,7 +14,7 @@ namespace Hyperspace.Client.Api;
 /// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
 /// <param name="Concurrency">The maximum number of concurrent requests to the server. Defaults to the number that the server reports.</param>
-[Method("models.sell"), Repeatable]
+[Method("models.sell", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record ModelsSell(
     [MaxLength(2048)] string? Backend = null,
     [MaxLength(4096)] string? BackendKey = null,
@@ -27,12 +27,12 @@ public sealed record ModelsSell(
 ) : IRequest<IReadOnlyList<OfferedModel>>;
 
 /// <summary>Lists the models that this peer sells, and the models that it can use.</summary>
-[Method("models.list"), Repeatable]
+[Method("models.list", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record ModelsList : IRequest<ModelCatalog>;
 
 /// <summary>Stops selling a model, and returns it.</summary>
 /// <param name="Name">The model's name.</param>
-[Method("models.remove")]
+[Method("models.remove", Allow.Owner, ResultText.Trusted)]
 public sealed record ModelsRemove([MaxLength(200)] string Name) : IRequest<OfferedModel>;
 
 /// <summary>The models that a peer sells and can use.</summary>

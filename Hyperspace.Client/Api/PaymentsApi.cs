@@ -12,7 +12,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Budget">The amount to make available for payments over the channel.</param>
 /// <param name="Currency">The channel's currency. Defaults to the budget's currency, or else to USDC.</param>
 /// <param name="Chain">The EIP-155 ID of a configured chain to hold the deposit in escrow. If omitted, the channel is backed by credit.</param>
-[Method("micropayments.channel.open"), Repeatable]
+[Method("micropayments.channel.open", Allow.Agent, ResultText.Trusted), Repeatable]
 public sealed record MicropaymentsChannelOpen(
     [MaxLength(128)] string Payee,
     BudgetTerms Budget,
@@ -29,7 +29,7 @@ public sealed record MicropaymentsChannelOpen(
 /// <param name="Memo">A description of the payment.</param>
 /// <param name="RequestId">The idempotency key. Requests with the same ID are charged only once. If omitted, an ID is generated.</param>
 /// <param name="SessionId">The ID of the session to charge. If omitted, only the channel's deposit limits the payment.</param>
-[Method("micropayments.channel.pay")]
+[Method("micropayments.channel.pay", Allow.Agent, ResultText.Trusted)]
 public sealed record MicropaymentsChannelPay(
     [MaxLength(66)] string ChannelId,
     decimal Amount,
@@ -41,7 +41,7 @@ public sealed record MicropaymentsChannelPay(
 /// <summary>Increases the deposit of an open channel.</summary>
 /// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
 /// <param name="Amount">The amount to add, in the channel's currency.</param>
-[Method("micropayments.channel.topUp")]
+[Method("micropayments.channel.topUp", Allow.Owner, ResultText.Trusted)]
 public sealed record MicropaymentsChannelTopUp([MaxLength(66)] string ChannelId, decimal Amount) : IRequest<Channel>;
 
 /// <summary>
@@ -49,16 +49,16 @@ public sealed record MicropaymentsChannelTopUp([MaxLength(66)] string ChannelId,
 /// the debt remains.
 /// </summary>
 /// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
-[Method("micropayments.channel.close"), Repeatable]
+[Method("micropayments.channel.close", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record MicropaymentsChannelClose([MaxLength(66)] string ChannelId) : IRequest<Channel>;
 
 /// <summary>Lists the channels in which this peer is the payer or the payee.</summary>
-[Method("micropayments.channel.list"), Repeatable]
+[Method("micropayments.channel.list", Allow.Agent, ResultText.Trusted), Repeatable]
 public sealed record MicropaymentsChannelList : IRequest<IReadOnlyList<Channel>>;
 
 /// <summary>Returns a channel in which this peer is the payer or the payee.</summary>
 /// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
-[Method("micropayments.channel.get"), Repeatable]
+[Method("micropayments.channel.get", Allow.Agent, ResultText.Trusted), Repeatable]
 public sealed record MicropaymentsChannelGet([MaxLength(66)] string ChannelId) : IRequest<Channel>;
 
 /// <summary>
@@ -68,12 +68,12 @@ public sealed record MicropaymentsChannelGet([MaxLength(66)] string ChannelId) :
 /// </summary>
 /// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
 /// <param name="ToChain">The EIP-155 ID of the target chain, which must be configured.</param>
-[Method("micropayments.channel.transfer")]
+[Method("micropayments.channel.transfer", Allow.Owner, ResultText.Trusted)]
 public sealed record MicropaymentsChannelTransfer([MaxLength(66)] string ChannelId, [Range(1, int.MaxValue)] int ToChain) : IRequest<ChannelTransfer>;
 
 /// <summary>Returns the status of a transfer started by micropayments.channel.transfer.</summary>
 /// <param name="ChannelId">The ID of the original channel (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
-[Method("micropayments.channel.transferred"), Repeatable]
+[Method("micropayments.channel.transferred", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record MicropaymentsChannelTransferred([MaxLength(66)] string ChannelId) : IRequest<ChannelTransfer>;
 
 /// <summary>
@@ -93,7 +93,7 @@ public sealed record MicropaymentsChannelTransferred([MaxLength(66)] string Chan
 /// and never signs a new one.
 /// </param>
 /// <param name="TimeoutMs">The deadline for each HTTP request, in milliseconds. By default, a request fails after 30 s without progress.</param>
-[Method("micropayments.fetch")]
+[Method("micropayments.fetch", Allow.Owner, ResultText.Web)]
 public sealed record MicropaymentsFetch(
     [MaxLength(4096)] string Url,
     [MaxLength(128)] string SessionId,
@@ -119,7 +119,7 @@ public sealed record MicropaymentsFetch(
 /// </param>
 /// <param name="TimeoutMs">The deadline for each HTTP request, in milliseconds. By default, a request fails after 30 s without progress.</param>
 /// <param name="IdempotencyKey">The idempotency key. A retry with the same key returns the same response and does not pay again.</param>
-[Method("bridge.settleMPP")]
+[Method("bridge.settleMPP", Allow.Owner, ResultText.Web)]
 public sealed record BridgeSettleMpp(
     [MaxLength(128)] string SessionId,
     decimal Amount,

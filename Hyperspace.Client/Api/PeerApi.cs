@@ -5,30 +5,30 @@ using System.Text.Json.Serialization;
 namespace Hyperspace.Client.Api;
 
 /// <summary>Returns an OpenRPC document that describes every method of this API, including JSON Schemas.</summary>
-[Method("rpc.discover"), Repeatable]
+[Method("rpc.discover", Allow.Agent, ResultText.Trusted), Repeatable]
 public sealed record RpcDiscover : IRequest<JsonElement>;
 
 /// <summary>Returns this peer's identity, addresses and runtime statistics.</summary>
-[Method("node.info"), Repeatable]
+[Method("node.info", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record NodeInfo : IRequest<PeerInfo>;
 
 /// <summary>Returns the health of this peer and each of its components. GET /healthz returns the same information without authentication.</summary>
-[Method("node.health"), Repeatable]
+[Method("node.health", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record NodeHealth : IRequest<Health>;
 
 /// <summary>
 /// Runs diagnostics and returns any problems with their remedies. Checks the disk, clock, bootstrap peers, NAT, MCP servers and blockchains. Takes up to five
 /// seconds.
 /// </summary>
-[Method("node.diagnose"), Repeatable]
+[Method("node.diagnose", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record NodeDiagnose : IRequest<Diagnosis>;
 
 /// <summary>Returns the disk use of each store and the retention settings.</summary>
-[Method("node.disk"), Repeatable]
+[Method("node.disk", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record NodeDisk : IRequest<DiskUse>;
 
 /// <summary>Lists the processes that run this peer. Fails with NOT_FOUND if the peer has no shared database.</summary>
-[Method("node.processes"), Repeatable]
+[Method("node.processes", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record NodeProcesses : IRequest<IReadOnlyList<ClusterProcess>>;
 
 /// <summary>A process of a peer, as of its last heartbeat.</summary>
@@ -55,33 +55,33 @@ public sealed record DiskUse(long TotalBytes, IReadOnlyList<StoreUse> Stores, lo
 public sealed record StoreUse(string Name, long Bytes);
 
 /// <summary>Lists the connected peers.</summary>
-[Method("node.peers"), Repeatable]
+[Method("node.peers", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record NodePeers : IRequest<IReadOnlyList<ConnectedPeer>>;
 
 /// <summary>Lists the display names of this peer and of the members of its circles.</summary>
-[Method("node.names"), Repeatable]
+[Method("node.names", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record NodeNames : IRequest<IReadOnlyList<PeerName>>;
 
 /// <summary>
 /// Lists a summary of each connected peer. Returns cached latencies without waiting for any peer, so this method is suitable for frequent polling.
 /// </summary>
-[Method("node.neighbours"), Repeatable]
+[Method("node.neighbours", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record NodeNeighbours : IRequest<IReadOnlyList<Neighbour>>;
 
 /// <summary>
 /// Returns recent events on this peer. Over the WebSocket (/ws) or in an NDJSON response, new events then arrive as node.events notifications until the
 /// connection closes. If the client reads too slowly, older events are dropped, and the client is told how many it missed.
 /// </summary>
-[Method("node.watch"), Repeatable]
+[Method("node.watch", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record NodeWatch : IRequest<PeerEvents>;
 
 /// <summary>Connects to a peer.</summary>
 /// <param name="Multiaddr">The peer's multiaddr, such as /ip4/127.0.0.1/tcp/4001/p2p/12D3KooW….</param>
-[Method("node.connect"), Repeatable]
+[Method("node.connect", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record NodeConnect([MaxLength(1024)] string Multiaddr) : IRequest<DialledPeer>;
 
 /// <summary>Stops the peer gracefully. Running operations are interrupted. When the peer starts again, it resumes them or resolves their payments.</summary>
-[Method("node.stop"), Repeatable]
+[Method("node.stop", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record NodeStop : IRequest<StoppingPeer>;
 
 /// <summary>Confirms that the peer is shutting down.</summary>
@@ -91,7 +91,7 @@ public sealed record StoppingPeer(string PeerId);
 /// <summary>Publishes a message to a gossip topic.</summary>
 /// <param name="Topic">The topic name.</param>
 /// <param name="Data">The message payload, base64-encoded in JSON. The maximum size is 1 MiB.</param>
-[Method("gossip.publish")]
+[Method("gossip.publish", Allow.Owner, ResultText.Trusted)]
 public sealed record GossipPublish([Length(1, 256)] string Topic, [MaxLength(1024 * 1024)] byte[] Data) : IRequest<PublishedMessage>;
 
 /// <summary>
@@ -100,22 +100,22 @@ public sealed record GossipPublish([Length(1, 256)] string Topic, [MaxLength(102
 /// topics.
 /// </summary>
 /// <param name="Topic">The topic name.</param>
-[Method("gossip.subscribe"), Repeatable]
+[Method("gossip.subscribe", Allow.Owner, ResultText.HasOrigin), Repeatable]
 public sealed record GossipSubscribe([Length(1, 256)] string Topic) : IRequest<Subscription>;
 
 /// <summary>Unsubscribes the current WebSocket (/ws) from a gossip topic.</summary>
 /// <param name="Topic">The topic name.</param>
-[Method("gossip.unsubscribe"), Repeatable]
+[Method("gossip.unsubscribe", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record GossipUnsubscribe([Length(1, 256)] string Topic) : IRequest<EndedSubscription>;
 
 /// <summary>Returns another peer's reputation as a tool provider. Also returns how much this peer trusts the run outcomes that the other peer shares.</summary>
 /// <param name="PeerId">The ID of the peer to look up.</param>
-[Method("reputation.get"), Repeatable]
+[Method("reputation.get", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record ReputationGet([MaxLength(128)] string PeerId) : IRequest<PeerReputation>;
 
 /// <summary>Returns a peer's reputation together with the evidence behind it.</summary>
 /// <param name="PeerId">The ID of the peer to look up.</param>
-[Method("reputation.explain"), Repeatable]
+[Method("reputation.explain", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record ReputationExplain([MaxLength(128)] string PeerId) : IRequest<PeerReputation>;
 
 /// <summary>
@@ -126,7 +126,7 @@ public sealed record ReputationExplain([MaxLength(128)] string PeerId) : IReques
 /// <param name="PeerId">The ID of the peer to rate.</param>
 /// <param name="SessionId">The ID of a session. Rates every peer that was paid in the session.</param>
 /// <param name="RequestId">The requestId from the receipt of a paid call. Rates the provider of the call.</param>
-[Method("reputation.rate")]
+[Method("reputation.rate", Allow.Owner, ResultText.Trusted)]
 public sealed record ReputationRate(
     [Range(-1.0, 1.0)] double Value,
     [MaxLength(128)] string? PeerId = null,

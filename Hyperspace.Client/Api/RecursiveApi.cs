@@ -29,7 +29,7 @@ namespace Hyperspace.Client.Api;
 /// </param>
 /// <param name="Reward">The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded.</param>
 /// <param name="Folder">The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded run.</param>
-[Method("recursive.run")]
+[Method("recursive.run", Allow.Agent, ResultText.HasOrigin)]
 public sealed record RecursiveRun(
     [MaxLength(262_144)] JsonElement Task,
     string? TaskType = null,
@@ -55,7 +55,7 @@ public sealed record RecursiveRun(
 /// default circle, or to "private" if there is none.
 /// </param>
 /// <param name="Folder">The absolute path of the caller's working directory, which selects the default circle.</param>
-[Method("recursive.plan"), Repeatable]
+[Method("recursive.plan", Allow.Agent, ResultText.Trusted), Repeatable]
 public sealed record RecursivePlan([MaxLength(262_144)] JsonElement Task, [MaxLength(64)] string? Audience = null, [MaxLength(4096)] string? Folder = null)
     : IRequest<TaskPlan>;
 
@@ -63,7 +63,7 @@ public sealed record RecursivePlan([MaxLength(262_144)] JsonElement Task, [MaxLe
 /// <param name="TaskId">The task ID.</param>
 /// <param name="Wait">Whether to wait until the task ends or has an open question.</param>
 /// <param name="WithInput">Whether to include the task's input in the result.</param>
-[Method("recursive.get"), Repeatable]
+[Method("recursive.get", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record RecursiveGet([MaxLength(64)] string TaskId, bool Wait = false, bool WithInput = false) : IRequest<TaskResult>;
 
 /// <summary>
@@ -74,7 +74,7 @@ public sealed record RecursiveGet([MaxLength(64)] string TaskId, bool Wait = fal
 /// <param name="Input">The answer, as a string or structured data. An approval is answered with true, false, "yes" or "no".</param>
 /// <param name="StepId">The question's stepId. Required if the task has several open questions.</param>
 /// <param name="Wait">Whether to wait until the task ends or has an open question. If false, the call returns once the answer is stored.</param>
-[Method("recursive.answer")]
+[Method("recursive.answer", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin)]
 public sealed record RecursiveAnswer(
     [MaxLength(64)] string TaskId,
     [MaxLength(262_144)] JsonElement Input,
@@ -93,7 +93,7 @@ public sealed record RecursiveAnswer(
 /// </param>
 /// <param name="TimeoutMs">The timeout for the remaining steps, in milliseconds. Defaults to the timeout of the earlier task.</param>
 /// <param name="Wait">Whether to wait until the new task ends or has an open question.</param>
-[Method("recursive.resume")]
+[Method("recursive.resume", Allow.Agent, ResultText.HasOrigin)]
 public sealed record RecursiveResume(
     [MaxLength(64)] string TaskId,
     [MaxLength(128)] string? SessionId = null,
@@ -106,20 +106,20 @@ public sealed record RecursiveResume(
 /// <param name="SessionId">Returns only tasks from this session.</param>
 /// <param name="Before">The pagination cursor: the ID of the last task on the previous page.</param>
 /// <param name="Limit">The maximum number of tasks to return.</param>
-[Method("recursive.list"), Repeatable]
+[Method("recursive.list", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record RecursiveList([MaxLength(128)] string? SessionId = null, [MaxLength(64)] string? Before = null, [Range(1, 1000)] int Limit = 100)
     : IRequest<IReadOnlyList<ListedTask>>;
 
 /// <summary>Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended.</summary>
 /// <param name="TaskId">The task ID.</param>
-[Method("recursive.cancel"), Repeatable]
+[Method("recursive.cancel", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record RecursiveCancel([MaxLength(64)] string TaskId) : IRequest<TaskResult>;
 
 /// <summary>Judges the result of an ended task. Later tasks, also those of the circle, go to the workers whose results were judged best.</summary>
 /// <param name="TaskId">The task ID.</param>
 /// <param name="Reward">The quality of the result, from 0 (wrong) to 1 (right). It replaces an earlier reward.</param>
 /// <param name="StepId">The step to judge. Its reward takes precedence over the task's. Defaults to all steps of a completed task.</param>
-[Method("recursive.rate"), Repeatable]
+[Method("recursive.rate", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record RecursiveRate([MaxLength(64)] string TaskId, [Range(0.0, 1.0)] double Reward, [MaxLength(64)] string? StepId = null)
     : IRequest<TaskResult>;
 
@@ -141,7 +141,7 @@ public sealed record RecursiveRate([MaxLength(64)] string TaskId, [Range(0.0, 1.
 /// The peers that can discover the worker and send tasks: "private", a circle's name or "public". Defaults to your circle, or to private without one.
 /// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
-[Method("recursive.serve"), Repeatable]
+[Method("recursive.serve", Allow.Owner, ResultText.HasOrigin), Repeatable]
 public sealed record RecursiveServe(
     string TaskType,
     [MaxLength(8_192)] string Description = "",
@@ -154,7 +154,7 @@ public sealed record RecursiveServe(
 /// <summary>Reports progress on a task assigned to you.</summary>
 /// <param name="TaskId">The task ID from the recursive.task notification.</param>
 /// <param name="Progress">A one-sentence progress message.</param>
-[Method("recursive.progress"), Repeatable]
+[Method("recursive.progress", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record RecursiveProgress([MaxLength(64)] string TaskId, [MaxLength(2_048)] string Progress) : IRequest<NotedTask>;
 
 /// <summary>Submits the result of a task assigned to you. A result of more than about 4 MB fails the task, and the payment is refunded.</summary>
@@ -164,7 +164,7 @@ public sealed record RecursiveProgress([MaxLength(64)] string TaskId, [MaxLength
 /// arrives as a new task whose replyTo is that ID.
 /// </param>
 /// <param name="Blocks">Files and links that accompany the output, as MCP content blocks.</param>
-[Method("recursive.complete")]
+[Method("recursive.complete", Allow.Owner, ResultText.Trusted)]
 public sealed record RecursiveComplete(
     [MaxLength(64)] string TaskId,
     [MaxLength(4_194_304)] JsonElement Output,
@@ -174,7 +174,7 @@ public sealed record RecursiveComplete(
 /// <summary>Reports that a task assigned to you has failed. The payment for the task is refunded.</summary>
 /// <param name="TaskId">The task ID from the recursive.task notification.</param>
 /// <param name="Error">The reason for the failure. The task's caller receives this text.</param>
-[Method("recursive.fail")]
+[Method("recursive.fail", Allow.Owner, ResultText.Trusted)]
 public sealed record RecursiveFail([MaxLength(64)] string TaskId, [MaxLength(2_048)] string Error) : IRequest<NotedTask>;
 
 /// <summary>A plan that divides a task into steps. Independent steps run concurrently.</summary>

@@ -4,7 +4,7 @@ namespace Hyperspace.Client.Api;
 
 /// <summary>Lists the records that await an admin's approval, then the lessons and notes that agents wrote after reading outside text.</summary>
 /// <param name="Limit">The maximum number of records to return.</param>
-[Method("lessons.pending"), Repeatable]
+[Method("lessons.pending", Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record LessonsPending([Range(1, 1000)] int Limit = 50) : IRequest<PendingPage>;
 
 /// <summary>Approves, takes down or restores lessons, notes or runs for a whole circle. Requires an admin, or any person for outside text.</summary>
@@ -13,7 +13,7 @@ public sealed record LessonsPending([Range(1, 1000)] int Limit = 50) : IRequest<
 /// "approve" lets agents receive a pending record. "takedown" erases a record at every member, and makes its author's copy private. "restore" undoes a
 /// takedown, and exempts a lesson from demotion by votes.
 /// </param>
-[Method("lessons.review"), Repeatable]
+[Method("lessons.review", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record LessonsReview(
     [MinLength(1), MaxLength(1000), MaxItemLength(67)] IReadOnlyList<string> Ids,
     [AllowedValues("approve", "takedown", "restore")] string Decision

@@ -13,7 +13,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="All">Whether to include routine protocol traffic, which has the kind "sync".</param>
 /// <param name="Limit">The maximum number of entries.</param>
 /// <param name="Offset">The number of entries to skip.</param>
-[Method("shared.list"), Repeatable]
+[Method("shared.list", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record SharedList(
     [AllowedValues(
         "run",

@@ -7,7 +7,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Audience">"private", "public" or a circle's name. The default is the project's circle.</param>
 /// <param name="Examples">The relative paths of files whose credentials are only examples.</param>
 /// <param name="Replace">Whether the version also replaces other members' versions with this name.</param>
-[Method("skills.add"), Repeatable]
+[Method("skills.add", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record SkillsAdd(
     [MaxLength(4096)] string Path,
     [MaxLength(64)] string? Audience = null,
@@ -17,20 +17,20 @@ public sealed record SkillsAdd(
 
 /// <summary>Lists the skills of this peer, its circle and this machine, by name.</summary>
 /// <param name="All">Whether to include replaced versions.</param>
-[Method("skills.list"), Repeatable]
+[Method("skills.list", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record SkillsList(bool All = false) : IRequest<SkillPage>;
 
 /// <summary>Returns a file of a skill, without installing anything.</summary>
 /// <param name="Name">A name, an ID from matrix.search, or at least 8 characters of a version. A name never selects a stranger's skill.</param>
 /// <param name="File">The file's relative path.</param>
-[Method("skills.show"), Repeatable]
+[Method("skills.show", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record SkillsShow([MaxLength(256)] string Name, [MaxLength(256)] string File = "SKILL.md") : IRequest<SkillContent>;
 
 /// <summary>Writes a skill where coding agents load it. Fails with CONFLICT instead of overwriting a file that the user wrote or edited.</summary>
 /// <param name="Name">A name, ID or version, as for skills.show.</param>
 /// <param name="Approve">The whole version whose diff the user has approved. It approves no other version.</param>
 /// <param name="Into">The absolute paths of the parent folders. Default: the folders used before, or ~/.agents/skills and ~/.claude/skills.</param>
-[Method("skills.install"), Repeatable]
+[Method("skills.install", Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record SkillsInstall(
     [MaxLength(256)] string Name,
     [MaxLength(64)] string? Approve = null,
@@ -40,14 +40,14 @@ public sealed record SkillsInstall(
 /// <summary>Uninstalls a skill, and deletes this peer's versions of it for their whole audience. Files that the user wrote or edited stay.</summary>
 /// <param name="Name">The skill's name.</param>
 /// <param name="UninstallOnly">Whether to keep this peer's versions.</param>
-[Method("skills.remove")]
+[Method("skills.remove", Allow.Dashboard, ResultText.Trusted)]
 public sealed record SkillsRemove([MaxLength(256)] string Name, bool UninstallOnly = false) : IRequest<SkillRemoval>;
 
 /// <summary>Keeps a circle's skills installed, with admins' updates, approvals and takedowns. Executable content waits for approval.</summary>
 /// <param name="Audience">The circle's name. The default is the project's circle.</param>
 /// <param name="Stop">Whether to stop following. Installed skills stay.</param>
 /// <param name="Into">The parent folders, as for skills.install.</param>
-[Method("skills.follow"), Repeatable]
+[Method("skills.follow", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record SkillsFollow(
     [MaxLength(64)] string? Audience = null,
     bool Stop = false,

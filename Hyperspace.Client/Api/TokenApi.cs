@@ -8,7 +8,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="ExpiresInSeconds">The token's lifetime, in seconds. The default is 90 days.</param>
 /// <param name="Audience">The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project.</param>
 /// <param name="Limit">The maximum amount, in USDC, that a "models" token can spend in total. Defaults to 1. With 0, it can use only free models.</param>
-[Method("token.create")]
+[Method("token.create", Allow.Owner, ResultText.Trusted)]
 public sealed record TokenCreate(
     [MaxLength(64)] string Name,
     [AllowedValues("agent", "models", "metrics", "search")] string Scope = "agent",
@@ -18,12 +18,12 @@ public sealed record TokenCreate(
 ) : IRequest<CreatedToken>;
 
 /// <summary>Lists the valid tokens and dashboard sessions, without their secrets.</summary>
-[Method("token.list"), Repeatable]
+[Method("token.list", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record TokenList : IRequest<IReadOnlyList<TokenInfo>>;
 
 /// <summary>Revokes and deletes a token, closes its open connections, and returns it.</summary>
 /// <param name="Name">The token's name.</param>
-[Method("token.revoke")]
+[Method("token.revoke", Allow.Owner, ResultText.Trusted)]
 public sealed record TokenRevoke([MaxLength(64)] string Name) : IRequest<TokenInfo>;
 
 /// <summary>A scoped token.</summary>

@@ -22,7 +22,7 @@ namespace Hyperspace.Client.Api;
 /// The peers that can find and call the tool: "public", "private" or a circle's name. Defaults to your circle, or to private without one.
 /// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
-[Method("tool.register"), Repeatable]
+[Method("tool.register", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record ToolRegister(
     [MaxLength(128)] string Name,
     [MaxLength(8192)] string Description,
@@ -61,7 +61,7 @@ public sealed record ToolProvider(
 
 /// <summary>Unregisters a tool of this peer and withdraws it from the network.</summary>
 /// <param name="Name">The tool's name or ID.</param>
-[Method("tool.unregister"), Repeatable]
+[Method("tool.unregister", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record ToolUnregister([MaxLength(256)] string Name) : IRequest<ToolName>;
 
 /// <summary>
@@ -71,12 +71,12 @@ public sealed record ToolUnregister([MaxLength(256)] string Name) : IRequest<Too
 /// <param name="Name">The tool's name or ID.</param>
 /// <param name="Price">The price per call, or per perTokens tokens for a streaming tool. Use 0 for a free tool.</param>
 /// <param name="Currency">The currency of the price. Defaults to the tool's current currency.</param>
-[Method("tool.price"), Repeatable]
+[Method("tool.price", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record ToolPrice([MaxLength(256)] string Name, decimal Price, [CurrencyCode] string? Currency = null) : IRequest<ToolOffer>;
 
 /// <summary>Lists the tools that this peer offers. Unlike tool.discover, this method sends nothing and approves no price.</summary>
 /// <param name="IncludeCircles">Whether to also list the tools of circle members, and this peer's local tools.</param>
-[Method("tool.list"), Repeatable]
+[Method("tool.list", Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record ToolList(bool IncludeCircles = false) : IRequest<IReadOnlyList<Tool>>;
 
 /// <summary>Lists the free and paid calls that this peer's tools, workers, agents and models served for others, newest first.</summary>
@@ -84,7 +84,7 @@ public sealed record ToolList(bool IncludeCircles = false) : IRequest<IReadOnlyL
 /// <param name="Caller">Returns only the calls of the caller with this ID.</param>
 /// <param name="Limit">The maximum number of calls.</param>
 /// <param name="Offset">The number of calls to skip.</param>
-[Method("tool.calls"), Repeatable]
+[Method("tool.calls", Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record ToolCalls(
     [MaxLength(256)] string? Tool = null,
     [MaxLength(256)] string? Caller = null,
@@ -136,7 +136,7 @@ public sealed record IncomingCall(
 /// <param name="Explain">
 /// Whether to return a Discovery object instead of an array. The object adds the number of tools found in each tier, and the reason for an empty result.
 /// </param>
-[Method("tool.discover"), Repeatable]
+[Method("tool.discover", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record ToolDiscover(
     [MaxLength(2048)] string? Query = null,
     [MaxLength(32), MaxItemLength(128)] IReadOnlyList<string>? Capabilities = null,
@@ -175,7 +175,7 @@ public sealed record ToolDiscover(
 /// A search query. If the tool is unavailable, or is read-only and fails at no cost, up to two next-ranked tools for this query receive the same params.
 /// They are never less trusted, and cost at most maxPrice or else the first tool's price. Requires idempotencyKey. Each failure trains the ranking.
 /// </param>
-[Method("tool.invoke")]
+[Method("tool.invoke", Allow.Agent, ResultText.FromTool)]
 public sealed record ToolInvoke(
     [MaxLength(256)] string ToolId,
     [MaxLength(128)] string SessionId,
@@ -203,7 +203,7 @@ public sealed record ToolInvoke(
 /// <param name="TokensAhead">The number of tokens to pay for in advance. A provider that stops delivering can keep at most this prepayment.</param>
 /// <param name="TokensPerVoucher">The number of tokens that each voucher pays for. Defaults to half of tokensAhead, and cannot exceed tokensAhead.</param>
 /// <param name="TimeoutMs">The timeout for the whole stream, in milliseconds.</param>
-[Method("tool.stream")]
+[Method("tool.stream", Allow.Agent, ResultText.FromTool)]
 public sealed record ToolStream(
     [MaxLength(256)] string ToolId,
     [MaxLength(128)] string SessionId,
@@ -263,7 +263,7 @@ public sealed record ToolStream(
 /// The hosts, as HOST or HOST:PORT, that a public stdio server may reach on this machine or a private network. By default, it reaches only the internet.
 /// ["*"] removes the restriction.
 /// </param>
-[Method("bridge.registerMCPServer"), Repeatable]
+[Method("bridge.registerMCPServer", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record BridgeRegisterMcpServer(
     [MaxLength(4096)] string Url,
     [MaxLength(256), MaxItemLength(4096)] IReadOnlyList<string>? Args = null,
@@ -293,7 +293,7 @@ public sealed record BridgeRegisterMcpServer(
 /// An object with tokenType, accessToken and obtainedAt. To let the peer refresh the token, also include refreshToken, clientId and authorizationServer.
 /// The fields expiresIn, clientSecret and tokenEndpointAuthMethod are optional.
 /// </param>
-[Method("bridge.storeMCPLogin"), Repeatable]
+[Method("bridge.storeMCPLogin", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record BridgeStoreMcpLogin([MaxLength(2048)] string Url, [JsonObject, MaxLength(64 * 1024)] JsonElement Login) : IRequest<StoredLogin>;
 
 /// <summary>The result of storing an OAuth login.</summary>

@@ -3,13 +3,13 @@ using System.ComponentModel.DataAnnotations;
 namespace Hyperspace.Client.Api;
 
 /// <summary>Returns the wallet's address, and its balances, deposits and earnings on each configured chain. Queries each chain's RPC node.</summary>
-[Method("wallet.get"), Repeatable]
+[Method("wallet.get", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record WalletGet : IRequest<WalletSummary>;
 
 /// <summary>
 /// Applies the peer's chains.json without a restart. Fails with CONFLICT if the file removes or replaces a chain, token or escrow that the peer is using.
 /// </summary>
-[Method("wallet.reloadChains"), Repeatable]
+[Method("wallet.reloadChains", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record WalletReloadChains : IRequest<ReloadedChains>;
 
 /// <summary>The result of reloading chains.json.</summary>
@@ -23,7 +23,7 @@ public sealed record ReloadedChains(bool RestartRequired);
 /// transaction is not final within a minute. A retry then waits for the same transaction. The peer uses the escrow only if chains.json lists it.
 /// </summary>
 /// <param name="ChainId">The EIP-155 ID of a configured chain.</param>
-[Method("wallet.deployEscrow"), Repeatable]
+[Method("wallet.deployEscrow", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record WalletDeployEscrow([Range(1, int.MaxValue)] int ChainId) : IRequest<DeployedEscrow>;
 
 /// <summary>Hyperspace's own escrow on a chain.</summary>

@@ -12,7 +12,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Amount">The amount, in the chain's currency.</param>
 /// <param name="Approval">The wallet key's signature of the other parameters. No API method creates this signature.</param>
 /// <param name="Creditor">The ID of the peer to which the transfer pays a debt.</param>
-[Method("wallet.send")]
+[Method("wallet.send", Allow.Owner, ResultText.Trusted)]
 public sealed record WalletSend(
     [MaxLength(128)] string Id,
     [MaxLength(20)] string ChainId,
@@ -24,14 +24,14 @@ public sealed record WalletSend(
 
 /// <summary>Lists the last 1,000 transfers and debt payments from the wallet, oldest first.</summary>
 /// <param name="Id">Returns only the transfer with this ID.</param>
-[Method("wallet.transfers"), Repeatable]
+[Method("wallet.transfers", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record WalletTransfers([MaxLength(128)] string? Id = null) : IRequest<IReadOnlyList<WalletTransfer>>;
 
 /// <summary>
 /// Returns this peer's net debts. Queries each creditor for its payment address and for the amount owed according to its own ledger. No payment is made.
 /// </summary>
 /// <param name="Peer">The creditor's peer ID. If omitted, all circle members and trusted peers are included.</param>
-[Method("ledger.debts"), Repeatable]
+[Method("ledger.debts", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record LedgerDebts([MaxLength(240)] string? Peer = null) : IRequest<IReadOnlyList<Debt>>;
 
 /// <summary>A token transfer from the peer's wallet.</summary>

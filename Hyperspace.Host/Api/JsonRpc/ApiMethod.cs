@@ -33,11 +33,14 @@ internal sealed class ApiMethod
     private ApiMethod(Type request, Type result, Func<object, INotificationSink?, CancellationToken, Task<Response>> handler)
     {
         (_request, Result, _handler) = (request, result, handler);
-        Name = request.GetCustomAttribute<MethodAttribute>()?.Name ?? throw new ArgumentException($"{request.Name} has no [Method] attribute.");
+        Declaration = request.GetCustomAttribute<MethodAttribute>() ?? throw new ArgumentException($"{request.Name} has no [Method] attribute.");
     }
 
     /// <summary>The JSON-RPC method name.</summary>
-    public string Name { get; }
+    public string Name => Declaration.Name;
+
+    /// <summary>The method's name, its permitted callers and the source of its result's text.</summary>
+    public MethodAttribute Declaration { get; }
 
     /// <summary>Whether the method is safe to retry without an idempotency key after a lost response.</summary>
     public bool IsRepeatable => _request.IsDefined(typeof(RepeatableAttribute));
@@ -71,12 +74,9 @@ internal sealed class ApiMethod
     /// <summary>Returns a method that reports its request, notifications and result, before the caller receives them.</summary>
     public ApiMethod WatchedBy(OutsideText outside) => new(_request, Result, async (request, client, cancellationToken) =>
         {
-            var watch = outside.Watch(request);
-            watch(request);
+            var watch = outside.Watch(Declaration.Text, request);
             var result = await _handler(request, client is null ? null : new WatchedSink(client, watch), cancellationToken);
-
-            // An agent learns nothing from the echo of its own text.
-            watch(request is LessonsAdd ? null : result.Value);
+            watch(result.Value);
             return result;
         });
 
@@ -86,7 +86,7 @@ internal sealed class ApiMethod
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="JsonRpcException">The call is rejected.</exception>
     public async Task<byte[]> CallAsync(JsonElement parameters, INotificationSink? client, CancellationToken cancellationToken) =>
-        ApiCaller.Current.MayCall(Name)
+        ApiCaller.Current.MayCall(Declaration.Allow)
             ? JsonSerializer.SerializeToUtf8Bytes(
                 (await _handler(RequestReader.Read(Request, parameters), client, cancellationToken)).Value,
                 Result,

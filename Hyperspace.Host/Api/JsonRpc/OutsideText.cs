@@ -36,33 +36,42 @@ internal sealed partial class OutsideText(ExposureLog log, IPeerDirectory direct
     /// <summary>Returns whether a tool's name suggests that it reads web pages.</summary>
     public static bool IsWebTool(string name) => WebTool().IsMatch(name);
 
-    /// <summary>Returns the function to call with each request, result and notification of the current caller. It can be called from any thread.</summary>
-    public Action<object?> Watch(object? request = null)
+    /// <summary>Returns the function to call with each result and notification of the current caller. It can be called from any thread.</summary>
+    public Action<object?> Watch(ResultText text = ResultText.HasOrigin, object? request = null)
     {
-        if (RequestScope.IsPerson || IsInternal.Value)
+        if (text == ResultText.Trusted || RequestScope.IsPerson || IsInternal.Value)
         {
             return _ => { };
         }
 
-        var (reader, getScope) = (RequestScope.Reader, directory.CaptureScope());
-        return value =>
+        var reader = RequestScope.Reader;
+        var getScope = directory.CaptureScope();
+        if (text == ResultText.HasOrigin)
+        {
+            return Inspect;
+        }
+
+        // A call counts before its result, because an error or a progress report is the provider's text too.
+        Inspect(text == ResultText.Web ? TextOrigin.Web : request);
+        return _ => { };
+
+        void Inspect(object? value)
         {
             if (Classify(value, request, peer => !directory.In(getScope()).IsTrusted(peer)) is { } origin)
             {
                 log.Record(reader, origin);
             }
-        };
+        }
     }
 
     private static TextOrigin? Classify(object? value, object? request, Func<string, bool> isStranger)
     {
         return value switch
         {
-            // A call counts before its result, because an error or a progress report is the provider's text too.
+            TextOrigin origin => origin,
             ToolInvoke call => OfTool(call.ToolId),
             ToolStream call => OfTool(call.ToolId),
             BridgeAgentCard call => OfTool(call.ToolId),
-            MicropaymentsFetch or BridgeSettleMpp { Url: not null } or SessionSettlement { Response: not null } => TextOrigin.Web,
             Tool tool => If(isStranger(tool.Provider)),
             Hit hit => If(isStranger(hit.Provider)),
             SkillContent content => If(!content.Trusted),
@@ -95,7 +104,9 @@ internal sealed partial class OutsideText(ExposureLog log, IPeerDirectory direct
             PendingPage page => OfAll(page.Records),
             ExportedMemories(var notes, _) => OfAll(notes),
             IEnumerable<object> items => OfAll(items),
-            _ => null,
+            null or Lesson or Bullet or RecalledItem or PendingRecord or SkillInstallResult => null,
+            Subscription or ServedTaskType or CancelledTask or Contracts.Inference.ChatEvent => null,
+            _ => TextOrigin.Stranger,
         };
 
         static TextOrigin? If(bool isOutside) => isOutside ? TextOrigin.Stranger : null;

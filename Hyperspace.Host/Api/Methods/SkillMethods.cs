@@ -92,10 +92,10 @@ internal sealed class SkillMethods(
         var caller = ApiCaller.Current;
         var visible = all.Versions.Where(skill =>
             skill.IsPending
-                ? IsOwn(skill) || (caller.MayCall("lessons.pending") && !RequestScope.IsAgentShell)
+                ? IsOwn(skill) || (caller.MayCall(Dto.Allow.Dashboard) && !RequestScope.IsAgentShell)
                 : skill.Folder is null || caller.Audience is null
         );
-        return all with { Versions = [.. visible.Where(skill => !skill.Audience.IsPrivate || caller.MayCall("skills.list"))] };
+        return all with { Versions = [.. visible.Where(skill => !skill.Audience.IsPrivate || caller.MayCall(Dto.Allow.Agent | Dto.Allow.Dashboard))] };
     }
 
     private bool IsWithheld(Skill skill)

@@ -125,15 +125,15 @@ public class JsonRpcDispatcherTests
             : null;
     }
 
-    [Method("echo")]
+    [Method("echo", Allow.Owner, ResultText.Trusted)]
     private sealed record Echo([MaxLength(10)] string Text) : IRequest<string>;
 
-    [Method("price")]
+    [Method("price", Allow.Owner, ResultText.Trusted)]
     private sealed record Price(decimal Amount) : IRequest<long>;
 
-    [Method("refuse")]
+    [Method("refuse", Allow.Owner, ResultText.Trusted)]
     private sealed record Refuse : IRequest<string>;
 
-    [Method("fail")]
+    [Method("fail", Allow.Owner, ResultText.Trusted)]
     private sealed record Fail : IRequest<string>;
 }

@@ -44,7 +44,7 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
     {
         using var socket = await OpenSocketAsync(await CreateAsync(TokenScope.Dashboard));
         using var http = CreateClient(await CreateAsync(TokenScope.Agent));
-        foreach (var method in _peer.Methods.Select(method => method.Name))
+        foreach (var (method, allowed) in _peer.Methods.Select(method => (method.Name, method.Declaration.Allow)))
         {
             // The unknown parameter keeps an allowed method from running.
             var call = new
@@ -57,16 +57,16 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
             using var batch = await http.PostAsJsonAsync("rpc", new[] { call });
             Check(TokenScope.Agent, JsonNode.Parse(await batch.Content.ReadAsStringAsync())![0]!);
             Check(TokenScope.Dashboard, await CallAsync(socket, call));
-            Assert.DoesNotContain(Enum.GetValues<TokenScope>(), scope => Privileged().IsMatch(method) && new ApiCaller(scope).MayCall(method));
+            Assert.DoesNotContain(Enum.GetValues<TokenScope>(), scope => Privileged().IsMatch(method) && new ApiCaller(scope).MayCall(allowed));
 
             void Check(TokenScope scope, JsonNode reply) =>
                 Assert.Equal(
-                    (method, new ApiCaller(scope).MayCall(method) ? ErrorCodes.InvalidParams : ErrorCodes.OperationDenied),
+                    (method, new ApiCaller(scope).MayCall(allowed) ? ErrorCodes.InvalidParams : ErrorCodes.OperationDenied),
                     (method, (string?)reply["error"]!["data"]!["code"])
                 );
         }
 
-        Assert.DoesNotContain(Enum.GetValues<TokenScope>(), scope => new ApiCaller(scope).MayCall("tool.addedLater"));
+        Assert.DoesNotContain(Enum.GetValues<TokenScope>(), scope => new ApiCaller(scope).MayCall(Allow.Owner));
         var denied = await Assert.ThrowsAsync<HyperspaceException>(() => _peer.Services.GetRequiredService<IHyperspaceApi>().CallAsync(new TokenCreate("a")));
         Assert.Equal(ErrorCodes.OperationDenied, denied.Code);
     }
@@ -102,7 +102,7 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
         var methods = _peer.Methods.Select(method => method.Name).ToList();
         Assert.Equal(
             methods.Where(name => page.Contains($"peer.{name}(", StringComparison.Ordinal)),
-            methods.Where(new ApiCaller(TokenScope.Dashboard).MayCall)
+            _peer.Methods.Where(method => method.Declaration.Allow.HasFlag(Allow.Dashboard)).Select(method => method.Name)
         );
 
         using var host = ModuleDefinition.ReadModule(typeof(ApiCaller).Assembly.Location);
@@ -113,11 +113,11 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
                 instruction.Operand is MethodReference { Name: ".ctor", DeclaringType: { IsGenericInstance: false } type } ? type.FullName : null
             )
             .OfType<string>()
-            .Select(name => typeof(TokenCreate).Assembly.GetType(name)?.GetCustomAttribute<MethodAttribute>()?.Name)
-            .OfType<string>()
+            .Select(name => typeof(TokenCreate).Assembly.GetType(name)?.GetCustomAttribute<MethodAttribute>())
+            .OfType<MethodAttribute>()
             .ToList();
-        Assert.Contains("tool.invoke", called);
-        Assert.All(called, method => Assert.True(new ApiCaller(TokenScope.Agent).MayCall(method), method));
+        Assert.Contains(called, method => method.Name == "tool.invoke");
+        Assert.All(called, method => Assert.True(new ApiCaller(TokenScope.Agent).MayCall(method.Allow), method.Name));
     }
 
     [Fact]
@@ -186,7 +186,7 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
             (string)(await _peer.CallAsync("circle.invite", new() { ["name"] = "team" }))["result"]!["ticket"]!,
             (string)(await _peer.CallAsync("memory.export", new() { ["withKey"] = true }))["result"]!["key"]!,
         ];
-        foreach (var method in _peer.Methods.Where(method => Enum.GetValues<TokenScope>().Any(scope => new ApiCaller(scope).MayCall(method.Name))))
+        foreach (var method in _peer.Methods.Where(method => Enum.GetValues<TokenScope>().Any(scope => new ApiCaller(scope).MayCall(method.Declaration.Allow))))
         {
             var reply = (await _peer.CallAsync(method.Name)).ToJsonString();
             Assert.False(secrets.Any(reply.Contains), method.Name);
