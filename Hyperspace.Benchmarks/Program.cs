@@ -1,11 +1,9 @@
 using System.CommandLine;
 using BenchmarkDotNet.Running;
 using Hyperspace.Benchmarks;
-using Hyperspace.Benchmarks.Churn;
 using Hyperspace.Benchmarks.Circles;
 using Hyperspace.Benchmarks.Clusters;
 using Hyperspace.Benchmarks.Compare;
-using Hyperspace.Benchmarks.Dashboard;
 using Hyperspace.Benchmarks.Distance;
 using Hyperspace.Benchmarks.Footprint;
 using Hyperspace.Benchmarks.Inference;
@@ -13,7 +11,6 @@ using Hyperspace.Benchmarks.Learn;
 using Hyperspace.Benchmarks.Lessons;
 using Hyperspace.Benchmarks.Libp2p;
 using Hyperspace.Benchmarks.Loop;
-using Hyperspace.Benchmarks.Matrix;
 using Hyperspace.Benchmarks.Memory;
 using Hyperspace.Benchmarks.Payments;
 using Hyperspace.Benchmarks.Profiles;
@@ -22,7 +19,6 @@ using Hyperspace.Benchmarks.Soak;
 using Hyperspace.Benchmarks.Speed;
 using Hyperspace.Benchmarks.Strangers;
 using Hyperspace.Benchmarks.Tasks;
-using Hyperspace.Benchmarks.Telemetry;
 using Hyperspace.Benchmarks.Workloads;
 
 BenchmarkCircle.LiftDailyLimits();
@@ -97,26 +93,6 @@ payments.SetAction(
 );
 
 var minutes = new Option<double>("--minutes") { Description = "The duration of the run, in minutes.", DefaultValueFactory = _ => 10 };
-var churn = new Command(
-    "churn",
-    "Run one Hyperspace peer while js-libp2p peers join and leave. Exit with code 1 if its memory, handle count or stream count grows."
-)
-{
-    minutes,
-};
-churn.SetAction(
-    async (parsed, cancellationToken) =>
-    {
-        var report = await new ChurnSoak().RunAsync(
-            TimeSpan.FromMinutes(parsed.GetValue(minutes)),
-            parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine,
-            cancellationToken
-        );
-        Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : report.ToMarkdown());
-        return report.IsFlat ? 0 : 1;
-    }
-);
-
 var functions = new Command("functions", "Benchmark individual functions with BenchmarkDotNet. Arguments after -- are passed to BenchmarkDotNet.")
 {
     TreatUnmatchedTokensAsErrors = false,
@@ -141,18 +117,14 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
     LearnCommand.Create(json),
     LessonsCommand.Create(json),
     CircleCommand.Create(json),
-    churn,
     SoakCommand.Create(json),
     WorkloadCommand.Create(json),
     ClusterCommand.Create(json, minutes),
     ScaleCommand.Create(json),
     functions,
-    MatrixCommand.Create(json),
     MemoryCommand.Create(json),
     TasksCommand.Create(json),
     StrangersCommand.Create(json),
-    DashboardCommand.Create(json),
-    TelemetryCommand.Create(json),
     SimCommand.Create(json),
 };
 root.Options.Add(json);

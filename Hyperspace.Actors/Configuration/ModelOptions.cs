@@ -11,6 +11,4 @@ public sealed record ModelOptions
     /// </summary>
     public ulong MaxPriceMicro { get; init; } = 50_000_000;
 
-    /// <summary>The probability, from 0 to 1, that a completed chat request triggers a spot check of its seller. The default is 0.</summary>
-    public double CheckRate { get; init; }
 }

@@ -29,11 +29,6 @@ public static class ActorKeys
     /// </summary>
     public sealed class ChannelWatch;
 
-    /// <summary>
-    /// The actor that moves a payment channel to another chain, by closing the channel and opening a new one there (<c>TransferCommands</c>).
-    /// </summary>
-    public sealed class Transfers;
-
     /// <summary>The actor that sends tokens from this peer's wallet (<c>TokenTransferCommands</c>).</summary>
     public sealed class TokenTransfers;
 

@@ -3,7 +3,6 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Inference.Buying;
-using Hyperspace.Actors.Inference.Checks;
 using Hyperspace.Actors.Inference.Sales;
 using Hyperspace.Actors.Inference.Selling;
 using Hyperspace.Actors.Tools;
@@ -30,7 +29,7 @@ internal static class InferenceExtensions
                 s.GetService<IHttpTrafficLog>()
             ))
             .AddSingleton<InferenceService>()
-            .AddCheckedInference<InferenceService>();
+            .AddSingleton<IInference>(s => s.GetRequiredService<InferenceService>());
 
     /// <summary>Registers the actor <see cref="ActorKeys.Models"/>, and serves the RPC method <c>model.request</c>. Register the tools first.</summary>
     public static AkkaConfigurationBuilder WithInference(this AkkaConfigurationBuilder builder) =>

@@ -17,40 +17,20 @@ namespace Hyperspace.Actors.Micropayments;
 /// <summary>Extension methods that add the supporting actors for on-chain channels to a peer.</summary>
 public static class OnChainExtensions
 {
-    private static readonly TimeSpan TransferInterval = TimeSpan.FromSeconds(5);
-
     /// <summary>
-    /// Registers <see cref="ActorKeys.Transfers"/> and <see cref="ActorKeys.ChannelWatch"/>. Call this method after registering the channels. Requires the
+    /// Registers <see cref="ActorKeys.ChannelWatch"/>. Call this method after registering the channels. Requires the
     /// <see cref="IChains"/>, <see cref="PeerIdentity"/> and <see cref="TimeProvider"/> services.
     /// </summary>
     public static AkkaConfigurationBuilder WithChannelsOnChain(this AkkaConfigurationBuilder builder, PeerOptions options) =>
-        builder.WithChannelsOnChain(new ChannelClaimPolicy { SettleThresholdMicro = options.SettleChannelAtMicro }, TransferInterval);
+        builder.WithChannelsOnChain(new ChannelClaimPolicy { SettleThresholdMicro = options.SettleChannelAtMicro });
 
-    /// <summary>
-    /// Registers the supporting actors for on-chain channels. This overload takes a custom policy for watching channels and a custom polling interval for
-    /// cross-chain transfers.
-    /// </summary>
-    internal static AkkaConfigurationBuilder WithChannelsOnChain(this AkkaConfigurationBuilder builder, ChannelClaimPolicy watch, TimeSpan transferInterval)
+    /// <summary>Registers the supporting actors for on-chain channels, with a custom policy for watching channels.</summary>
+    internal static AkkaConfigurationBuilder WithChannelsOnChain(this AkkaConfigurationBuilder builder, ChannelClaimPolicy watch)
     {
         builder
             .WithJournalFormat("hyperspace-bridge", SerializerIds.Bridge, TransferJournal.Format)
-            .WithLocalSingleton<ActorKeys.Transfers>(Primitive.Payments, "channel-transfers", (system, registry, resolver) =>
-                Supervision.RestartAfterStop(
-                    system,
-                    ActorProps.Create(() =>
-                        new TransferActor(
-                            registry,
-                            resolver.GetService<IChains>(),
-                            resolver.GetService<PeerIdentity>().Wallet.Address,
-                            transferInterval,
-                            resolver.GetService<TimeProvider>()
-                        )
-                    ),
-                    "transfers",
-                    JournalRefusals.Payments
-                )
-            );
-        return builder.WithLocalSingleton<ActorKeys.ChannelWatch>(Primitive.Payments, "channel-watch", (_, registry, resolver) =>
+            ;
+return builder.WithLocalSingleton<ActorKeys.ChannelWatch>(Primitive.Payments, "channel-watch", (_, registry, resolver) =>
         {
             var identity = resolver.GetService<PeerIdentity>();
             var escrows = Escrows.Get(resolver);

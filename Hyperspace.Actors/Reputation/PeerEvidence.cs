@@ -80,9 +80,6 @@ internal sealed record PeerEvidence
     /// <summary>How well this remote peer's published outcomes agree with what other authors have published.</summary>
     public Tally Consensus => Replays.GetValueOrDefault(ReplaySources.Consensus);
 
-    /// <summary>The numbers of the remote peer's models that passed and failed their latest spot check.</summary>
-    public Tally ModelChecks => Replays.Where(r => ReplaySources.IsModel(r.Key)).Aggregate(default(Tally), (sum, r) => sum + r.Value);
-
     /// <summary>Records how often the peer's reports agreed and disagreed with local observations in one named check. Returns the updated evidence.</summary>
     public PeerEvidence WithReplay(string source, Tally tally, DateTimeOffset at)
     {

@@ -27,12 +27,6 @@ internal static class ProviderReputation
         var sum = calls + rated + (state.GetAssignedWeight(peerId) > 0 ? new Tally(replays.For, 0) : replays);
         var reputation = (sum.For + 1) / (sum.Count + 2);
 
-        // A seller of the wrong model completes its calls, so no number of successes may lift it above an unknown peer.
-        if (state.GetEvidence(peerId).ModelChecks.Against > 0)
-        {
-            return (reputation * MinReputationFilter.Unknown, true);
-        }
-
         // Exactly 0.5 is reserved for unknown peers.
         return (sum.Count > 0 && reputation == MinReputationFilter.Unknown ? Math.BitDecrement(reputation) : reputation, sum.Against > 0);
     }

@@ -83,7 +83,6 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         Command<ReputationCommands.Predicted>(predicted =>
             PersistUpdate(_state.Decide(predicted with { Added = [.. predicted.Added.Take(MaxReplays)] }, _time.GetUtcNow()))
         );
-        Command<ReputationCommands.ModelChecked>(check => PersistUpdate(_state.Decide(check, _time.GetUtcNow())));
         Command<ReplayDue>(due => ApplyReplay(due.Source));
         Command<ReputationCommands.CallCompleted>(OnCalled);
         Command<FlushCalls>(_ => PersistCalls(ActorRefs.Nobody, () => { }));

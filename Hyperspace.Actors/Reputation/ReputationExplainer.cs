@@ -72,12 +72,6 @@ internal static class ReputationExplainer
             reasons.Add(CreateReason("ratings", ratings, DescribeRaters(record, state.Self)));
         }
 
-        if (record.ModelChecks is { Count: > 0 } checks)
-        {
-            var text = $"{checks.For:0} of the peer's models passed their latest spot check, and {checks.Against:0} failed. A failure halves the reputation.";
-            reasons.Add(CreateReason("models", checks, text));
-        }
-
         if (state.GetAssignedWeight(peerId) is null && record.LieDetectedAt is { } caught)
         {
             reasons.Add(

@@ -111,10 +111,6 @@ internal sealed class ReputationState
         return Decide(new ReputationCommands.Replayed(source, [.. sums]), now);
     }
 
-    /// <summary>Returns the event that records a spot check, or null if the result equals the previous result.</summary>
-    public ReplaysUpdated? Decide(ReputationCommands.ModelChecked check, DateTimeOffset now) =>
-        Decide(new ReputationCommands.Replayed(ReplaySources.Model(check.Model), [new Replay(check.PeerId, check.Passed ? 1 : 0, check.Passed ? 0 : 1)]), now);
-
     /// <summary>
     /// Returns the event that records a finished call, or null if this peer called itself. The event includes the call's receipt only if the receipt matches
     /// the payment's parties, amount and time.

@@ -62,21 +62,6 @@ public sealed record MicropaymentsChannelList : IRequest<IReadOnlyList<Channel>>
 public sealed record MicropaymentsChannelGet([MaxLength(66)] string ChannelId) : IRequest<Channel>;
 
 /// <summary>
-/// Moves a payment channel to another chain. Closes the channel, then opens a new channel to the same payee on the target chain. The new deposit equals the
-/// unspent deposit of the closed channel. This peer's wallet must already hold that amount on the target chain. If this peer restarts, the transfer resumes
-/// automatically.
-/// </summary>
-/// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
-/// <param name="ToChain">The EIP-155 ID of the target chain, which must be configured.</param>
-[Method("micropayments.channel.transfer", Allow.Owner, ResultText.Trusted)]
-public sealed record MicropaymentsChannelTransfer([MaxLength(66)] string ChannelId, [Range(1, int.MaxValue)] int ToChain) : IRequest<ChannelTransfer>;
-
-/// <summary>Returns the status of a transfer started by micropayments.channel.transfer.</summary>
-/// <param name="ChannelId">The ID of the original channel (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
-[Method("micropayments.channel.transferred", Allow.Owner, ResultText.Trusted), Repeatable]
-public sealed record MicropaymentsChannelTransferred([MaxLength(66)] string ChannelId) : IRequest<ChannelTransfer>;
-
-/// <summary>
 /// Sends an HTTP request. If the server responds with 402 Payment Required, pays from the session's budget. On-chain payments require a configured chain, and
 /// use the Machine Payments Protocol (MPP) method "evm/charge" or the x402 v2 scheme "exact". Card payments require a configured card, and use the MPP method
 /// "stripe/charge". Redirects are not followed.
@@ -199,16 +184,6 @@ public sealed record Channel(
 /// <param name="Outcome">The outcome: "accepted" or "unknown". If the outcome is unknown, retry with the same requestId.</param>
 /// <param name="Cost">The amount paid.</param>
 public sealed record ChannelPayment(string ChannelId, string RequestId, string Outcome, decimal Cost);
-
-/// <summary>The status of a channel transfer between chains.</summary>
-/// <param name="ChannelId">The ID of the original channel, which the transfer closes.</param>
-/// <param name="FromChain">The EIP-155 ID of the source chain.</param>
-/// <param name="ToChain">The EIP-155 ID of the target chain.</param>
-/// <param name="Step">The current step of the transfer: "closing", "opening", "done" or "failed".</param>
-/// <param name="Moved">The amount refunded from the original channel and deposited in the new channel.</param>
-/// <param name="NewChannelId">The ID of the new channel, or null until it is open.</param>
-/// <param name="Error">The reason that the transfer failed or is delayed. After a failure, any refunded amount remains in the wallet.</param>
-public sealed record ChannelTransfer(string ChannelId, ulong FromChain, ulong ToChain, string Step, decimal Moved, string? NewChannelId, string? Error);
 
 /// <summary>An HTTP response and the payment made for it.</summary>
 /// <param name="Status">The HTTP status code.</param>

@@ -33,7 +33,6 @@ public static class ReplaySources
     public const string Matrix = "matrix";
 
     private const string TaskTypePrefix = "task:";
-    private const string ModelPrefix = "model:";
     private const string PredictionsPrefix = "foretold:";
 
     /// <summary>
@@ -56,11 +55,6 @@ public static class ReplaySources
     /// <summary>Returns whether a name refers to a reputation check that scores a peer's predictions (see <see cref="Predictions"/>).</summary>
     public static bool IsPredictions(string source) => source.StartsWith(PredictionsPrefix, StringComparison.Ordinal);
 
-    /// <summary>Returns the name under which the latest spot check of a seller's model is stored.</summary>
-    public static string Model(string model) => ModelPrefix + model;
-
-    /// <summary>Returns whether the name of a reputation check was created by the <see cref="Model"/> method.</summary>
-    public static bool IsModel(string source) => source.StartsWith(ModelPrefix, StringComparison.Ordinal);
 }
 
 /// <summary>Commands for the actor that tracks peer reputation.</summary>
@@ -78,12 +72,6 @@ public static class ReputationCommands
     /// <param name="Source">The source name: <see cref="ReplaySources.Matrix"/> or a result of <see cref="ReplaySources.TaskType"/>.</param>
     /// <param name="Added">The counts to add, with one entry per author.</param>
     public sealed record Predicted(string Source, IReadOnlyList<Replay> Added);
-
-    /// <summary>Reports a conclusive spot check, which replaces the previous check of that seller's model. No reply is sent.</summary>
-    /// <param name="PeerId">The seller's peer ID.</param>
-    /// <param name="Model">The model's name.</param>
-    /// <param name="Passed">Whether the seller's model matched the trusted reference.</param>
-    public sealed record ModelChecked(string PeerId, string Model, bool Passed);
 
     /// <summary>
     /// Reports that this peer's call to a provider has ended. If the call was paid and has a receipt, this peer occasionally publishes a rating of the

@@ -11,7 +11,6 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Inference.Sales;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Tools.Sales;
-using Hyperspace.Actors.Upgrade;
 using Hyperspace.Client;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
@@ -142,11 +141,6 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
                 DataVersionCheck.ThrowIfUnusable(options.DataDirectory);
                 new DataIntegrity(options.DataDirectory, PeerStores.All).Repair(usesPostgres: options.Database is not null);
-                if (DataState.Read(options.DataDirectory)?.Version == DataVersion.Upgradable)
-                {
-                    new DataUpgrade(options, RealTime.Clock).Run();
-                }
-
                 database = await PeerDatabase.OpenAsync(options, OnFollower, Warn, cancellationToken);
                 await standby.CancelAsync();
                 if (options.Database?.Cluster is not null)

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Actors.Records;
@@ -145,12 +146,30 @@ public sealed class DamagedFileTests : VirtualTimeTest
         await peer.StopAsync();
         File.Delete(PathOf(peer, DataState.FileName));
 
-        await SettingsUpgrade.RunAsync(peer.DataDirectory, default);
         await peer.StartAsync();
         Assert.Single(await peer.CallAsync(new Hyperspace.Client.Api.CircleList()));
     }
 
-    private static string PathOf(TestPeer peer, string name) => Path.Combine(peer.DataDirectory, name);
+    [Theory]
+[InlineData(null, "earlier development version")]
+[InlineData(DataVersion.Current - 1, "earlier development version")]
+[InlineData(DataVersion.Current + 1, "newer version")]
+public async Task Data_of_another_version_is_refused_unchanged(int? version, string reason)
+{
+var peer = await Network.StartAsync("peer");
+await peer.StopAsync();
+File.Delete(PathOf(peer, DataState.FileName));
+File.Delete(PathOf(peer, "records.db"));
+if (version is { } stored) { new DataState(stored, []).Write(peer.DataDirectory); }
+
+var before = ReadFiles();
+Assert.Contains(reason, (await Assert.ThrowsAsync<CommandException>(peer.StartAsync)).Message, StringComparison.Ordinal);
+Assert.Equal(before, ReadFiles());
+
+Dictionary<string, byte[]> ReadFiles() => Directory.GetFiles(peer.DataDirectory).ToDictionary(path => path, File.ReadAllBytes);
+}
+
+private static string PathOf(TestPeer peer, string name) => Path.Combine(peer.DataDirectory, name);
 
     private static string Diagnose(TestPeer peer) =>
         string.Concat(DirectoryFindings.CheckDatabases(peer.DataDirectory, PeerStores.All, isStopped: true).Select(finding => finding.Problem));

@@ -84,7 +84,7 @@ public partial class ArchitectureTests
     // Lowest layer first. A folder may use only the folders before it. Files in a project's root wire the folders together and may use all of them.
     private static readonly Dictionary<string, string[]> Layers = new()
     {
-        ["Hyperspace.Actors"] = [.. Infrastructure, .. PrimitiveDependencies.Keys, "Upgrade"],
+        ["Hyperspace.Actors"] = [.. Infrastructure, .. PrimitiveDependencies.Keys],
         ["Hyperspace.Host"] = ["Common", "Api", "Endpoints", "Process", "Cli"],
     };
 

@@ -11,7 +11,7 @@ internal interface ITransferEvent
     ChannelId ChannelId { get; }
 }
 
-/// <summary>The persisted events of <see cref="TransferState"/>.</summary>
+/// <summary>Events that are no longer written. The ledger still reads them from existing journals, and a cluster's database requires their format.</summary>
 internal static class TransferEvents
 {
     /// <summary>A transfer was requested. No step has run yet.</summary>

@@ -69,7 +69,6 @@ internal static class ApiMethods
                 services.GetRequiredService<ApiSearch>(),
                 skills
             ),
-            .. ModelCheckMethods.All(services),
             .. ReputationMethods.All(actors),
             .. MemoryMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
             .. ActivatorUtilities

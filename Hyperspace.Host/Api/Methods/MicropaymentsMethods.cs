@@ -19,9 +19,6 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
     private static readonly TimeSpan OnChainTimeout = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan PaymentTimeout = TimeSpan.FromSeconds(60);
 
-    // Starting a transfer queries the wallet's balance on a chain.
-    private static readonly TimeSpan BeginTransferTimeout = TimeSpan.FromSeconds(60);
-
     // A channel id's key never changes, so it is safe to cache.
     private readonly ConcurrentDictionary<string, (ChannelKey Key, Currency Currency)> _keyCache = new(StringComparer.Ordinal);
 
@@ -55,23 +52,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
                     return ApiResults.From(receiving);
                 }
             ),
-            ApiMethod.Create(
-                async (Dto.MicropaymentsChannelTransfer request, CancellationToken ct) =>
-                    ToApi(
-                        await actors.AskAsync<ActorKeys.Transfers, ChannelTransferView>(
-                            new TransferCommands.Begin(new(request.ChannelId), (ulong)request.ToChain),
-                            BeginTransferTimeout,
-                            ct
-                        )
-                    )
-            ),
-            ApiMethod.Create(
-                async (Dto.MicropaymentsChannelTransferred request, CancellationToken ct) =>
-                    ToApi(
-                        await actors.AskAsync<ActorKeys.Transfers, ChannelTransferView>(new TransferCommands.Get(new(request.ChannelId)), cancellationToken: ct)
-                    )
-            ),
-        ];
+            ];
 
     private async Task<Dto.Channel> OpenAsync(Dto.MicropaymentsChannelOpen request, CancellationToken cancellationToken)
     {
@@ -202,14 +183,4 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
             new Refusal(ErrorCodes.ChannelNotFound, "Channel not found. Call micropayments.channel.list to list this peer's channels.")
         );
 
-    private static Dto.ChannelTransfer ToApi(ChannelTransferView view) =>
-        new(
-            view.ChannelId.Value,
-            view.FromChainId,
-            view.ToChainId,
-            ApiResults.FormatEnum(view.Step),
-            view.Moved.ToDecimal(),
-            view.NewChannelId?.Value,
-            view.Error
-        );
 }

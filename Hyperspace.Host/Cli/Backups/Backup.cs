@@ -4,7 +4,6 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Upgrade;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p;
@@ -13,7 +12,7 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Host.Cli.Backups;
 
 /// <summary>The manifest of a backup archive, which identifies the peer and the time of the backup.</summary>
-/// <param name="Version">The <see cref="DataVersion"/>, or 1 for a directory that stores none.</param>
+/// <param name="Version">The <see cref="DataVersion"/>.</param>
 /// <param name="PeerId">The ID of the peer that was backed up.</param>
 /// <param name="CreatedAt">The time at which the backup started.</param>
 internal sealed record BackupManifest(int Version, string PeerId, DateTimeOffset CreatedAt)
@@ -32,7 +31,6 @@ internal static class Backup
     private const string ManifestName = "backup.json";
     private const string SnapshotFolderPrefix = ".backup-";
     private static readonly IReadOnlyList<DataFile> Files = PeerStores.All.GetFiles(DataFileUses.Backup);
-    private static readonly IReadOnlyList<DataFile> FilesOfAnyVersion = [.. OldDirectory.Files.UnionBy(Files, file => file.Name)];
 
     /// <summary>Writes a backup of a data directory. The peer may be running.</summary>
     /// <param name="dataDirectory">The data directory to back up.</param>
@@ -52,8 +50,8 @@ internal static class Backup
             throw new CommandException($"No peer found in {dataDirectory}. Specify the peer's data directory with --data.");
         }
 
-        var version = DataVersionCheck.IsOld(dataDirectory) ? 1 : OldDirectory.GetVersion(dataDirectory);
-        var manifest = new BackupManifest(version, GetPeerId(dataDirectory), RealTime.Clock.GetUtcNow());
+        DataVersionCheck.ThrowIfUnusable(dataDirectory);
+var manifest = new BackupManifest(DataVersion.Current, GetPeerId(dataDirectory), RealTime.Clock.GetUtcNow());
         DeleteAbandonedSnapshots(dataDirectory);
         var snapshotFolder = Directory.CreateDirectory(Path.Combine(dataDirectory, $"{SnapshotFolderPrefix}{Guid.NewGuid():N}"));
         try
@@ -64,7 +62,7 @@ internal static class Backup
                 await JsonSerializer.SerializeAsync(entry, manifest, JsonSerializerOptions.Web, cancellationToken);
             }
 
-            foreach (var (name, isSqlite) in ListExistingFiles(dataDirectory, version == DataVersion.Current ? Files : FilesOfAnyVersion))
+            foreach (var (name, isSqlite) in ListExistingFiles(dataDirectory, Files))
             {
                 var file = new FileInfo(Path.Combine(dataDirectory, name));
                 onProgress(name, file.Length);
@@ -108,7 +106,7 @@ internal static class Backup
                 return repaired;
             }
 
-            using var target = new RestoreDirectory(dataDirectory, [.. FilesOfAnyVersion.Select(file => file.Name)]);
+            using var target = new RestoreDirectory(dataDirectory, [.. Files.Select(file => file.Name)]);
             await using var zip = await ZipArchive.CreateAsync(archive, ZipArchiveMode.Read, leaveOpen: true, null, cancellationToken);
             var manifest = await ReadManifestAsync(zip, cancellationToken);
             foreach (var entry in zip.Entries.Where(entry => IsAllowedEntry(entry.FullName)))
@@ -122,7 +120,7 @@ internal static class Backup
                 throw new CommandException("The keys in the backup do not match the peer ID in the backup's manifest. Use another backup.");
             }
 
-            _ = DataVersionCheck.IsOld(target.StagingFolder, "The backup");
+            DataVersionCheck.ThrowIfUnusable(target.StagingFolder, "The backup");
             target.Commit();
             return manifest;
         }
@@ -181,7 +179,7 @@ internal static class Backup
 
     // Prevents path traversal: a folder's file is only ever extracted directly into that folder.
     private static bool IsAllowedEntry(string name) =>
-        FilesOfAnyVersion.Any(declared =>
+        Files.Any(declared =>
             declared.Kind == DataFileKind.Folder
                 ? Path.GetFileName(name) is { Length: > 0 } file && name == $"{declared.Name}/{file}" && !name.Contains('\\')
                 : name == declared.Name
@@ -194,7 +192,7 @@ internal static class Backup
         );
         return await JsonSerializer.DeserializeAsync<BackupManifest>(entry, JsonSerializerOptions.Web, cancellationToken) switch
         {
-            { Version: > DataVersion.Current } newer => throw new CommandException(DataVersion.Validate(newer.Version, "The backup")!),
+            { Version: not DataVersion.Current } other => throw new CommandException(DataVersion.Validate(other.Version, "The backup")!),
             { Version: > 0, PeerId: not null } manifest => manifest,
             _ => throw new InvalidDataException($"{ManifestName} is corrupt."),
         };

@@ -79,7 +79,6 @@ internal static class BackupCommands
             {
                 await using var archive = source == Pipe ? await BufferStandardInputAsync(cli.Token) : File.OpenRead(source);
                 var manifest = await Backup.RestoreAsync(archive, data, ReportProgress, cli.Token);
-                await SettingsUpgrade.RunAsync(data, cli.Token);
                 await cli.ReportAsync(
                     new Archive(manifest.PeerId, manifest.CreatedAt, source),
                     manifest.ReplacedJournals.Count > 0

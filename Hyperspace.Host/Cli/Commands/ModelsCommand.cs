@@ -21,9 +21,6 @@ internal static class ModelsCommand
                 (cli, r) => cli.ShowAsync(r, catalog => PrintCatalog(cli, catalog))
             ),
             new ApiCommand<ModelsRemove>("remove", "Stop selling a model.").Shows(model => $"Stopped selling {model.Name}."),
-            new ApiCommand<ModelsCheck>("check", "Compare a model's sellers with a trusted seller, using paid requests.")
-                .With(r => r.Seller, r => r.Reference)
-                .Shows(checks => checks.ToList().ForEach(Print.Fields), checks => checks.Any(check => check.Verdict == "failed")),
         };
 
     /// <summary>Returns the shell commands that point OpenAI and Anthropic clients at the peer.</summary>

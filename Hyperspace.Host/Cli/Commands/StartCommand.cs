@@ -44,7 +44,6 @@ internal static class StartCommand
         return command.Runs(async cli =>
         {
             BackgroundPeer.DetachFromTerminal();
-            await SettingsUpgrade.RunAsync(cli.Data, cli.Token);
             var settings = Settings.For(cli.Parsed, cli.Get(autostart));
             var (peerOptions, port) = BackgroundPeer.ReadWithFreePorts(settings);
             settings.SaveLimits();

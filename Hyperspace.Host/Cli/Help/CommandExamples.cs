@@ -60,7 +60,6 @@ internal static class CommandExamples
         "models sell --backend http://127.0.0.1:11434 --model qwen3:8b --price-in 0.1 --price-out 0.4",
         "models sell --backend http://10.0.0.7:8000 --backend-key-env VLLM_API_KEY --audience team",
         "models remove qwen3:8b",
-        "models check qwen3:8b",
         "token create assistant --circle team --expires 30d",
         "token create editor --scope models --limit 2",
         "token revoke editor",

@@ -20,8 +20,8 @@ internal sealed class ConfigurationFile
     /// <summary>The name of the file in the data directory.</summary>
     public const string Name = HostFiles.Configuration;
 
-    /// <summary>A setting of commit 0b5bf91a that <c>hyperspace practice</c> replaced. It is ignored, so that an upgraded peer starts.</summary>
-    public const string RemovedSetting = "reflector";
+    // These settings no longer exist. They are ignored, so that a peer that saved them still starts.
+private static readonly string[] RemovedSettings = ["reflector", "model-checks", "HYPERSPACE_MODEL_CHECKS"];
 
     private const int MaxLength = 1_000_000;
     private const int MaxLockAttempts = 500;
@@ -51,7 +51,7 @@ internal sealed class ConfigurationFile
 
         var values =
             Parse(text ?? "{}", Name) as JsonObject ?? throw CommandException.Usage($"{FilePath}: expected a JSON object, such as {{\"profile\": \"light\"}}.");
-        var names = values.Select(value => value.Key).Except(PeerSettings.All.Select(setting => setting.Variable).Append(RemovedSetting));
+        var names = values.Select(value => value.Key).Except(PeerSettings.All.Select(setting => setting.Variable).Concat(RemovedSettings));
         if (NameSuggestions.Validate(names, [.. PeerSettings.All.Select(setting => setting.Name)], "setting") is { } unknown)
         {
             throw CommandException.Usage($"{FilePath}: {unknown}");
@@ -85,12 +85,6 @@ internal sealed class ConfigurationFile
     public static void Update(string dataDirectory, Action<ConfigurationFile>? change = null)
     {
         DataVersionCheck.ThrowIfUnusable(dataDirectory);
-        UpdateAnyVersion(dataDirectory, change);
-    }
-
-    /// <summary>Changes the file like <see cref="Update"/>, even if the directory awaits its upgrade.</summary>
-    public static void UpdateAnyVersion(string dataDirectory, Action<ConfigurationFile>? change)
-    {
         var file = new ConfigurationFile(dataDirectory);
         var before = file._editor.Text;
         change?.Invoke(file);

@@ -188,7 +188,6 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
 
     private async Task StartAsync(UserService? service)
     {
-        await SettingsUpgrade.RunAsync(data, cancellationToken);
         var settings = Settings.For(parsed);
         settings.Warnings.ForEach(Terminal.Error.WriteLine);
         var isServiceNew =

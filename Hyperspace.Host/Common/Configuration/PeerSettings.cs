@@ -338,14 +338,6 @@ internal static class PeerSettings
             shared: o => o.Models.MaxPriceMicro
         ),
         Define(
-            "model-checks",
-            Fraction,
-            "0",
-            "The fraction of chat requests, from 0 to 1, after which the seller's model is compared with a trusted seller's. Checks are paid",
-            (o, v) => o with { Models = o.Models with { CheckRate = v } },
-            shared: o => o.Models.CheckRate
-        ),
-        Define(
             "planner",
             ChatModel,
             "",

@@ -133,29 +133,6 @@ public sealed class SettingsPersistenceTests : IDisposable
     }
 
     [Fact]
-    public async Task Upgrade_moves_every_saved_option_into_the_file()
-    {
-        WriteLegacyFiles(GetArguments(setting => setting == PeerSettings.Network ? null : Strict(setting)), "off");
-        await RestoreAsync();
-        Assert.Contains("hyperspace start", Assert.Throws<CommandException>(() => Resolve()).Message, StringComparison.Ordinal);
-        await SettingsUpgrade.RunAsync(Other, default);
-        AssertStrict(Resolve(data: Other), PeerSettings.All);
-        await SettingsUpgrade.RunAsync(Data, default);
-        Start();
-        AssertStrict(Resolve(), PeerSettings.All);
-        Assert.Equal("api.sock", new FileInfo(Path.Combine(Data, "hooks.sock")).LinkTarget);
-    }
-
-    [Fact]
-    public async Task Upgrade_keeps_the_stricter_of_two_old_values()
-    {
-        WriteLegacyFiles(["--share", "public", "--no-port-mapping", "--daily-limit", "0.1", "--reflector", "mesh=auto"], "off");
-        File.WriteAllText(Config, """{"share": "none", "daily-limit": 50, "network": "public"}""");
-        await SettingsUpgrade.RunAsync(Data, default);
-        AssertStrict(Start(), "share daily-limit network no-port-mapping".Split(' ').Select(PeerSettings.Get));
-    }
-
-    [Fact]
     public void Cluster_process_receives_every_limit_by_import_and_every_shared_setting_from_the_leader()
     {
         var leader = Start(Strict).Read().Options;
@@ -275,7 +252,6 @@ public sealed class SettingsPersistenceTests : IDisposable
             "pay-max-unsettled" or "pay-settle-at" => ("0.000001", "99"),
             "deposit-idle" or "max-withdraw-delay" => ("90s", "30d"),
             "retention" or "ledger-retention" => ("7d", "unlimited"),
-            "model-checks" => ("0", "0.5"),
             "chains" or "wallet-password-file" => (Chains, CopyChains()),
             "planner" or "embedder" => ("ollama=http://127.0.0.1:1,model=a", "mesh=a"),
             "matrix" => ("local", "peers"),
@@ -319,13 +295,6 @@ public sealed class SettingsPersistenceTests : IDisposable
         IdentityStore.LoadOrCreate(Data, TimeProvider.System);
         settings.SaveAll();
         return settings;
-    }
-
-    private void WriteLegacyFiles(string[] arguments, string mode)
-    {
-        IdentityStore.LoadOrCreate(Data, TimeProvider.System);
-        File.WriteAllText(Path.Combine(Data, "start-options"), JsonSerializer.Serialize(arguments));
-        File.WriteAllText(Path.Combine(Data, "network-mode"), mode + "\n");
     }
 
     private async Task RestoreAsync()

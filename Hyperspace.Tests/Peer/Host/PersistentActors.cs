@@ -33,9 +33,7 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
 
     // The worker for this task type is offline, so the task waits.
     private static readonly TaskRequest Task = new("\"something\"", "waiting", null, null, null, TimeSpan.FromHours(1));
-    private static readonly string Mover = ChannelPair.Payee.PeerId.ToString();
     private readonly Micropayments.Charge.Payer _buyer = new();
-    private ChannelId _moving;
     private PayeeChannelCommands.Open _earning = null!;
 
     private string Payee => payee.PeerId.ToString();
@@ -54,7 +52,6 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
             ["a followed task type"] = n => AskAsync<ActorKeys.Learning>(new TrajectoryCommands.Follow($"task-{n}")),
             ["an insight"] = n => AskAsync<ActorKeys.Learning>(new TrajectoryCommands.Reflect("insights", null, [$"Insight number {n} is this one."])),
             ["a context"] = _ => AskAsync<ActorKeys.Learning>(new TrajectoryCommands.GetContext("contexts", null, 3)),
-            ["a transfer"] = _ => AskAsync<ActorKeys.Transfers>(new TransferCommands.Begin(_moving, options.Chains[1].ChainId)),
             ["a token transfer"] = n =>
                 AskAsync<ActorKeys.TokenTransfers>(
                     new TokenTransferActor.Prepared(new(new($"send-{n}", 1, "0x01", (ulong)n), "0x02", Currency.Usdc, "0x03", 0, 0), null, IsManual: true)
@@ -84,7 +81,6 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
     /// <summary>Opens the outgoing channels as if the payees had accepted them, and opens one incoming channel.</summary>
     public async Task PrepareAsync()
     {
-        _moving = await OpenAsync(Mover, ChannelPair.Payee);
         await OpenAsync(Payee, payee);
 
         var own = AcceptedPaymentTerms.GetAllTerms(identity, options)[^1];

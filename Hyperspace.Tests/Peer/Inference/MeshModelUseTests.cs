@@ -8,38 +8,6 @@ namespace Hyperspace.Tests.Inference;
 /// <summary>Tests the peer's own uses of mesh models.</summary>
 public sealed class MeshModelUseTests : RealTimeTest
 {
-    [ThoroughFact]
-    public async Task Same_file_on_another_server_passes_and_another_model_fails_and_lowers_the_reputation()
-    {
-        var model = new TinyModel("tiny", "Hello") { Seed = 1 };
-        using var reference = await RealModelServer.StartAsync(BackendKind.LlamaCpp, model);
-        using var honest = await RealModelServer.StartAsync(BackendKind.Ollama, model);
-        using var other = await RealModelServer.StartAsync(BackendKind.LlamaCpp, model with { Seed = 2 });
-        var (seller, buyer) = (
-            await Network.StartAsync("seller"),
-            await Network.StartAsync("buyer", options => options with { Models = new ModelOptions { CheckRate = 1 } })
-        );
-        await Network.CreateCircleAsync([seller, buyer]);
-        var cheat = await Network.StartAsync("cheat");
-        await cheat.JoinAsync(seller);
-        await buyer.SellModelsAsync(buyer, reference.Url);
-        await seller.SellModelsAsync(buyer, honest.Url);
-        await cheat.SellModelsAsync(buyer, other.Url);
-
-        await buyer
-            .Get<IInference>()
-            .ChatAsync(TestModels.Chat("tiny", maxTokens: 1), new InferenceOptions { Seller = cheat.Id }, CancellationToken.None)
-            .ToListAsync();
-        await Eventually.TrueAsync(async () => await GetReputationAsync(cheat) < 0.5);
-
-        var checks = (await buyer.CallAsync("models.check", new { name = "tiny" })).AsArray();
-        string GetVerdict(TestPeer peer) => checks.Single(check => (string?)check!["seller"] == peer.Id)!["verdict"]!.ToString();
-        Assert.True((GetVerdict(seller), GetVerdict(cheat)) == ("passed", "failed"), checks.ToJsonString());
-        Assert.True(await GetReputationAsync(seller) > 0.5);
-
-        async Task<double> GetReputationAsync(TestPeer peer) => (double)(await buyer.CallAsync("reputation.get", new { peerId = peer.Id }))["reputation"]!;
-    }
-
     [Fact]
     public async Task Planner_sends_a_task_only_to_a_seller_in_its_audience()
     {

@@ -2,7 +2,6 @@ using System.ClientModel;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Inference.Backends;
-using Hyperspace.Actors.Inference.Checks;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Tests.Interop;
 using Hyperspace.Tests.Network;
@@ -168,20 +167,6 @@ public sealed class RealModelServerTests : RealTimeTest
         );
         Assert.True(result.ExitCode == 0 && result.Output.Contains(TinyModel.AfterTool, StringComparison.Ordinal), result.Output);
         Assert.True(File.Exists(Path.Combine(agent.Project, "done")), result.Output);
-    }
-
-    [ThoroughFact]
-    public async Task Spot_check_passes_the_same_file_on_another_server_and_fails_another_model()
-    {
-        var model = new TinyModel("m:latest", "x") { Seed = 1 };
-        var cheat = await Network.StartAsync("cheat");
-        await cheat.JoinAsync(_seller);
-        await _buyer.SellModelsAsync(_buyer, (await StartAsync(BackendKind.LlamaCpp, model)).Url);
-        await _seller.SellModelsAsync(_buyer, (await StartAsync(BackendKind.Ollama, model)).Url);
-        await cheat.SellModelsAsync(_buyer, (await StartAsync(BackendKind.LlamaCpp, model with { Seed = 2 })).Url);
-
-        var results = (await _buyer.Get<ModelChecker>().CheckAsync(model.Name, null, null, default)).Value!.ToDictionary(result => result.Seller);
-        Assert.True((results[_seller.Id].Verdict, results[cheat.Id].Verdict) == (CheckVerdict.Passed, CheckVerdict.Failed), string.Join('\n', results.Values));
     }
 
     private async Task<RealModelServer> StartAsync(BackendKind kind, params TinyModel[] models)

@@ -92,7 +92,6 @@ public class LogLineFormatterTests
                         "Hyperspace.Actors.Persistence",
                         "Hyperspace.Actors.Retention",
                         "Hyperspace.Actors.Telemetry",
-                        "Hyperspace.Actors.Upgrade",
                     ]
             )
         );

@@ -64,7 +64,7 @@ internal sealed class EscrowPeer(LocalChain chain) : IAsyncDisposable
                 builder
                     .WithChains(new ChainPollingOptions { PollInterval = Poll, ResendInterval = 4 * Poll })
                     .WithMicropayments()
-                    .WithChannelsOnChain(policy, Poll),
+                    .WithChannelsOnChain(policy),
             services =>
                 services
                     .AddSingleton(peer.Identity)

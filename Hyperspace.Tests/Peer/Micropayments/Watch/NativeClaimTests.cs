@@ -109,7 +109,7 @@ public sealed class NativeClaimTests
                     builder
                         .WithChains(new ChainPollingOptions { PollInterval = TimeSpan.FromMilliseconds(50) })
                         .WithMicropayments()
-                        .WithChannelsOnChain(FastPolicy, TimeSpan.FromMilliseconds(50)),
+                        .WithChannelsOnChain(FastPolicy),
                 services => services.AddSingleton(identity).AddSingleton(new LoopbackNetwork().Join(identity.PeerId)).AddChains(),
                 options => options with { Chains = [chain.Options] }
             );
