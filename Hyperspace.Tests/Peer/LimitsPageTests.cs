@@ -1,29 +1,25 @@
+using System.Xml.Linq;
 using System.Globalization;
 using System.Reflection;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Tools.Common;
-using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Tests;
 
-/// <summary>Checks that docs/limits.md matches the <c>…Limits</c> classes.</summary>
+/// <summary>Generates docs/limits.md from the doc comments of the <c>…Limits</c> classes.</summary>
 public partial class LimitsPageTests
 {
     [Fact]
-    public void Limits_page_lists_every_limit_with_its_value()
-    {
-        var listed = File.ReadAllLines(Path.Combine(Repository.Root, "docs", "limits.md"))
-            .Where(line => line.StartsWith("| `", StringComparison.Ordinal))
-            .Select(line => string.Join('|', line.Split('|')[1..3]));
-        var held =
-            from type in new[] { typeof(ToolLimits), typeof(ApiLimits), typeof(PeerId) }.SelectMany(part => part.Assembly.GetTypes())
-            where type is { IsAbstract: true, IsSealed: true } && type.Name.EndsWith("Limits", StringComparison.Ordinal)
-            from field in type.GetFields(BindingFlags.Public | BindingFlags.Static)
-            where field.FieldType != typeof(string)
-            select $" `{type.Name}.{field.Name}` | {TextOf(field.GetValue(null)!)} ";
-        Assert.Equal(held.Order(StringComparer.Ordinal), listed.Order(StringComparer.Ordinal));
-    }
+    public void Limits_page_matches_the_doc_comments()
+{
+var path = Repository.PathOf("docs/limits.md");
+var page = File.ReadAllText(path);
+var introduction = page[..page.IndexOf("\n## ", StringComparison.Ordinal)];
+var expected = introduction + string.Concat(ProductAssemblies.Peer.Append(typeof(PeerId).Assembly).SelectMany(FormatSections));
+if (Environment.GetEnvironmentVariable("HYPERSPACE_UPDATE_DOCS") == "1") { File.WriteAllText(path, expected); }
+
+Assert.True(expected == File.ReadAllText(path), "docs/limits.md is out of date. Run: dotnet test --filter LimitsPageTests -e HYPERSPACE_UPDATE_DOCS=1");
+}
 
     [Fact]
     public void Libp2p_options_use_named_limits_instead_of_numeric_literals()
@@ -35,7 +31,37 @@ public partial class LimitsPageTests
         Assert.Empty(numbers);
     }
 
-    private static string TextOf(object value) =>
+    private static IEnumerable<string> FormatSections(Assembly assembly)
+{
+var comments = XDocument.Load(Path.ChangeExtension(assembly.Location, "xml")).Descendants("member").ToLookup(member => (string?)member.Attribute("name"));
+var classes = assembly.GetTypes().Where(type => type is { IsAbstract: true, IsSealed: true } && type.Name.EndsWith("Limits", StringComparison.Ordinal));
+foreach (var type in classes.OrderBy(type => type.FullName, StringComparer.Ordinal))
+{
+yield return $"\n## {type.Name}\n\n{GetSummary($"T:{type.FullName}")}\n\n| Limit | Value | Description |\n|---|---|---|\n";
+var fields = type.GetFields(BindingFlags.Public | BindingFlags.Static).Where(field => field.FieldType != typeof(string));
+foreach (var field in fields.OrderBy(field => field.MetadataToken))
+{
+yield return $"| `{field.Name}` | {TextOf(field.GetValue(null)!)} | {GetSummary($"F:{type.FullName}.{field.Name}")} |\n";
+}
+}
+
+string GetSummary(string id)
+{
+var summary = comments[id].Elements("summary").SingleOrDefault();
+Assert.True(summary is not null, $"{id} needs a doc comment with a summary.");
+var words = string.Concat(summary.Nodes().Select(ToMarkdown)).Split([' ', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
+return string.Join(' ', words);
+}
+}
+
+private static string ToMarkdown(XNode node) => node switch
+{
+XElement element when element.Attribute("cref") is { } target => $"`{target.Value.Split('(', '`')[0].Split('.')[^1]}`",
+XElement element => $"`{element.Value}`",
+_ => node.ToString(),
+};
+
+private static string TextOf(object value) =>
         value is TimeSpan time ? time.ToString("c", CultureInfo.InvariantCulture) : string.Create(CultureInfo.InvariantCulture, $"{value:N0}");
 
     [GeneratedRegex(@"(?:Max\w+|\w+Per(?:Second|Minute)\w*) \{ get; init; \} = \d.*")]
