@@ -8,12 +8,8 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Inference;
-using Hyperspace.Actors.Learning;
-using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Remote;
-using Hyperspace.Actors.Memory;
-using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Micropayments;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
@@ -26,7 +22,6 @@ using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Retention;
 using Hyperspace.Actors.Search;
 using Hyperspace.Actors.Sharing;
-using Hyperspace.Actors.Skills;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tasks;
 using Hyperspace.Actors.Tasks.Routing;
@@ -54,8 +49,14 @@ public static class PeerExtensions
     /// </summary>
     /// <param name="services">The host's services.</param>
     /// <param name="options">The peer's options.</param>
+    /// <param name="module">The primitives of Hyperspace.Actors.Learning.</param>
     /// <param name="getStores">A function that returns the stores of all components, or null to measure and delete nothing.</param>
-    public static IServiceCollection AddHyperspacePeer(this IServiceCollection services, PeerOptions options, Func<StoreManifest>? getStores = null)
+    public static IServiceCollection AddHyperspacePeer(
+        this IServiceCollection services,
+        PeerOptions options,
+        PeerModule module,
+        Func<StoreManifest>? getStores = null
+    )
     {
         services.TryAddSingleton<TimeProvider>(new SteadyClock(RealTime.Clock));
         services.AddSingleton(options);
@@ -71,14 +72,6 @@ public static class PeerExtensions
         services.AddSingleton<PublicTools>();
         services.AddSingleton<ToolHashes>();
         services.AddSingleton<Tools.Discovery.CachedTools>();
-        services.AddSingleton<Learning.Catalog.LessonCatalog>();
-        services.AddSingleton<Learning.Retrieval.LessonConflicts>();
-        services.AddSingleton<Learning.Catalog.LessonOutcomes>();
-        services.AddSingleton<Learning.Observations.ErrorLog>();
-        services.AddSingleton<Learning.Observations.DeliveryLog>();
-        services.AddSingleton<Learning.Retrieval.RecallSearch>();
-        services.AddSingleton<Learning.Delivery.LessonSelector>();
-        services.AddSingleton<Learning.Hooks.HookAdvisor>();
         if (options.Learning.Embedder is { } model)
         {
             services.AddSingleton(s =>
@@ -99,7 +92,7 @@ public static class PeerExtensions
         services.AddCircles();
         services.AddTrust();
         services.AddSingleton<PeerSearch>().AddSingleton<ApiSearch>();
-        RecordKind[] kinds = [ProviderIndex.Kind, TaskTypeRecords.Kind, MatrixRecords.Kind, Ratings.Kind, SettlementRecords.Kind, RingRecords.Kind];
+        RecordKind[] kinds = [ProviderIndex.Kind, MatrixRecords.Kind, Ratings.Kind, SettlementRecords.Kind, .. module.RecordKinds];
         services.AddNetwork(time =>
         {
             var gossiped = kinds.Where(kind => kind.TopicPrefix is not null);
@@ -108,8 +101,10 @@ public static class PeerExtensions
             return validators;
         });
         services.AddSharedLog();
+        module.AddServices(services);
         return services
             .AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) =>
+            {
                 builder
                     .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>(), provider.GetRequiredService<TimeProvider>())
                     .WithActors((system, _) => StoreCheck.AddAll(system, getStores(), options))
@@ -128,18 +123,11 @@ public static class PeerExtensions
                     .WithActors((system, _) => StartSearch(system, provider))
                     .WithMatrix()
                     .WithTools()
-                    .WithInference()
-                    .WithLearning()
-                    .WithSkills()
-                    .WithMemory()
-                    .WithTasks()
-                    .WithRetention()
-                    .WithBootstrap()
-                    .WithPublicExchange()
-            )
-            .AddPublicExchange(kinds)
-            .AddSingleton<SkillLibrary>()
-            .AddSingleton<SkillService>();
+                    .WithInference();
+                module.AddActors(builder);
+                builder.WithTasks().WithRetention().WithBootstrap().WithPublicExchange();
+            })
+            .AddPublicExchange(kinds);
     }
 
     private static void StartSearch(ActorSystem system, IServiceProvider services)
@@ -151,8 +139,5 @@ public static class PeerExtensions
         }
 
         vectors.BeginWork = BackgroundWork.For(system, typeof(VectorStore), services.GetRequiredService<TimeProvider>());
-
-        // The search follows the catalog from the start, so that embeddings are computed and erased without a query.
-        services.GetRequiredService<Learning.Retrieval.RecallSearch>();
     }
 }

@@ -14,6 +14,6 @@ public static class DataVersion
             > Current => $"{location} has data of a newer version of Hyperspace (format {version}; this version reads {Current}). "
                 + "No data was changed. Upgrade this installation.",
             _ => $"{location} has data of an earlier development version of Hyperspace, which this version cannot read. "
- + "No data was changed. Use the version that wrote the data, or start a new peer with another --data.",
+                + "No data was changed. Use the version that wrote the data, or start a new peer with another --data.",
         };
 }

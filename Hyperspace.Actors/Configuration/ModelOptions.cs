@@ -10,5 +10,4 @@ public sealed record ModelOptions
     /// The maximum input or output price, in micro-USDC per million tokens. A seller with a higher price is not used. The default is 50 USDC.
     /// </summary>
     public ulong MaxPriceMicro { get; init; } = 50_000_000;
-
 }

@@ -27,10 +27,8 @@ public static class OnChainExtensions
     /// <summary>Registers the supporting actors for on-chain channels, with a custom policy for watching channels.</summary>
     internal static AkkaConfigurationBuilder WithChannelsOnChain(this AkkaConfigurationBuilder builder, ChannelClaimPolicy watch)
     {
-        builder
-            .WithJournalFormat("hyperspace-bridge", SerializerIds.Bridge, TransferJournal.Format)
-            ;
-return builder.WithLocalSingleton<ActorKeys.ChannelWatch>(Primitive.Payments, "channel-watch", (_, registry, resolver) =>
+        builder.WithJournalFormat("hyperspace-bridge", SerializerIds.Bridge, TransferJournal.Format);
+        return builder.WithLocalSingleton<ActorKeys.ChannelWatch>(Primitive.Payments, "channel-watch", (_, registry, resolver) =>
         {
             var identity = resolver.GetService<PeerIdentity>();
             var escrows = Escrows.Get(resolver);

@@ -4,6 +4,7 @@ using Akka.Hosting;
 using Hyperspace.Actors;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Tools.Definitions;
@@ -213,7 +214,7 @@ internal sealed class LearnPeer : IAsyncDisposable
     {
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.Logging.AddConsole(o => o.LogToStandardErrorThreshold = LogLevel.Trace).SetMinimumLevel(LogLevel.Error);
-        builder.Services.AddHyperspacePeer(options);
+        builder.Services.AddHyperspacePeer(options, new LearningModule());
         if (SharedEmbedder.IsEnabled)
         {
             builder.Services.AddSingleton(_ => SharedEmbedder.CreateStore(options.DataDirectory)!);

@@ -97,7 +97,8 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
                     MaxRecordsPerAuthorPerMinute = int.MaxValue,
                     Experience = new ExperienceLimits { MaxStrangerBytes = long.MaxValue },
                 },
-            }
+            },
+            new LearningModule()
         );
         builder.Services.AddSingleton<IPeerDirectory>(s => new TrustingDirectory(s.GetRequiredService<PeerDirectory>()));
         var host = builder.Build();

@@ -54,7 +54,6 @@ public static class ReplaySources
 
     /// <summary>Returns whether a name refers to a reputation check that scores a peer's predictions (see <see cref="Predictions"/>).</summary>
     public static bool IsPredictions(string source) => source.StartsWith(PredictionsPrefix, StringComparison.Ordinal);
-
 }
 
 /// <summary>Commands for the actor that tracks peer reputation.</summary>

@@ -1,6 +1,5 @@
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence;
 
 namespace Hyperspace.Host.Common;
@@ -20,22 +19,25 @@ internal static class DataVersionCheck
             {
                 throw new CommandException(problem);
             }
-
-            
         }
         catch (Exception e) when (e is InvalidDataException or IOException or UnauthorizedAccessException)
         {
-            throw new CommandException(e.Message); } }
+            throw new CommandException(e.Message);
+        }
+    }
 
-private static int GetVersion(string directory)
-{
-if (DataState.Read(directory) is { } state) { return state.Version; }
+    private static int GetVersion(string directory)
+    {
+        if (DataState.Read(directory) is { } state)
+        {
+            return state.Version;
+        }
 
-// Without the version file, the record store distinguishes current data from earlier data.
-var hasData = Has("memory.db") || Has("network-mode") || Has("start-options") || (JournalAccess.HasJournalFiles(directory) && Has(IdentityStore.KeyFile));
-return hasData && !Has(RecordStore.FileName) ? 0 : DataVersion.Current;
+        // Without the version file, the record store distinguishes current data from earlier data.
+        var hasData =
+            Has("memory.db") || Has("network-mode") || Has("start-options") || (JournalAccess.HasJournalFiles(directory) && Has(IdentityStore.KeyFile));
+        return hasData && !Has("records.db") ? 0 : DataVersion.Current;
 
-bool Has(string name) => File.Exists(Path.Combine(directory, name));
-}
-
+        bool Has(string name) => File.Exists(Path.Combine(directory, name));
+    }
 }

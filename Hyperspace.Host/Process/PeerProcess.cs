@@ -9,6 +9,7 @@ using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Inference.Sales;
+using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Client;
@@ -350,7 +351,9 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         builder.WebHost.UseSockets(o => o.CreateBoundListenSocket = endpoint => endpoint is UnixDomainSocketEndPoint ? unix! : api);
         builder.WebHost.ConfigureKestrel(ConfigureLimits);
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromSeconds(15));
-        PeerLifetime.AddTo(builder.Services, services => services.AddHyperspacePeer(options, () => PeerStores.All).AddPeerHealth(options));
+        PeerLifetime.AddTo(builder.Services, services =>
+            services.AddHyperspacePeer(options, new LearningModule(), () => PeerStores.All).AddPeerHealth(options)
+        );
         builder.Services.AddSingleton<InterruptedCalls>();
         builder.Services.AddSingleton<PeerActors>().AddSingleton<OutsideText>().AddSingleton<LessonResults>().AddSingleton<UnapprovedText>();
         builder.Services.AddSingleton<NetworkMonitor>();

@@ -151,25 +151,28 @@ public sealed class DamagedFileTests : VirtualTimeTest
     }
 
     [Theory]
-[InlineData(null, "earlier development version")]
-[InlineData(DataVersion.Current - 1, "earlier development version")]
-[InlineData(DataVersion.Current + 1, "newer version")]
-public async Task Data_of_another_version_is_refused_unchanged(int? version, string reason)
-{
-var peer = await Network.StartAsync("peer");
-await peer.StopAsync();
-File.Delete(PathOf(peer, DataState.FileName));
-File.Delete(PathOf(peer, "records.db"));
-if (version is { } stored) { new DataState(stored, []).Write(peer.DataDirectory); }
+    [InlineData(null, "earlier development version")]
+    [InlineData(DataVersion.Current - 1, "earlier development version")]
+    [InlineData(DataVersion.Current + 1, "newer version")]
+    public async Task Data_of_another_version_is_refused_unchanged(int? version, string reason)
+    {
+        var peer = await Network.StartAsync("peer");
+        await peer.StopAsync();
+        File.Delete(PathOf(peer, DataState.FileName));
+        File.Delete(PathOf(peer, "records.db"));
+        if (version is { } stored)
+        {
+            new DataState(stored, []).Write(peer.DataDirectory);
+        }
 
-var before = ReadFiles();
-Assert.Contains(reason, (await Assert.ThrowsAsync<CommandException>(peer.StartAsync)).Message, StringComparison.Ordinal);
-Assert.Equal(before, ReadFiles());
+        var before = ReadFiles();
+        Assert.Contains(reason, (await Assert.ThrowsAsync<CommandException>(peer.StartAsync)).Message, StringComparison.Ordinal);
+        Assert.Equal(before, ReadFiles());
 
-Dictionary<string, byte[]> ReadFiles() => Directory.GetFiles(peer.DataDirectory).ToDictionary(path => path, File.ReadAllBytes);
-}
+        Dictionary<string, byte[]> ReadFiles() => Directory.GetFiles(peer.DataDirectory).ToDictionary(path => path, File.ReadAllBytes);
+    }
 
-private static string PathOf(TestPeer peer, string name) => Path.Combine(peer.DataDirectory, name);
+    private static string PathOf(TestPeer peer, string name) => Path.Combine(peer.DataDirectory, name);
 
     private static string Diagnose(TestPeer peer) =>
         string.Concat(DirectoryFindings.CheckDatabases(peer.DataDirectory, PeerStores.All, isStopped: true).Select(finding => finding.Problem));

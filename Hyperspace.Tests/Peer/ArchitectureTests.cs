@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Learning;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p;
@@ -31,7 +32,8 @@ public partial class ArchitectureTests
         ["Hyperspace.Libp2p"] = [],
         ["Hyperspace.Client"] = [],
         ["Hyperspace.Actors"] = ["Hyperspace.Contracts", "Hyperspace.Libp2p"],
-        ["Hyperspace.Host"] = ["Hyperspace.Actors", "Hyperspace.Client"],
+        ["Hyperspace.Actors.Learning"] = ["Hyperspace.Actors"],
+        ["Hyperspace.Host"] = ["Hyperspace.Actors", "Hyperspace.Actors.Learning", "Hyperspace.Client"],
         ["Hyperspace.Fuzz"] = ["Hyperspace.Libp2p"],
         ["Hyperspace.Tests.Support"] = ["Hyperspace.Host"],
         ["Hyperspace.Tests"] = ["Hyperspace.Tests.Support", "Hyperspace.Fuzz"],
@@ -75,7 +77,7 @@ public partial class ArchitectureTests
         ["Reputation"] = [],
         ["Memory"] = ["Guard", "Reputation"],
         ["Matrix"] = ["Guard", "Reputation"],
-        ["Learning"] = ["Guard", "Reputation"],
+        ["Learning"] = ["Guard", "Memory", "Reputation", "Skills"],
         ["Tools"] = ["Chain", "Guard", "Matrix", "Micropayments", "Reputation"],
         ["Tasks"] = ["Guard", "Reputation", "State", "Tools"],
         ["Inference"] = ["Guard", "Micropayments", "Reputation", "Tools"],
@@ -118,7 +120,7 @@ public partial class ArchitectureTests
 
     // Read from the compiled code: source text would miss relative names and count comments.
     private static readonly Lazy<HashSet<(string From, string To)>> NamespaceDependencies = new(() =>
-        [.. CompiledDependencies.Read(typeof(PeerOptions).Assembly.Location), .. CompiledDependencies.Read(typeof(PeerProcess).Assembly.Location)]
+        [.. ProductAssemblies.Peer.SelectMany(assembly => CompiledDependencies.Read(assembly.Location))]
     );
 
     [Fact]
@@ -187,8 +189,9 @@ public partial class ArchitectureTests
     public void Only_the_exchange_publishes_records_or_subscribes_to_them()
     {
         using var module = ModuleDefinition.ReadModule(typeof(PeerOptions).Assembly.Location);
+        using var learning = ModuleDefinition.ReadModule(typeof(LearningModule).Assembly.Location);
         var folders =
-            from type in module.GetTypes()
+            from type in module.GetTypes().Concat(learning.GetTypes())
             from method in type.Methods
             where method.HasBody
             from called in method.Body.Instructions.Select(instruction => instruction.Operand).OfType<MethodReference>()
@@ -241,6 +244,7 @@ public partial class ArchitectureTests
 
     [Theory]
     [InlineData(typeof(PeerOptions))]
+    [InlineData(typeof(LearningModule))]
     [InlineData(typeof(PeerProcess))]
     public void Replies_are_never_boxed(Type typeInAssembly)
     {
@@ -274,9 +278,9 @@ public partial class ArchitectureTests
     [Fact]
     public void Types_have_at_most_800_lines_over_all_their_files()
     {
+        var files = ProjectArrows.Keys.SelectMany(project => Directory.EnumerateFiles(GetProjectFolder(project), "*.cs", SearchOption.AllDirectories));
         var oversized = (
-            from project in ProjectArrows.Keys
-            from file in Directory.EnumerateFiles(GetProjectFolder(project), "*.cs", SearchOption.AllDirectories)
+            from file in files.Select(Path.GetFullPath).Distinct()
             where !Path.GetRelativePath(Repository.Root, file).Split(Path.DirectorySeparatorChar).Any(folder => folder is "obj" or "node_modules")
             let source = File.ReadAllText(file).ReplaceLineEndings("\n")
             from type in TopLevelType().Matches(source)

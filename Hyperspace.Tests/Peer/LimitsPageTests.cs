@@ -1,7 +1,7 @@
-using System.Xml.Linq;
 using System.Globalization;
 using System.Reflection;
 using System.Text.RegularExpressions;
+using System.Xml.Linq;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Tests;
@@ -11,15 +11,18 @@ public partial class LimitsPageTests
 {
     [Fact]
     public void Limits_page_matches_the_doc_comments()
-{
-var path = Repository.PathOf("docs/limits.md");
-var page = File.ReadAllText(path);
-var introduction = page[..page.IndexOf("\n## ", StringComparison.Ordinal)];
-var expected = introduction + string.Concat(ProductAssemblies.Peer.Append(typeof(PeerId).Assembly).SelectMany(FormatSections));
-if (Environment.GetEnvironmentVariable("HYPERSPACE_UPDATE_DOCS") == "1") { File.WriteAllText(path, expected); }
+    {
+        var path = Repository.PathOf("docs/limits.md");
+        var page = File.ReadAllText(path);
+        var introduction = page[..page.IndexOf("\n## ", StringComparison.Ordinal)];
+        var expected = introduction + string.Concat(ProductAssemblies.Peer.Append(typeof(PeerId).Assembly).SelectMany(FormatSections));
+        if (Environment.GetEnvironmentVariable("HYPERSPACE_UPDATE_DOCS") == "1")
+        {
+            File.WriteAllText(path, expected);
+        }
 
-Assert.True(expected == File.ReadAllText(path), "docs/limits.md is out of date. Run: dotnet test --filter LimitsPageTests -e HYPERSPACE_UPDATE_DOCS=1");
-}
+        Assert.True(expected == File.ReadAllText(path), "docs/limits.md is out of date. Run: dotnet test --filter LimitsPageTests -e HYPERSPACE_UPDATE_DOCS=1");
+    }
 
     [Fact]
     public void Libp2p_options_use_named_limits_instead_of_numeric_literals()
@@ -32,36 +35,48 @@ Assert.True(expected == File.ReadAllText(path), "docs/limits.md is out of date. 
     }
 
     private static IEnumerable<string> FormatSections(Assembly assembly)
-{
-var comments = XDocument.Load(Path.ChangeExtension(assembly.Location, "xml")).Descendants("member").ToLookup(member => (string?)member.Attribute("name"));
-var classes = assembly.GetTypes().Where(type => type is { IsAbstract: true, IsSealed: true } && type.Name.EndsWith("Limits", StringComparison.Ordinal));
-foreach (var type in classes.OrderBy(type => type.FullName, StringComparer.Ordinal))
-{
-yield return $"\n## {type.Name}\n\n{GetSummary($"T:{type.FullName}")}\n\n| Limit | Value | Description |\n|---|---|---|\n";
-var fields = type.GetFields(BindingFlags.Public | BindingFlags.Static).Where(field => field.FieldType != typeof(string));
-foreach (var field in fields.OrderBy(field => field.MetadataToken))
-{
-yield return $"| `{field.Name}` | {TextOf(field.GetValue(null)!)} | {GetSummary($"F:{type.FullName}.{field.Name}")} |\n";
-}
-}
+    {
+        var classes = assembly.GetTypes().Where(type => type is { IsAbstract: true, IsSealed: true } && type.Name.EndsWith("Limits", StringComparison.Ordinal));
+        foreach (var type in classes.OrderBy(type => type.FullName, StringComparer.Ordinal))
+        {
+            var source = ReadSource(type);
+            yield return $"\n## {type.Name}\n\n{GetSummary(source, type)}\n\n| Limit | Value | Description |\n|---|---|---|\n";
+            var fields = type.GetFields(BindingFlags.Public | BindingFlags.Static).Where(field => field.FieldType != typeof(string));
+            foreach (var field in fields.OrderBy(field => field.MetadataToken))
+            {
+                yield return $"| `{field.Name}` | {TextOf(field.GetValue(null)!)} | {GetSummary(source, field)} |\n";
+            }
+        }
+    }
 
-string GetSummary(string id)
-{
-var summary = comments[id].Elements("summary").SingleOrDefault();
-Assert.True(summary is not null, $"{id} needs a doc comment with a summary.");
-var words = string.Concat(summary.Nodes().Select(ToMarkdown)).Split([' ', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
-return string.Join(' ', words);
-}
-}
+    // The host has no XML documentation file, so the comments come from the source.
+    private static string ReadSource(Type type)
+    {
+        var parts = type.Namespace!.Split('.');
+        var folder = Path.Combine([Repository.Root, $"{parts[0]}.{parts[1]}", .. parts[2..]]);
+        return Directory
+            .EnumerateFiles(folder, "*.cs", SearchOption.AllDirectories)
+            .Select(File.ReadAllText)
+            .Single(text => text.Contains($"class {type.Name}\n", StringComparison.Ordinal));
+    }
 
-private static string ToMarkdown(XNode node) => node switch
-{
-XElement element when element.Attribute("cref") is { } target => $"`{target.Value.Split('(', '`')[0].Split('.')[^1]}`",
-XElement element => $"`{element.Value}`",
-_ => node.ToString(),
-};
+    private static string GetSummary(string source, MemberInfo member)
+    {
+        var comment = Regex.Match(source, $@"(?m)(?:^ *///(.*)\n)+[^=/\n]* {member.Name}(?: =|$)");
+        var summary = XElement.Parse($"<doc>{string.Concat(comment.Groups[1].Captures)}</doc>").Element("summary");
+        Assert.True(summary is not null, $"{member.DeclaringType?.Name} {member.Name} needs a doc comment with a summary.");
+        return string.Concat(summary.Nodes().Select(ToMarkdown)).Trim();
+    }
 
-private static string TextOf(object value) =>
+    private static string ToMarkdown(XNode node) =>
+        node switch
+        {
+            XElement element when element.Attribute("cref") is { } target => $"`{target.Value}`",
+            XElement element => $"`{element.Value}`",
+            _ => node.ToString(),
+        };
+
+    private static string TextOf(object value) =>
         value is TimeSpan time ? time.ToString("c", CultureInfo.InvariantCulture) : string.Create(CultureInfo.InvariantCulture, $"{value:N0}");
 
     [GeneratedRegex(@"(?:Max\w+|\w+Per(?:Second|Minute)\w*) \{ get; init; \} = \d.*")]

@@ -17,13 +17,7 @@ public partial class NamingConventionTests
     private const BindingFlags Declared =
         BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.Static | BindingFlags.DeclaredOnly;
 
-    private static readonly Assembly[] Product =
-    [
-        typeof(Refusal).Assembly,
-        typeof(PeerId).Assembly,
-        typeof(PeerOptions).Assembly,
-        typeof(PeerProcess).Assembly,
-    ];
+    private static readonly Assembly[] Product = [typeof(Refusal).Assembly, typeof(PeerId).Assembly, .. ProductAssemblies.Peer];
 
     [Fact]
     public void No_method_takes_two_adjacent_string_ids()

@@ -9,7 +9,7 @@ namespace Hyperspace.Tests;
 internal static class ProductAssemblies
 {
     /// <summary>The assemblies that contain the primitives.</summary>
-    public static IReadOnlyList<Assembly> Actors { get; } = [typeof(PeerOptions).Assembly];
+    public static IReadOnlyList<Assembly> Actors { get; } = [typeof(PeerOptions).Assembly, typeof(LearningModule).Assembly];
 
     /// <summary>The host and <see cref="Actors"/>.</summary>
     public static IReadOnlyList<Assembly> Peer { get; } = [typeof(PeerProcess).Assembly, .. Actors];

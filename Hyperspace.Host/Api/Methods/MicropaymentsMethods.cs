@@ -52,7 +52,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
                     return ApiResults.From(receiving);
                 }
             ),
-            ];
+        ];
 
     private async Task<Dto.Channel> OpenAsync(Dto.MicropaymentsChannelOpen request, CancellationToken cancellationToken)
     {
@@ -182,5 +182,4 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
         JsonRpcException.FromRefusal(
             new Refusal(ErrorCodes.ChannelNotFound, "Channel not found. Call micropayments.channel.list to list this peer's channels.")
         );
-
 }

@@ -51,7 +51,7 @@ internal static class Backup
         }
 
         DataVersionCheck.ThrowIfUnusable(dataDirectory);
-var manifest = new BackupManifest(DataVersion.Current, GetPeerId(dataDirectory), RealTime.Clock.GetUtcNow());
+        var manifest = new BackupManifest(DataVersion.Current, GetPeerId(dataDirectory), RealTime.Clock.GetUtcNow());
         DeleteAbandonedSnapshots(dataDirectory);
         var snapshotFolder = Directory.CreateDirectory(Path.Combine(dataDirectory, $"{SnapshotFolderPrefix}{Guid.NewGuid():N}"));
         try

@@ -21,7 +21,7 @@ internal sealed class ConfigurationFile
     public const string Name = HostFiles.Configuration;
 
     // These settings no longer exist. They are ignored, so that a peer that saved them still starts.
-private static readonly string[] RemovedSettings = ["reflector", "model-checks", "HYPERSPACE_MODEL_CHECKS"];
+    private static readonly string[] RemovedSettings = ["reflector", "model-checks", "HYPERSPACE_MODEL_CHECKS"];
 
     private const int MaxLength = 1_000_000;
     private const int MaxLockAttempts = 500;

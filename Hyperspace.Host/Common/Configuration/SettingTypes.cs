@@ -44,15 +44,6 @@ internal static class SettingTypes
             micro => (micro / 1_000_000m).ToString(CultureInfo.InvariantCulture)
         ).RankedBy(micro => micro);
 
-    public static SettingType<double> Fraction { get; } =
-        new SettingType<double>(
-            v =>
-                double.TryParse(v.Text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var fraction) && fraction is >= 0 and <= 1
-                    ? fraction
-                    : throw v.Invalid("fraction", "a number from 0 to 1, such as 0.05"),
-            fraction => ((decimal)fraction).ToString(CultureInfo.InvariantCulture)
-        ).RankedBy(fraction => (decimal)fraction);
-
     /// <summary>A size with a unit, parsed to bytes.</summary>
     public static SettingType<long> Size { get; } =
         new SettingType<long>(

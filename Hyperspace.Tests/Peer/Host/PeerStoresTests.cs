@@ -70,7 +70,7 @@ public class PeerStoresTests
     {
         List<T> declared =
         [
-            .. from assembly in new[] { typeof(StoreManifest).Assembly, typeof(PeerStores).Assembly }
+            .. from assembly in ProductAssemblies.Peer
             from type in assembly.GetTypes()
             where !type.ContainsGenericParameters && type != typeof(PeerStores)
             from property in type.GetProperties(BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic)

@@ -33,7 +33,7 @@ public sealed class PersistentActorTests : IDisposable
     ];
     private static readonly Type[] JournaledActorTypes =
     [
-        .. typeof(JournaledActor).Assembly.GetTypes().Where(type => !type.IsAbstract && type.IsAssignableTo(typeof(JournaledActor))),
+        .. ProductAssemblies.Actors.SelectMany(assembly => assembly.GetTypes()).Where(type => !type.IsAbstract && type.IsAssignableTo(typeof(JournaledActor))),
     ];
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-peer-");
 

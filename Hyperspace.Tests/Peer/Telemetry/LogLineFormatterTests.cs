@@ -67,8 +67,8 @@ public class LogLineFormatterTests
     [Fact]
     public void Every_component_has_a_documented_log_area()
     {
-        var areas = typeof(PeerOptions)
-            .Assembly.GetTypes()
+        var areas = ProductAssemblies
+            .Actors.SelectMany(assembly => assembly.GetTypes())
             .Concat(typeof(PeerId).Assembly.GetTypes())
             .Select(type => type.FullName!)
             .Where(name => name.StartsWith("Hyperspace.", StringComparison.Ordinal))

@@ -54,10 +54,12 @@ public class ToolsJournalTests
     public static TheoryData<string> Manifests => [.. ToolsJournal.Format.Manifests];
 
     [Fact]
-    public void Sandbox_settings_survive_the_conversion_to_an_entry()
+    public void Sandbox_settings_survive_a_restart()
     {
         var spec = Server.Spec with { Sandbox = new SandboxSettings(["/read"], ["/write"], IsDisabled: true) { AllowHosts = ["db:5432"] } };
-        Assert.True(spec.IsSame(spec with { Sandbox = spec.Sandbox.ToEntry().ToSettings() }));
+        var bytes = ToolsJournal.Format.ToBytes(Server with { Spec = spec });
+        var restored = (McpServerAdded)ToolsJournal.Format.FromBytes(ToolsJournal.Format.GetManifest(Server), bytes);
+        Assert.True(spec.IsSame(restored.Spec));
         Assert.False(spec.IsSame(spec with { Sandbox = SandboxSettings.Disabled }));
     }
 

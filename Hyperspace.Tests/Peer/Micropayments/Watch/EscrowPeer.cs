@@ -61,10 +61,7 @@ internal sealed class EscrowPeer(LocalChain chain) : IAsyncDisposable
         var settings = chain.Options with { PayoutAddress = peer.Payout };
         peer.Engine = await EngineFixture.StartAsync(
             builder =>
-                builder
-                    .WithChains(new ChainPollingOptions { PollInterval = Poll, ResendInterval = 4 * Poll })
-                    .WithMicropayments()
-                    .WithChannelsOnChain(policy),
+                builder.WithChains(new ChainPollingOptions { PollInterval = Poll, ResendInterval = 4 * Poll }).WithMicropayments().WithChannelsOnChain(policy),
             services =>
                 services
                     .AddSingleton(peer.Identity)

@@ -1,0 +1,48 @@
+using Akka.DependencyInjection;
+using Akka.Hosting;
+using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Exchange;
+using Hyperspace.Actors.Learning.Hooks;
+using Hyperspace.Actors.Learning.Observations;
+using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Actors.Memory;
+using Hyperspace.Actors.Memory.Placement;
+using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Skills;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Hyperspace.Actors.Learning;
+
+/// <summary>Adds lessons, runs, notes and skills to a peer.</summary>
+public sealed class LearningModule : PeerModule
+{
+    internal override IEnumerable<RecordKind> RecordKinds => [TaskTypeRecords.Kind, RingRecords.Kind];
+
+    internal override void AddServices(IServiceCollection services)
+    {
+        services.AddSingleton<LessonCatalog>();
+        services.AddSingleton<LessonConflicts>();
+        services.AddSingleton<LessonOutcomes>();
+        services.AddSingleton<ErrorLog>();
+        services.AddSingleton<DeliveryLog>();
+        services.AddSingleton<RecallSearch>();
+        services.AddSingleton<LessonSelector>();
+        services.AddSingleton<HookAdvisor>();
+        services.AddSingleton<SkillLibrary>();
+        services.AddSingleton<SkillService>();
+    }
+
+    internal override void AddActors(AkkaConfigurationBuilder builder) =>
+        builder.WithActors((_, _, resolver) => StartSearch(resolver)).WithLearning().WithSkills().WithMemory();
+
+    // The search follows the catalog from the start, so that embeddings are computed and erased without a query.
+    private static void StartSearch(IDependencyResolver resolver)
+    {
+        if (resolver.GetService<VectorStore>() is not null)
+        {
+            resolver.GetService<RecallSearch>();
+        }
+    }
+}
