@@ -61,7 +61,7 @@ def name_of(member: str) -> str:
 
 
 def literal(values: List[Any]) -> str:
-    return f"Literal[{', '.join(json.dumps(v) for v in values)}]"
+    return f"Literal[{', '.join('None' if v is None else json.dumps(v) for v in values)}]"
 
 
 def type_of(schema: Dict[str, Any], is_input: bool, module: str = "") -> str:
