@@ -82,6 +82,11 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
             parameters["folder"] = folder;
         }
 
+        if (request is SelfImprovingRecordTrajectory or SelfImprovingPreview)
+        {
+            RunRequest.Fit(parameters);
+        }
+
         var key = GetIdempotencyKeyName(type);
         if (key is not null && !parameters.ContainsKey(key))
         {

@@ -22,6 +22,11 @@ _PROTOCOL_ERRORS = {-32700: "REFUSED", -32600: "REFUSED", -32601: "METHOD_NOT_FO
 
 # These methods record an agent's own values, so they accept any value.
 _RECORDING_METHODS = {"selfImproving.recordTrajectory", "selfImproving.preview", "agent.step"}
+_TEXT_FIELDS = {"input", "output", "observation", "thought", "error"}
+_MAX_RUN_BYTES = 4_000_000
+_MAX_TEXT_LENGTH = 65_536
+_MIN_TEXT_LENGTH = 32
+_MAX_WORD_LENGTH = 1000
 _MAX_DEPTH = 32
 _log = logging.getLogger("hap_sdk")
 
@@ -40,7 +45,7 @@ def request(method: str, params: Mapping[str, Any]) -> Tuple[str, bytes]:
     """Encode a request and return its ID and JSON body."""
     request_id = new_id()
     if method in _RECORDING_METHODS:
-        params = to_recordable(params)
+        params = _fit_run(to_recordable(params))
     call = {"jsonrpc": "2.0", "id": request_id, "method": method, "params": params}
     return request_id, encode(call)
 
@@ -102,6 +107,26 @@ def failure(error: Union[NoResponse, HAPError], method: str, request_id: str, ke
         remedy = "Retry with this error's idempotency_key" if key else "Check its outcome before you retry"
         advice += f" The call may have been executed. {remedy}."
     return HAPError(error.code, advice, method=method, request_id=request_id, idempotency_key=key)
+
+
+def _fit_run(run: Dict[str, Any]) -> Dict[str, Any]:
+    """Truncate a run's longest values until it fits into a request. The peer shortens it further, and returns the warning."""
+    length = _MAX_TEXT_LENGTH
+    while length >= _MIN_TEXT_LENGTH and len(encode(run)) > _MAX_RUN_BYTES:
+        for part in (run, *run.get("steps", ())):
+            for name in _TEXT_FIELDS.intersection(part):
+                part[name] = _truncate(part[name], length)
+        length //= 2
+    return run
+
+
+def _truncate(value: Any, length: int) -> Any:
+    text = value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
+    if len(text) <= length:
+        return value
+    # The last word is dropped, because the peer would not recognize a part of a secret.
+    end = max(length - _MAX_WORD_LENGTH, *(text.rfind(separator, 0, length) + 1 for separator in ' "\n'))
+    return f"{text[:end]}[truncated]"
 
 
 def _to_json(value: Any) -> Any:

@@ -341,3 +341,12 @@ class Records(WithAsyncClient):
         with self.assertLogs("hap_sdk", "WARNING"):
             self.wait_for(self.client.self_improving.record_trajectory(steps=[{"name": "a"}], reward=1, output=output))
         self.assertEqual(["2026-01-02", {str(uuid.UUID(int=0)): [1]}, "nan", "1j", "[nested too deeply]"], self.peer.calls[0]["params"]["output"])
+
+    def test_recorded_run_is_truncated_to_fit_a_request(self) -> None:
+        self.peer.responses["selfImproving.recordTrajectory"] = {}
+        output = {"rows": "日本語 " * 5000}
+        self.wait_for(self.client.self_improving.record_trajectory(steps=[{"name": "a", "output": output}] * 100, reward=1, input={"id": 1}))
+        sent = self.peer.calls[0]["params"]
+        self.assertLess(len(json.dumps(sent, ensure_ascii=False).encode()), 4 * 1024 * 1024)
+        self.assertTrue(sent["steps"][99]["output"].endswith("日本語 [truncated]"))
+        self.assertEqual({"id": 1}, sent["input"])

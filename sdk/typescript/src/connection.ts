@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { type CallOptions, type Method, errorCodes, methods } from './api.js'
 import { HyperspaceError } from './errors.js'
 import { type Endpoint, LocalPeer, type PeerOptions } from './peer.js'
+import { fitRun } from './recording.js'
 import { PeerAgent, ProofError } from './socket.js'
 
 // The backoff before each retry, in milliseconds. The total covers a peer restart.
@@ -168,7 +169,8 @@ class Call {
   ) {
     const retryPolicy = methods[method]
     this.isRetryable = retryPolicy === true || typeof retryPolicy === 'string'
-    const named: Record<string, unknown> = { ...params }
+    const isRun = method === 'selfImproving.recordTrajectory' || method === 'selfImproving.preview'
+    const named: Record<string, unknown> = isRun ? fitRun({ ...params }) : { ...params }
     if (typeof retryPolicy === 'string') this.#key = String((named[retryPolicy] ??= method === 'tool.invoke' ? newCallKey() : randomUUID()))
     this.body = Buffer.from(replaceUnpairedSurrogates(JSON.stringify({ jsonrpc: '2.0', id: this.id, method, params: named })))
   }
