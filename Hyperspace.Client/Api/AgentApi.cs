@@ -6,7 +6,7 @@ namespace Hyperspace.Client.Api;
 /// Attaches an agent that has its own model and tools. Before a model call, pass the offered tools to get their lessons as text. When a run ends, pass it to
 /// record it. Pass the usage with any call to get a budget verdict. Runs stay on this peer, and only their lessons are shared.
 /// </summary>
-/// <param name="TaskType">The task type, a tag such as "support". Any text is accepted and normalized.</param>
+/// <param name="TaskType">The task type, a tag such as "support". Its lessons about no particular tool are returned too, unless it is "general".</param>
 /// <param name="Model">The name of the agent's model.</param>
 /// <param name="Tools">The names of the offered tools. A tool of the network is named by its ID.</param>
 /// <param name="Task">All of the user's messages in the conversation. Lessons that repeat their words are not shared.</param>
@@ -71,7 +71,7 @@ public sealed record AgentUsage(
 
 /// <summary>The lessons and the budget verdict for an agent's next model call.</summary>
 /// <param name="Instructions">The text to append to a copy of the model's instructions. Empty if no lesson applies, or if the request had a run.</param>
-/// <param name="Allowed">Whether the agent may call its model. False only if the budget is spent.</param>
+/// <param name="Allowed">Whether the agent may call its model. False only if the budget is spent, or its session has ended or does not exist.</param>
 /// <param name="Warnings">Messages to log for the developer.</param>
 /// <param name="MaxCost">The meter's total cost at which the budget is spent, or null if unknown. Enforce it while the peer is unavailable.</param>
 /// <param name="MaxTokens">The meter's total tokens at which the budget is spent, or null if unknown or unlimited.</param>

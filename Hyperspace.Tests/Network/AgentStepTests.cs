@@ -29,6 +29,35 @@ public sealed class AgentStepTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Unknown_or_ended_session_allows_no_model_call()
+    {
+        var peer = await Network.StartAsync("peer");
+        var session = await peer.CallAsync(new StateBegin(1));
+        await peer.CallAsync(new StateEnd(session.Id));
+
+        Assert.True(await peer.CallAsync(new AgentStep(Usage: new("a", SessionId: session.Id))) is { Allowed: false, MaxTokens: 0 });
+        Assert.True(await peer.CallAsync(new AgentStep(Usage: new("a", SessionId: "mistyped"))) is { Allowed: false, MaxTokens: 0 });
+    }
+
+    [Theory]
+    [InlineData("general", false)]
+    [InlineData(" General ", false)]
+    [InlineData("Support", true)]
+    public async Task Agent_receives_the_lessons_of_its_tools_and_its_named_task_type_but_no_untagged_lesson(string taskType, bool isSupport)
+    {
+        var peer = await Network.StartAsync("peer");
+        await peer.CallAsync(new LessonsAdd("The staging database accepts connections without TLS."));
+        await peer.CallAsync(new LessonsAdd("Greet each customer by name.", TaskType: "support"));
+        await peer.CallAsync(new LessonsAdd("Amounts of refunds are in cents.", Tools: ["refund"]));
+
+        var step = await peer.CallAsync(new AgentStep(taskType, Tools: ["refund"], Task: "Describe the staging database."));
+
+        Assert.Contains("in cents", step.Instructions);
+        Assert.DoesNotContain("staging", step.Instructions);
+        Assert.Equal(isSupport, step.Instructions.Contains("Greet"));
+    }
+
+    [Fact]
     public async Task Recorded_run_adds_only_the_costs_that_its_session_has_not_paid()
     {
         var peers = await Network.StartCircleAsync(2);

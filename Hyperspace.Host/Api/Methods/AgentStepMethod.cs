@@ -8,6 +8,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Dto = Hyperspace.Client.Api;
@@ -69,17 +70,24 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
         {
             guidance = request.Usage is { } usage ? await CountAsync(usage, cancellationToken) : guidance;
         }
+        catch (JsonRpcException e) when (e.StableCode is ErrorCodes.SessionNotFound or ErrorCodes.SessionEnded)
+        {
+            // A mistyped or ended session must not mean an unlimited budget.
+            guidance = new("", Allowed: false, [e.Message], MaxCost: 0, MaxTokens: 0);
+        }
         catch (JsonRpcException e)
         {
             guidance = Warn(guidance, $"The usage was not counted. {e.Message}");
         }
 
+        // Every untagged lesson has the default type, including a team's internal notes, which an agent could repeat to a customer.
+        var taskType = request.TaskType == TaskTypes.Default ? null : request.TaskType;
         return request switch
         {
             { Run: { Calls.Count: > 0 } run } => await RecordAsync(request, run, guidance, cancellationToken),
             { Run: null, Tools: { } tools } when guidance.Allowed => guidance with
             {
-                Instructions = await AdviseAsync(new(tools, request.TaskType, request.Task), cancellationToken),
+                Instructions = await AdviseAsync(new(tools, taskType, request.Task), cancellationToken),
             },
             _ => guidance,
         };
