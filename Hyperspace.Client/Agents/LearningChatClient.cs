@@ -18,19 +18,23 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         List<ChatMessage> request = [.. messages];
         var run = await BeginAsync(request, options).ConfigureAwait(false);
         options = WithInstructions(options, run.Instructions);
+        using var reservation = await ReserveAsync(run, request, options, cancellationToken).ConfigureAwait(false);
+        options = WithLimit(options, reservation.MaxOutput);
         ChatResponse response;
         try
         {
             response = await InnerClient.GetResponseAsync(request, options, cancellationToken).ConfigureAwait(false);
         }
-        catch
+        catch (Exception e)
         {
+            // A provider charges for the prompt of a canceled call.
+            peer.Meter.Add(e is OperationCanceledException ? EstimateInput(request, options) : 0, 0);
             runs.End(run, answer: null);
             throw;
         }
 
         Count(request, options, response);
-        Finish(run, response);
+        Finish(run, response, reservation);
         response.AdditionalProperties = new(response.AdditionalProperties ?? []) { [RunIdKey] = run.Id };
         return response;
     }
@@ -44,6 +48,8 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         List<ChatMessage> request = [.. messages];
         var run = await BeginAsync(request, options).ConfigureAwait(false);
         options = WithInstructions(options, run.Instructions);
+        using var reservation = await ReserveAsync(run, request, options, cancellationToken).ConfigureAwait(false);
+        options = WithLimit(options, reservation.MaxOutput);
         List<ChatResponseUpdate> updates = [];
         var isComplete = false;
         try
@@ -60,14 +66,14 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         finally
         {
             var response = updates.ToChatResponse();
-            if (updates.Count > 0)
+            if (updates.Count > 0 || cancellationToken.IsCancellationRequested)
             {
                 Count(request, options, response);
             }
 
             if (isComplete)
             {
-                Finish(run, response);
+                Finish(run, response, reservation);
             }
             else
             {
@@ -88,10 +94,37 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         return copy;
     }
 
-    private static long GetLength(ChatOptions? options)
+    private static ChatOptions? WithLimit(ChatOptions? options, int? maxOutput)
+    {
+        if (maxOutput is null)
+        {
+            return options;
+        }
+
+        var copy = options?.Clone() ?? new();
+        copy.MaxOutputTokens = maxOutput;
+        return copy;
+    }
+
+    private static long EstimateInput(List<ChatMessage> request, ChatOptions? options)
     {
         var functions = options?.Tools?.OfType<AIFunctionDeclaration>() ?? [];
-        return (options?.Instructions?.Length ?? 0) + functions.Sum(function => function.Description.Length + function.JsonSchema.GetRawText().Length);
+        var toolsLength = functions.Sum(function => function.Description.Length + function.JsonSchema.GetRawText().Length);
+        return 1 + ((ChatTranscript.GetLength(request) + (options?.Instructions?.Length ?? 0) + toolsLength) / CharactersPerToken);
+    }
+
+    private async Task<UsageMeter.Reservation> ReserveAsync(TrackedRun run, List<ChatMessage> request, ChatOptions? options, CancellationToken token)
+    {
+        try
+        {
+            var input = peer.Meter.HasLimit ? EstimateInput(request, options) : 0;
+            return await peer.Meter.ReserveAsync(input, options?.MaxOutputTokens, token).ConfigureAwait(false);
+        }
+        catch
+        {
+            runs.End(run, answer: null);
+            throw;
+        }
     }
 
     private Task<TrackedRun> BeginAsync(List<ChatMessage> messages, ChatOptions? options)
@@ -102,8 +135,13 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         return runs.BeginAsync(run with { ConversationId = options?.ConversationId }, messages);
     }
 
-    private void Finish(TrackedRun run, ChatResponse response)
+    private void Finish(TrackedRun run, ChatResponse response, UsageMeter.Reservation reservation)
     {
+        if (response.Usage?.OutputTokenCount >= reservation.MaxOutput)
+        {
+            peer.Warn("An answer reached the budget's limit of output tokens. Set MaxOutputTokens, or a larger budget.");
+        }
+
         run = run with { Transcript = run.Transcript.Append(response.Messages), ConversationId = response.ConversationId };
         if (run.Transcript.PendingCallId is null)
         {
@@ -118,6 +156,15 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
     private async Task<(string Answer, long Tokens)> CompleteAsync(string prompt, ChatOptions options)
     {
         List<ChatMessage> request = [new(ChatRole.User, prompt)];
+        var input = EstimateInput(request, options);
+
+        // The agent's own calls must not have to wait for a reflection.
+        if (!peer.Meter.CanAfford(2 * input, 2 * options.MaxOutputTokens.GetValueOrDefault()))
+        {
+            throw new HyperspaceException("The rest of the budget is too small for a reflection. Set a larger budget.", "BUDGET_EXCEEDED");
+        }
+
+        using var reservation = await peer.Meter.ReserveAsync(input, options.MaxOutputTokens, CancellationToken.None).ConfigureAwait(false);
         var response = await InnerClient.GetResponseAsync(request, options).ConfigureAwait(false);
         return (response.Text, Count(request, options, response));
     }
@@ -126,7 +173,7 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
     {
         if (response.Usage is not { InputTokenCount: > 0 and long input, OutputTokenCount: long output })
         {
-            input = 1 + ((ChatTranscript.GetLength(request) + GetLength(options)) / CharactersPerToken);
+            input = EstimateInput(request, options);
             output = ChatTranscript.GetLength(response.Messages) / CharactersPerToken;
             if (peer.Meter.HasLimit)
             {

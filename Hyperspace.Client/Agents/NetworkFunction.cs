@@ -19,9 +19,27 @@ internal sealed class NetworkFunction(Tool tool, IHyperspaceApi api, PeerReporte
 
     protected override async ValueTask<object?> InvokeCoreAsync(AIFunctionArguments arguments, CancellationToken cancellationToken)
     {
-        // A session holds a limited number of calls, so free calls use a series of sessions without money.
-        var series = Interlocked.Increment(ref _calls) / CallsPerFreeSession;
-        var usage = tool.Price > 0 ? peer.Meter.GetUsage() : new AgentUsage($"{_id}-{series}");
+        if (tool.Price == 0)
+        {
+            // A session holds a limited number of calls, so free calls use a series of sessions without money.
+            var series = Interlocked.Increment(ref _calls) / CallsPerFreeSession;
+            return await CallAsync(new($"{_id}-{series}"), arguments, cancellationToken).ConfigureAwait(false);
+        }
+
+        using var reservation = await peer.Meter.ReservePriceAsync(tool.Price, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            return await CallAsync(peer.Meter.GetUsage(), arguments, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            // Waiting model calls need the remainder after the payment.
+            await peer.StepBrieflyAsync(new()).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<string> CallAsync(AgentUsage? usage, AIFunctionArguments arguments, CancellationToken cancellationToken)
+    {
         var guidance = await peer.CallAsync(new AgentStep(Usage: usage)).ConfigureAwait(false);
         var session = guidance.SessionId ?? throw new HyperspaceException(string.Join(' ', guidance.Warnings), "SESSION_NOT_FOUND");
         var parameters = JsonSerializer.SerializeToElement(arguments, AIJsonUtilities.DefaultOptions);

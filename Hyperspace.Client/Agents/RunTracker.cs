@@ -35,7 +35,6 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     public AgentStep Describe(string model, IEnumerable<AITool> tools) => new(options.TaskType, model, [.. tools.Select(tool => GetToolId(tool.Name))]);
 
     /// <summary>Starts or resumes a run before a model call.</summary>
-    /// <exception cref="HyperspaceException">The budget is spent.</exception>
     public async Task<TrackedRun> BeginAsync(TrackedRun next, IReadOnlyList<ChatMessage> messages)
     {
         var run = Resume(next, messages);
@@ -47,12 +46,6 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         else if (peer.Meter.HasLimit)
         {
             await peer.StepBrieflyAsync(new()).ConfigureAwait(false);
-        }
-
-        if (peer.Meter.Check() is { } spent)
-        {
-            End(run, answer: null);
-            throw spent;
         }
 
         return run;
@@ -167,7 +160,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     // The peer hands out each batch of runs once, and caps the tokens per day.
     private async Task ReflectAsync(TrackedRun run)
     {
-        while (peer.Meter.Check() is null)
+        while (peer.Meter.CanAfford(1, 1))
         {
             var request = await peer.CallAsync(new LearningBeginReflection(options.TaskType, run.Step.Model)).ConfigureAwait(false);
             if (request.Notice is { } notice)

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text.Json;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;
@@ -119,12 +120,57 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
         silent.Start();
         await File.WriteAllTextAsync(Path.Combine(peer.DataDirectory, PeerLocation.UrlFileName), $"http://{silent.LocalEndpoint}/");
         await File.WriteAllTextAsync(Path.Combine(peer.DataDirectory, PeerLocation.TokenFileName), "token");
+        _model.IsVerbose = true;
 
-        var report = await (CreateAgent(peer, "refund 1") with { MaxTokens = 200, MaxWaitMs = 800 }).RunAsync(language);
+        var report = await (CreateAgent(peer, "refund 1") with { MaxTokens = 6000, MaxWaitMs = 800 }).RunAsync(language);
 
         Assert.Equal(["BUDGET_EXCEEDED"], report.Answers);
         Assert.Equal(2, _model.Requests.Count);
-        Assert.Contains("did not respond in time", Assert.Single(report.Warnings));
+        Assert.Collection(report.Warnings, first => Assert.Contains("did not respond in time", first), second => Assert.Contains("limit of output", second));
+    }
+
+    [ThoroughTheory]
+    [MemberData(nameof(Languages))]
+    public async Task Concurrent_calls_with_the_longest_answers_use_the_budget_without_exceeding_it(string language)
+    {
+        var peer = await Network.StartAsync("peer");
+        _model.IsVerbose = true;
+
+        var report = await (CreateAgent(peer, [.. Enumerable.Range(1, 8).Select(order => $"refund {order}")]) with { Budget = 0.1m }).RunAsync(language);
+
+        Assert.Equal(Enumerable.Repeat("BUDGET_EXCEEDED", 8), report.Answers);
+        var tokens = _model.Requests.Sum(request => 10 + SupportModel.GetOutputLimit(request));
+        Assert.InRange(tokens, 9500, 10_000);
+        Assert.Equal(tokens * 0.00001m, Assert.Single(await peer.CallAsync(new StateList())).Budget.Spent);
+    }
+
+    [ThoroughTheory]
+    [MemberData(nameof(Languages))]
+    public async Task Concurrent_streams_receive_their_lesson_and_take_turns_within_a_small_budget(string language)
+    {
+        var peer = await Network.StartAsync("peer");
+        await peer.CallAsync(new LessonsAdd(SupportModel.GetLesson("refund"), Tools: ["refund"]));
+
+        var report = await (CreateAgent(peer, "refund 1", "refund 2", "refund 3") with { MaxTokens = 1500, Streams = true }).RunAsync(language);
+
+        Assert.Equal(Enumerable.Repeat("Done after 1 calls.", 3), report.Answers);
+        Assert.Empty(report.Warnings);
+    }
+
+    [ThoroughFact]
+    public async Task Run_above_the_size_of_a_request_is_recorded_with_a_warning()
+    {
+        const string module = """
+            import { Hyperspace } from '@hyperspace/sdk'
+            const steps = Array(300).fill({ name: 'read', input: { id: 1n }, output: { rows: '日本語 '.repeat(2000) } })
+            console.log(JSON.stringify(await new Hyperspace().selfImproving.recordTrajectory({ steps, reward: 1, output: 'x'.repeat(5e6) })))
+            """;
+        var peer = await Network.StartAsync("peer");
+        await using var client = new HyperspaceClient(new() { DataDirectory = peer.DataDirectory });
+        var output = JsonSerializer.SerializeToElement(new { rows = new string('語', 5_000_000) });
+
+        Assert.Contains("shortened", (await client.CallAsync(new SelfImprovingRecordTrajectory("support", [new("read", Output: output)], 1))).Warning);
+        Assert.Contains("shortened", $"{await sdk.RunAsync(module, peer.DataDirectory)}");
     }
 
     [ThoroughFact]

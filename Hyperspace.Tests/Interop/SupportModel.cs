@@ -18,6 +18,11 @@ internal sealed partial class SupportModel
     /// <summary>The requests of agents, without reflections. Each uses 100 input tokens and 10 output tokens.</summary>
     public ConcurrentQueue<JsonNode> Requests { get; } = new();
 
+    /// <summary>Whether each request instead uses 10 input tokens, and all of the output tokens that it allows.</summary>
+    public bool IsVerbose { get; set; }
+
+    public static int GetOutputLimit(JsonNode request) => (int?)(request["max_tokens"] ?? request["max_completion_tokens"]) ?? 100_000;
+
     public static string GetLesson(string tool) => $"{tool} takes a reason code, such as RC-DAMAGED or RC-LATE.";
 
     public static List<string> GetTexts(JsonNode request, string role) =>
@@ -41,6 +46,7 @@ internal sealed partial class SupportModel
                             text = GetLesson(tool),
                             tool,
                             quote = Error,
+                            overridesCheck = false,
                         },
                     },
                 }
@@ -88,7 +94,7 @@ internal sealed partial class SupportModel
     [GeneratedRegex(@"\d+")]
     private static partial Regex Number();
 
-    [GeneratedRegex(@"(refund|credit|reship)[^\n]*?Invalid reason", RegexOptions.RightToLeft)]
+    [GeneratedRegex(@"^\{""run"":.*?""tool"":""(\w+)""", RegexOptions.Multiline)]
     private static partial Regex FailedTool();
 
     private async Task RespondAsync(HttpContext http)
@@ -103,11 +109,13 @@ internal sealed partial class SupportModel
 
         var message = JsonSerializer.SerializeToNode(isReflection ? Reflect(task) : Act(request, task))!;
         var finish = message["tool_calls"] is null ? "stop" : "tool_calls";
+        var input = IsVerbose ? 10 : 100;
+        var output = IsVerbose ? GetOutputLimit(request) : 10;
         var usage = new
         {
-            prompt_tokens = 100,
-            completion_tokens = 10,
-            total_tokens = 110,
+            prompt_tokens = input,
+            completion_tokens = output,
+            total_tokens = input + output,
         };
         if (request["stream"]?.GetValue<bool>() != true)
         {

@@ -2,17 +2,40 @@
 
 from __future__ import annotations
 
+import asyncio
+import math
 import threading
+from concurrent.futures import Future, wait
+from contextlib import asynccontextmanager, contextmanager
+from dataclasses import dataclass
 from decimal import ROUND_CEILING, Decimal
-from typing import Any, Dict, Mapping, Optional
+from typing import Any, AsyncGenerator, Dict, Generator, Mapping, Optional, Set
 
 from ._rpc import new_id
 from .api import Amount
 from .errors import HAPError
 
+# Providers reject a limit above the model's own, which is unknown.
+_DEFAULT_MAX_OUTPUT = 4096
+# An estimate assumes four characters per token, but each character can be a token.
+_INPUT_MARGIN = 4
+_MAX_WAIT = 120.0
+_ALL_RESERVED = "Calls in flight have reserved the rest of the budget"
+
+
+@dataclass(eq=False)
+class Reservation:
+    """The highest cost of a call in flight."""
+
+    tokens: int
+    micro_units: Decimal
+
 
 class Meter:
-    """Counts a model's usage, and enforces the last limits that the peer returned. This class is thread-safe."""
+    """Counts a model's usage, and enforces the last limits that the peer returned. This class is thread-safe.
+
+    A call reserves its highest cost first. If that cost does not fit, the call runs alone, with the output that the remainder pays for.
+    """
 
     def __init__(self, budget: Optional[Amount], max_tokens: Optional[int], price: Optional[Mapping[str, Amount]], session_id: Optional[str]) -> None:
         if session_id and (budget is not None or max_tokens is not None):
@@ -29,7 +52,9 @@ class Meter:
         self._limits = {"budget": self._max_cost, "maxTokens": max_tokens, "sessionId": session_id}
         self._tokens = 0
         self._micro_units = Decimal(0)
-        self._lock = threading.Lock()
+        self._reservations: Set[Reservation] = set()
+        self._released: Future[None] = Future()
+        self._lock = threading.RLock()
 
     @property
     def usage(self) -> Optional[Dict[str, Any]]:
@@ -39,19 +64,13 @@ class Meter:
         return {"meterId": self.id, "tokens": self._tokens, "cost": self._cost if self._price else None, **self._limits}
 
     @property
-    def is_spent(self) -> bool:
-        if self._max_tokens is not None and self._tokens >= self._max_tokens:
-            return True
-        return bool(self._price) and self._max_cost is not None and self._cost >= self._max_cost
-
-    @property
     def _cost(self) -> Decimal:
         return self._micro_units.to_integral_value(ROUND_CEILING).scaleb(-6)
 
     def add(self, input_tokens: int, output_tokens: int) -> None:
         with self._lock:
             self._tokens += input_tokens + output_tokens
-            self._micro_units += input_tokens * self._price.get("input", 0) + output_tokens * self._price.get("output", 0)
+            self._micro_units += self._get_micro_units(input_tokens, output_tokens)
 
     def update(self, reply: Mapping[str, Any]) -> None:
         if reply.get("maxCost") is not None:
@@ -59,8 +78,86 @@ class Meter:
         if reply.get("maxTokens") is not None:
             self._max_tokens = reply["maxTokens"]
 
-    def create_error(self) -> HAPError:
-        return HAPError("BUDGET_EXCEEDED", f"The budget is spent: this model used {self._tokens} tokens and {self._cost} USDC. Set a larger budget.")
+    def estimate(self, input_tokens: int, max_output: Optional[int]) -> Reservation:
+        """Return the highest cost of a model call, from its estimated input tokens and its limit of output tokens."""
+        max_input = _INPUT_MARGIN * input_tokens
+        max_output = max_output or _DEFAULT_MAX_OUTPUT
+        return Reservation(max_input + max_output, self._get_micro_units(max_input, max_output))
+
+    def can_afford(self, input_tokens: int, max_output: int) -> bool:
+        """Return whether a model call fits beside the calls in flight."""
+        return self._fits(self.estimate(input_tokens, max_output))
+
+    @contextmanager
+    def reserve(self, reservation: Reservation) -> Generator[None, None, None]:
+        """Wait until a call fits or is alone. Count its real cost before leaving the block."""
+        while released := self._admit(reservation):
+            if not wait([released], _MAX_WAIT).done:
+                raise self._create_error(_ALL_RESERVED)
+        try:
+            yield
+        finally:
+            self._release(reservation)
+
+    @asynccontextmanager
+    async def areserve(self, reservation: Reservation) -> AsyncGenerator[None, None]:
+        """Reserve without blocking a thread."""
+        while released := self._admit(reservation):
+            done, _ = await asyncio.wait([asyncio.wrap_future(released)], timeout=_MAX_WAIT)
+            if not done:
+                raise self._create_error(_ALL_RESERVED)
+        try:
+            yield
+        finally:
+            self._release(reservation)
+
+    def limit_output(self, input_tokens: int, max_output: Optional[int]) -> Optional[int]:
+        """Return the output limit to set on a reserved call, if any. Raises BUDGET_EXCEEDED if the remainder does not pay for the input."""
+        affordable = self._get_affordable_output(input_tokens)
+        if affordable < 1:
+            raise self._create_error(f"The budget is spent, and the next call needs about {input_tokens} input tokens")
+        return int(min(max_output or _DEFAULT_MAX_OUTPUT, affordable)) if affordable < (max_output or math.inf) else None
+
+    @property
+    def _tokens_left(self) -> float:
+        return math.inf if self._max_tokens is None else self._max_tokens - self._tokens
+
+    @property
+    def _micro_units_left(self) -> Decimal:
+        return Decimal("Infinity") if self._max_cost is None else self._max_cost.scaleb(6) - self._micro_units
+
+    def _get_micro_units(self, input_tokens: int, output_tokens: int) -> Decimal:
+        return Decimal(input_tokens * self._price.get("input", 0) + output_tokens * self._price.get("output", 0))
+
+    def _get_affordable_output(self, input_tokens: int) -> float:
+        micro_units = self._micro_units_left - self._get_micro_units(input_tokens, 0)
+        if micro_units < 0:
+            return 0
+        price = self._price.get("output")
+        return min(self._tokens_left - input_tokens, float(micro_units / price) if price else math.inf)
+
+    def _fits(self, reservation: Reservation) -> bool:
+        with self._lock:
+            calls = [*self._reservations, reservation]
+            cost_fits = not reservation.micro_units or sum(call.micro_units for call in calls) <= self._micro_units_left
+            return cost_fits and sum(call.tokens for call in calls) <= self._tokens_left
+
+    def _admit(self, reservation: Reservation) -> Optional[Future[None]]:
+        """Add a reservation, or else return a future after which to retry."""
+        with self._lock:
+            if self._reservations and not self._fits(reservation):
+                return self._released
+            self._reservations.add(reservation)
+            return None
+
+    def _release(self, reservation: Reservation) -> None:
+        with self._lock:
+            self._reservations.remove(reservation)
+            self._released.set_result(None)
+            self._released = Future()
+
+    def _create_error(self, cause: str) -> HAPError:
+        return HAPError("BUDGET_EXCEEDED", f"{cause}. This model used {self._tokens} tokens and {self._cost} USDC. Set a larger budget.")
 
 
 def _to_amount(value: Amount) -> Decimal:

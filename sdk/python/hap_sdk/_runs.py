@@ -10,10 +10,11 @@ import threading
 import time
 from concurrent.futures import Future, wait
 from dataclasses import dataclass, field
+from decimal import Decimal
 from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Set, Tuple
 
 from . import api
-from ._meter import Meter
+from ._meter import Meter, Reservation
 from ._rpc import new_id, to_recordable
 from ._sync.client import SyncHAPClient
 from .errors import HAPError
@@ -89,7 +90,7 @@ class RunTracker:
         self._free_calls = itertools.count()
 
     def begin(self, turn: Turn) -> Run:
-        """Start or resume a run before a model call. Raises BUDGET_EXCEEDED if the budget is spent."""
+        """Start or resume a run before a model call."""
         with self._lock:
             run = self._find(turn.task, {call.id for call in turn.calls}) or Run(turn)
             self._release(run)
@@ -102,9 +103,6 @@ class RunTracker:
             run.instructions = self._step_briefly(self._describe(turn)).get("instructions")
         elif self._meter.usage:
             self._step_briefly({})
-        if self._meter.is_spent:
-            self.end(run)
-            raise self._meter.create_error()
         return run
 
     def suspend(self, run: Run, call_ids: Sequence[str]) -> None:
@@ -147,8 +145,17 @@ class RunTracker:
         return tools
 
     def call_tool(self, tool: api.Tool, params: Mapping[str, Any]) -> str:
-        # A session holds a limited number of calls, so free calls use a series of sessions without money.
-        usage = self._meter.usage if tool.price else {"meterId": f"{self._meter.id}-{next(self._free_calls) // _CALLS_PER_FREE_SESSION}"}
+        if not tool.price:
+            # A session holds a limited number of calls, so free calls use a series of sessions without money.
+            return self._invoke(tool, params, {"meterId": f"{self._meter.id}-{next(self._free_calls) // _CALLS_PER_FREE_SESSION}"})
+        with self._meter.reserve(Reservation(0, Decimal(str(tool.price)).scaleb(6))):
+            try:
+                return self._invoke(tool, params, self._meter.usage)
+            finally:
+                # Waiting model calls need the remainder after the payment.
+                self._step_briefly({})
+
+    def _invoke(self, tool: api.Tool, params: Mapping[str, Any], usage: Optional[Mapping[str, Any]]) -> str:
         reply = self._call("agent.step", {"usage": usage})
         if not reply.get("sessionId"):
             raise HAPError("SESSION_NOT_FOUND", " ".join(reply.warnings))
@@ -256,7 +263,7 @@ class RunTracker:
     def _learn(self, recording: _Recording, turn: Turn) -> None:
         self._record(recording)
         # The peer hands out each batch of runs once, and caps the tokens per day.
-        while recording.trajectory_id and self._reflects and not self._meter.is_spent:
+        while recording.trajectory_id and self._reflects and self._meter.can_afford(1, 1):
             reflection = self._call("learning.beginReflection", {"taskType": self._task_type, "model": turn.model})
             if reflection.get("notice"):
                 self.warn(reflection.notice)

@@ -25,7 +25,7 @@ __all__ = ["HyperspaceMiddleware"]
 
 _RUN_ID = "hyperspace_run_id"
 # LangChain has no common name for a model's limit of output tokens.
-_OUTPUT_LIMITS = ("max_tokens", "max_output_tokens", "num_predict")
+_OUTPUT_LIMITS = ("max_tokens", "max_output_tokens", "max_completion_tokens", "num_predict")
 
 
 class HyperspaceMiddleware(AgentMiddleware):
@@ -50,7 +50,7 @@ class HyperspaceMiddleware(AgentMiddleware):
         """Create the middleware. Its limits apply to all of its runs together. By default, there are none.
 
         client: The client of the peer. Default: a new client of the local peer.
-        task_type: The kind of task that the agent does, such as "support".
+        task_type: The kind of task that the agent does, such as "support". By default, the agent receives only the lessons about its tools.
         budget: The maximum cost of model calls and paid tools, in USDC.
         max_tokens: The maximum number of input and output tokens.
         price: The model's prices in USDC per million tokens, such as {"input": 3, "output": 15}.
@@ -90,17 +90,27 @@ class HyperspaceMiddleware(AgentMiddleware):
     def wrap_model_call(self, request: ModelRequest, handler: Callable[[ModelRequest], ModelResponse]) -> ModelResponse:
         run = self._begin(request)
         request = _with_instructions(request, run.instructions)
-        with self._ending_on_error(run, request):
-            response = handler(request)
-        self._finish(run, request, response)
+        input_tokens = self._estimate_input(request)
+        with self._ending_on_error(run), self._meter.reserve(self._meter.estimate(input_tokens, _read_limit(request))):
+            limit = self._meter.limit_output(input_tokens, _read_limit(request))
+            response = handler(_with_limit(request, limit))
+            self._finish(run, response, input_tokens, limit)
         return response
 
     async def awrap_model_call(self, request: ModelRequest, handler: Callable[[ModelRequest], Awaitable[ModelResponse]]) -> ModelResponse:
         run = await asyncio.to_thread(self._begin, request)
         request = _with_instructions(request, run.instructions)
-        with self._ending_on_error(run, request):
-            response = await handler(request)
-        self._finish(run, request, response)
+        input_tokens = self._estimate_input(request)
+        with self._ending_on_error(run):
+            async with self._meter.areserve(self._meter.estimate(input_tokens, _read_limit(request))):
+                limit = self._meter.limit_output(input_tokens, _read_limit(request))
+                try:
+                    response = await handler(_with_limit(request, limit))
+                except asyncio.CancelledError:
+                    # A provider charges for the prompt of a canceled call.
+                    self._meter.add(input_tokens, 0)
+                    raise
+                self._finish(run, response, input_tokens, limit)
         return response
 
     def wrap_tool_call(self, request: ToolCallRequest, handler: Callable[[ToolCallRequest], Any]) -> Any:
@@ -112,13 +122,10 @@ class HyperspaceMiddleware(AgentMiddleware):
             return await handler(request)
 
     @contextmanager
-    def _ending_on_error(self, run: Run, request: ModelRequest) -> Iterator[None]:
+    def _ending_on_error(self, run: Run) -> Iterator[None]:
         try:
             yield
-        except BaseException as error:
-            # A provider charges for the prompt of a canceled call.
-            if isinstance(error, asyncio.CancelledError):
-                self._meter.add(count_tokens_approximately(request.messages), 0)
+        except BaseException:
             self._runs.end(run)
             raise
 
@@ -144,25 +151,37 @@ class HyperspaceMiddleware(AgentMiddleware):
         )
         return self._runs.begin(turn)
 
-    def _finish(self, run: Run, request: ModelRequest, response: ModelResponse) -> None:
+    def _estimate_input(self, request: ModelRequest) -> int:
+        if not self._meter.usage:
+            return 0
+        tools = [(tool.name, tool.description, tool.args) if isinstance(tool, BaseTool) else tool for tool in request.tools]
+        return count_tokens_approximately([request.system_message or "", *request.messages, str(tools)])
+
+    def _finish(self, run: Run, response: ModelResponse, input_tokens: int, limit: int | None) -> None:
         answer = next((message for message in response.result if isinstance(message, AIMessage)), AIMessage(""))
         answer.response_metadata[_RUN_ID] = run.id
-        self._count([request.system_message or SystemMessage(""), *request.messages], answer)
+        self._count(input_tokens, answer)
+        if limit and answer.usage_metadata and answer.usage_metadata["output_tokens"] >= limit:
+            self._runs.warn("An answer reached the budget's limit of output tokens. Set the model's own limit, or a larger budget.")
         if answer.tool_calls and response.structured_response is None:
             self._runs.suspend(run, [call["id"] for call in answer.tool_calls])
         else:
             self._runs.end(run, str(answer.text))
 
     def _complete(self, model: BaseChatModel, prompt: str, max_tokens: int) -> tuple[str, int]:
-        messages = [HumanMessage(prompt)]
-        answer = model.model_copy(update={name: max_tokens for name in _OUTPUT_LIMITS if name in type(model).model_fields}).invoke(messages)
-        return str(answer.text), self._count(messages, answer)
+        input_tokens = count_tokens_approximately([prompt])
+        # The agent's own calls must not have to wait for a reflection.
+        if not self._meter.can_afford(2 * input_tokens, 2 * max_tokens):
+            raise HAPError("BUDGET_EXCEEDED", "The rest of the budget is too small for a reflection. Set a larger budget.")
+        with self._meter.reserve(self._meter.estimate(input_tokens, max_tokens)):
+            answer = _limit_model(model, max_tokens).invoke(prompt)
+            return str(answer.text), self._count(input_tokens, answer)
 
-    def _count(self, messages: Sequence[BaseMessage], answer: AIMessage) -> int:
+    def _count(self, estimated_input: int, answer: AIMessage) -> int:
         usage = answer.usage_metadata or {}
         if not usage.get("input_tokens") and self._meter.usage:
             self._runs.warn("The model reports no usage, so its tokens are estimated. Set the model's stream_usage option.")
-        input_tokens = usage.get("input_tokens") or count_tokens_approximately(messages)
+        input_tokens = usage.get("input_tokens") or estimated_input
         output_tokens = usage.get("output_tokens") or count_tokens_approximately([answer])
         self._meter.add(input_tokens, output_tokens)
         return input_tokens + output_tokens
@@ -193,6 +212,23 @@ def _read_calls(messages: Sequence[BaseMessage]) -> list[ToolCall]:
         elif isinstance(message, ToolMessage) and (call := requested.get(message.tool_call_id)):
             calls.append(ToolCall(call["id"], call["name"], call["args"], message.content, ok=message.status != "error"))
     return calls
+
+
+def _read_limit(request: ModelRequest) -> int | None:
+    limits = [request.model_settings.get(name) for name in _OUTPUT_LIMITS] + [getattr(request.model, name, None) for name in _OUTPUT_LIMITS]
+    return next((limit for limit in limits if isinstance(limit, int) and limit > 0), None)
+
+
+def _limit_model(model: BaseChatModel, limit: int) -> BaseChatModel:
+    update = {name: limit for name in _OUTPUT_LIMITS if name in getattr(type(model), "model_fields", ())}
+    return model.model_copy(update=update) if update else model
+
+
+def _with_limit(request: ModelRequest, limit: int | None) -> ModelRequest:
+    if limit is None:
+        return request
+    settings = {name: limit if name in _OUTPUT_LIMITS else value for name, value in request.model_settings.items()}
+    return request.override(model=_limit_model(request.model, limit), model_settings=settings)
 
 
 def _with_instructions(request: ModelRequest, instructions: str | None) -> ModelRequest:

@@ -1,4 +1,5 @@
 import { type LanguageModelMiddleware, type ProviderMetadata, type ToolSet, dynamicTool, jsonSchema, wrapLanguageModel } from 'ai'
+import type { Reservation } from './meter.js'
 import { type MiddlewareOptions, type Run, RunTracker, type ToolCall } from './runs.js'
 
 export type { MiddlewareOptions }
@@ -9,6 +10,13 @@ type Prompt = Request['prompt']
 type Response = Awaited<ReturnType<Model['doGenerate']>>
 type StreamResponse = Awaited<ReturnType<Model['doStream']>>
 type StreamPart = StreamResponse['stream'] extends ReadableStream<infer Part> ? Part : never
+
+/** A model call in flight. Its request has the lessons and the budget's limit. */
+interface ModelCall {
+  run: Run
+  request: Request
+  reservation: Reservation
+}
 
 const charactersPerToken = 4
 const maxBufferedParts = 100_000
@@ -71,19 +79,19 @@ export class HyperspaceMiddleware implements LanguageModelMiddleware, AsyncDispo
 
   // The AI SDK calls both hooks without `this`.
   readonly wrapGenerate = async ({ model, params }: { model: Model; params: Request }): Promise<Response> => {
-    const run = await this.#begin(model, params)
-    const response = await this.#send(run, params, request => model.doGenerate(request))
-    this.#finish(run, params, Output.of(response))
-    return withRunId(response, run)
+    const call = await this.#reserve(await this.#begin(model, params), params)
+    const response = await this.#send(call, request => model.doGenerate(request))
+    this.#finish(call, Output.of(response))
+    return withRunId(response, call.run)
   }
 
   readonly wrapStream = async ({ model, params }: { model: Model; params: Request }): Promise<StreamResponse> => {
-    const run = await this.#begin(model, params)
-    const response = await this.#send(run, params, request => model.doStream(request))
+    const call = await this.#reserve(await this.#begin(model, params), params)
+    const response = await this.#send(call, request => model.doStream(request))
     const output = new Output()
     let isFinished = false
     const finish = () => {
-      if (!isFinished) this.#finish(run, params, output)
+      if (!isFinished) this.#finish(call, output)
       isFinished = true
     }
     // The buffer lets a run finish, with its real usage, if the reader leaves without canceling the stream.
@@ -92,7 +100,7 @@ export class HyperspaceMiddleware implements LanguageModelMiddleware, AsyncDispo
         transform(part, controller) {
           output.add(part)
           if (part.type === 'finish') finish()
-          controller.enqueue(part.type === 'finish' ? withRunId(part, run) : part)
+          controller.enqueue(part.type === 'finish' ? withRunId(part, call.run) : part)
         },
       },
       undefined,
@@ -110,18 +118,44 @@ export class HyperspaceMiddleware implements LanguageModelMiddleware, AsyncDispo
       task: userParts.flatMap(part => (part.type === 'text' ? part.text : [])).join('\n'),
       tools: tools.map(tool => tool.name),
       calls: readCalls(prompt),
-      complete: async (text, maxOutputTokens) => {
-        const request: Request = { prompt: [{ role: 'user', content: [{ type: 'text', text }] }], maxOutputTokens }
-        const output = Output.of(await model.doGenerate(request))
-        return { answer: output.text, tokens: this.#count(request, output) }
-      },
+      complete: (text, maxTokens) => this.#complete(model, text, maxTokens),
     })
   }
 
-  async #send<T>(run: Run, request: Request, send: (request: Request) => PromiseLike<T>): Promise<T> {
+  async #complete(model: Model, text: string, maxOutputTokens: number): Promise<{ answer: string; tokens: number }> {
+    const { meter } = this.#runs
+    const request: Request = { prompt: [{ role: 'user', content: [{ type: 'text', text }] }], maxOutputTokens }
+    const input = estimateInput(request)
+    // The agent's own calls must not have to wait for a reflection.
+    if (!meter.canAfford(2 * input, 2 * maxOutputTokens)) throw new Error('The rest of the budget is too small for a reflection. Set a larger budget.')
+    const reservation = await meter.reserve(input, maxOutputTokens)
     try {
-      return await send({ ...request, prompt: withInstructions(request.prompt, run.instructions) })
+      const output = Output.of(await model.doGenerate(request))
+      return { answer: output.text, tokens: this.#count(request, output) }
+    } finally {
+      meter.release(reservation)
+    }
+  }
+
+  async #reserve(run: Run, params: Request): Promise<ModelCall> {
+    const request = { ...params, prompt: withInstructions(params.prompt, run.instructions) }
+    try {
+      const reservation = await this.#runs.meter.reserve(estimateInput(request), request.maxOutputTokens, request.abortSignal)
+      if (reservation.maxOutput) request.maxOutputTokens = reservation.maxOutput
+      return { run, request, reservation }
     } catch (error) {
+      this.#runs.end(run)
+      throw error
+    }
+  }
+
+  async #send<T>({ run, request, reservation }: ModelCall, send: (request: Request) => PromiseLike<T>): Promise<T> {
+    try {
+      return await send(request)
+    } catch (error) {
+      // A provider charges for the prompt of a canceled call.
+      if (request.abortSignal?.aborted) this.#count(request, new Output())
+      this.#runs.meter.release(reservation)
       const lastCall = run.turn.calls.at(-1)
       // The AI SDK retries above the middleware, and its retry continues the run.
       if (lastCall && (error as { isRetryable?: boolean } | undefined)?.isRetryable) this.#runs.suspend(run, lastCall.id)
@@ -130,18 +164,22 @@ export class HyperspaceMiddleware implements LanguageModelMiddleware, AsyncDispo
     }
   }
 
-  #finish(run: Run, request: Request, output: Output): void {
-    this.#count({ ...request, prompt: withInstructions(request.prompt, run.instructions) }, output)
+  #finish({ run, request, reservation }: ModelCall, output: Output): void {
+    this.#count(request, output)
+    this.#runs.meter.release(reservation)
+    if ((output.usage?.outputTokens.total ?? 0) >= (reservation.maxOutput ?? Infinity)) {
+      this.#runs.warn("An answer reached the budget's limit of output tokens. Set maxOutputTokens, or a larger budget.")
+    }
     if (!output.usage) this.#runs.end(run)
     else if (output.callId !== undefined) this.#runs.suspend(run, output.callId)
     else this.#runs.end(run, output.text)
   }
 
-  #count({ prompt, tools }: Request, { usage, length }: Output): number {
+  #count(request: Request, { usage, length }: Output): number {
     if (usage && !usage.inputTokens.total && this.#runs.meter.usage) {
       this.#runs.warn("The model reports no usage, so its tokens are estimated. Set the provider's includeUsage option.")
     }
-    const input = usage?.inputTokens.total || Math.ceil(lengthOf([prompt, tools]) / charactersPerToken)
+    const input = usage?.inputTokens.total || estimateInput(request)
     const output = usage?.outputTokens.total || Math.ceil(length / charactersPerToken)
     this.#runs.meter.add(input, output)
     return input + output
@@ -170,6 +208,10 @@ class Output {
     if (part.type === 'tool-call' && !part.providerExecuted) this.callId = part.toolCallId
     if (part.type === 'finish') this.usage = part.usage
   }
+}
+
+function estimateInput({ prompt, tools }: Request): number {
+  return Math.ceil(lengthOf([prompt, tools]) / charactersPerToken)
 }
 
 /** Returns the number of characters in the text of a request. The size of a file says little about its tokens. */

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { EventEmitter, once } from 'node:events'
 import type { AgentGuidance, AgentStepParams } from './api.js'
 import { HyperspaceError } from './errors.js'
 
@@ -14,10 +15,29 @@ export interface BudgetOptions {
   sessionId?: string
 }
 
-/** Counts a model's usage, and enforces the last limits that the peer returned. */
+/** The highest cost of a call in flight. Release it after the real cost is counted. */
+export interface Reservation {
+  tokens: number
+  microUnits: number
+  /** The limit of output tokens to set, or undefined to leave the request unchanged. */
+  maxOutput?: number
+}
+
+// Providers reject a limit above the model's own, which is unknown.
+const defaultMaxOutput = 4096
+// An estimate assumes four characters per token, but each character can be a token.
+const inputMargin = 4
+const maxWaitMs = 120_000
+
+/**
+ * Counts a model's usage, and enforces the last limits that the peer returned. A call reserves its highest cost first. If that cost does not fit, the call
+ * runs alone, with the output that the remainder pays for.
+ */
 export class Meter {
   readonly id = randomUUID()
   readonly #options: BudgetOptions
+  readonly #reservations = new Set<Reservation>()
+  readonly #events = new EventEmitter().setMaxListeners(0)
   #tokens = 0
   #microUnits = 0
   #maxCost: number
@@ -41,18 +61,41 @@ export class Meter {
     return { meterId: this.id, tokens: this.#tokens, cost: price && this.#cost.toFixed(6), budget: budget?.toFixed(6), maxTokens, sessionId }
   }
 
-  get isSpent(): boolean {
-    return this.#tokens >= this.#maxTokens || (this.#options.price !== undefined && this.#cost >= this.#maxCost)
-  }
-
   get #cost(): number {
     return Math.ceil(this.#microUnits) / 1e6
   }
 
-  add(inputTokens: number, outputTokens: number): void {
-    const { input = 0, output = 0 } = this.#options.price ?? {}
-    this.#tokens += inputTokens + outputTokens
-    this.#microUnits += inputTokens * input + outputTokens * output
+  /** Returns whether a model call fits beside the calls in flight. */
+  canAfford(input: number, output: number): boolean {
+    return this.#fits(this.#estimate(input, output))
+  }
+
+  /** Reserves a model call's estimated input tokens and its limit of output tokens. Throws BUDGET_EXCEEDED if the remainder does not pay for the input. */
+  async reserve(input: number, maxOutput: number | undefined, signal?: AbortSignal): Promise<Reservation> {
+    const wanted = maxOutput ?? defaultMaxOutput
+    const reservation = await this.#admit(this.#estimate(input, wanted), signal)
+    const affordable = this.#getAffordableOutput(input)
+    if (affordable < 1) {
+      this.release(reservation)
+      throw this.#createError(`The budget is spent, and the next call needs about ${input} input tokens`)
+    }
+    if (affordable < (maxOutput ?? Infinity)) reservation.maxOutput = Math.min(wanted, affordable)
+    return reservation
+  }
+
+  /** Reserves a tool's price in USDC. The peer decides whether it is paid. */
+  reservePrice(price: number, signal?: AbortSignal): Promise<Reservation> {
+    return this.#admit({ tokens: 0, microUnits: price * 1e6 }, signal)
+  }
+
+  release(reservation: Reservation): void {
+    this.#reservations.delete(reservation)
+    this.#events.emit('released')
+  }
+
+  add(input: number, output: number): void {
+    this.#tokens += input + output
+    this.#microUnits += this.#getMicroUnits(input, output)
   }
 
   update({ maxCost, maxTokens }: AgentGuidance): void {
@@ -60,7 +103,47 @@ export class Meter {
     this.#maxTokens = maxTokens ?? this.#maxTokens
   }
 
-  createError(): HyperspaceError {
-    return new HyperspaceError('BUDGET_EXCEEDED', `The budget is spent: this model used ${this.#tokens} tokens and ${this.#cost} USDC. Set a larger budget.`)
+  #getMicroUnits(input: number, output: number): number {
+    const { price } = this.#options
+    return price ? input * price.input + output * price.output : 0
+  }
+
+  #estimate(input: number, output: number): Reservation {
+    return { tokens: inputMargin * input + output, microUnits: this.#getMicroUnits(inputMargin * input, output) }
+  }
+
+  #getAffordableOutput(input: number): number {
+    const microUnits = Math.round(this.#maxCost * 1e6) - this.#microUnits - this.#getMicroUnits(input, 0)
+    if (microUnits < 0) return 0
+    const price = this.#options.price?.output
+    return Math.min(this.#maxTokens - this.#tokens - input, price ? Math.floor(microUnits / price) : Infinity)
+  }
+
+  #fits(next: Reservation): boolean {
+    const all = [...this.#reservations, next]
+    const tokens = all.reduce((sum, call) => sum + call.tokens, this.#tokens)
+    const microUnits = all.reduce((sum, call) => sum + call.microUnits, this.#microUnits)
+    return tokens <= this.#maxTokens && (next.microUnits === 0 || microUnits <= this.#maxCost * 1e6)
+  }
+
+  async #admit(next: Reservation, signal: AbortSignal | undefined): Promise<Reservation> {
+    while (this.#reservations.size > 0 && !this.#fits(next)) {
+      const timeout = new AbortController()
+      const timer = setTimeout(() => timeout.abort(), maxWaitMs)
+      try {
+        await once(this.#events, 'released', { signal: signal ? AbortSignal.any([signal, timeout.signal]) : timeout.signal })
+      } catch {
+        signal?.throwIfAborted()
+        throw this.#createError('Calls in flight have reserved the rest of the budget')
+      } finally {
+        clearTimeout(timer)
+      }
+    }
+    this.#reservations.add(next)
+    return next
+  }
+
+  #createError(cause: string): HyperspaceError {
+    return new HyperspaceError('BUDGET_EXCEEDED', `${cause}. This model used ${this.#tokens} tokens and ${this.#cost} USDC. Set a larger budget.`)
   }
 }

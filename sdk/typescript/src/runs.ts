@@ -9,7 +9,7 @@ import { type BudgetOptions, Meter } from './meter.js'
 export interface MiddlewareOptions extends BudgetOptions {
   /** The client of the peer. Default: a new client of the local peer. */
   client?: Hyperspace
-  /** The kind of task that the agent does, such as "support". Default: "general". */
+  /** The kind of task that the agent does, such as "support". By default, the agent receives only the lessons about its tools. */
   taskType?: string
   /** Whether the agent's model derives lessons from its runs, in the background. Default: true. */
   reflect?: boolean
@@ -81,7 +81,7 @@ export class RunTracker {
     this.#client = options.client ?? new Hyperspace()
   }
 
-  /** Starts or resumes a run before a model call. Throws BUDGET_EXCEEDED if the budget is spent. */
+  /** Starts or resumes a run before a model call. */
   async begin(turn: Turn): Promise<Run> {
     const run = this.#resume(turn) ?? { id: randomUUID(), turn }
     // Constant instructions keep the provider's prompt cache valid.
@@ -89,9 +89,7 @@ export class RunTracker {
     run.turn = turn
     if (run.instructions === undefined) run.instructions = (await this.#stepBriefly(this.#describe(turn)))?.instructions
     else if (this.meter.usage) await this.#stepBriefly({})
-    if (!this.meter.isSpent) return run
-    this.end(run)
-    throw this.meter.createError()
+    return run
   }
 
   /** Keeps a run until a model call has the result of a tool call. Frameworks do not report a loop that stops earlier, so an idle run ends. */
@@ -138,7 +136,18 @@ export class RunTracker {
 
   async callTool(tool: Tool, params: Record<string, unknown>, signal?: AbortSignal): Promise<string> {
     // A session holds a limited number of calls, so free calls use a series of sessions without money.
-    const usage = tool.price > 0 ? this.meter.usage : { meterId: `${this.meter.id}-${Math.floor(this.#freeCalls++ / callsPerFreeSession)}` }
+    if (tool.price === 0) return this.#invoke(tool, params, { meterId: `${this.meter.id}-${Math.floor(this.#freeCalls++ / callsPerFreeSession)}` }, signal)
+    const reservation = await this.meter.reservePrice(tool.price, signal)
+    try {
+      return await this.#invoke(tool, params, this.meter.usage, signal)
+    } finally {
+      // Waiting model calls need the remainder after the payment.
+      await this.#stepBriefly({})
+      this.meter.release(reservation)
+    }
+  }
+
+  async #invoke(tool: Tool, params: Record<string, unknown>, usage: AgentStepParams['usage'], signal?: AbortSignal): Promise<string> {
     const { sessionId, warnings } = await this.#client.agent.step({ usage }, withTimeout())
     if (!sessionId) throw new HyperspaceError('SESSION_NOT_FOUND', warnings.join(' '))
     const { ok, content, error } = await this.#client.tool.invoke({ toolId: tool.id, params, sessionId, maxPrice: tool.price }, signal && { signal })
@@ -242,7 +251,7 @@ export class RunTracker {
   // The peer hands out each batch of runs once, and caps the tokens per day.
   async #reflect({ model, complete }: Turn): Promise<void> {
     const { learning } = this.#client
-    while (this.#options.reflect !== false && !this.meter.isSpent) {
+    while (this.#options.reflect !== false && this.meter.canAfford(1, 1)) {
       const { id, prompt, maxTokens, notice } = await learning.beginReflection({ taskType: this.#options.taskType, model }, withTimeout())
       if (notice) this.warn(notice)
       if (!id || !prompt) return
