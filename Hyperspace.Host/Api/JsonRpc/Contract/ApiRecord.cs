@@ -53,8 +53,9 @@ internal sealed class ApiRecord
     /// <summary>Returns the cached metadata for a record type.</summary>
     public static ApiRecord For(Type type) => Cache.GetOrAdd(type, t => new ApiRecord(t));
 
-    /// <summary>Returns whether a type is a record of the API contract.</summary>
-    public static bool IsRecordType(Type type) => type.Assembly == typeof(MethodAttribute).Assembly && type is { IsClass: true, IsGenericType: false };
+    /// <summary>Returns whether a type is a record of the API contract, or a private one in an MCP tool's arguments.</summary>
+    public static bool IsRecordType(Type type) =>
+        (type.Assembly == typeof(MethodAttribute).Assembly || type.IsNestedPrivate) && type is { IsClass: true, IsGenericType: false };
 
     /// <summary>Finds the index in <see cref="Members"/> of the member with the given JSON name.</summary>
     public bool TryFind(string name, out int index) => _indexByName.TryGetValue(name, out index);
