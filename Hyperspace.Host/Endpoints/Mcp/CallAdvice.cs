@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Client.Api;
@@ -9,7 +10,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// <param name="caller">The calling agent.</param>
 /// <param name="run">The run that the call belongs to.</param>
 /// <param name="toolId">The ID of the called tool.</param>
-internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId)
+internal sealed partial class CallAdvice(AgentCaller caller, AgentRun run, string toolId)
 {
     private const int MaxQueryLength = 1024;
     private const int MaxCandidates = 3;
@@ -56,6 +57,11 @@ internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId
         var search = run.GetSearch(toolId);
         var writer = new AdviceWriter(caller, run, search?.MaxPrice) { Occasion = DeliveryOccasions.Failure };
         var matches = await caller.Lessons.SearchAsync(failure, RecallModes.Failure, cancellationToken);
+        if (matches.Count == 0 && HttpStatus().Match(message) is { Success: true } status)
+        {
+            matches = await caller.Lessons.FindByStatusAsync(toolId, status.Value, cancellationToken);
+        }
+
         await writer.LoadAsync([toolId], matches, cancellationToken);
         var about = writer.Lessons.Where(lesson => lesson.Mentions.Tools.Contains(toolId));
         writer.WriteLessons("Lessons about this tool or error:", about.Union(matches));
@@ -87,4 +93,7 @@ internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId
             writer.WriteTool(tool);
         }
     }
+
+    [GeneratedRegex(@"\b[45]\d\d\b")]
+    private static partial Regex HttpStatus();
 }

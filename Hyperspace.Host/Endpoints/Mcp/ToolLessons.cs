@@ -89,6 +89,14 @@ internal sealed class ToolLessons(
         return [.. found.DistinctBy(lesson => lesson.Item.Id)];
     }
 
+    /// <summary>Returns the lessons about a tool's HTTP status code. A search misses them, because the code alone is too common to identify an error.</summary>
+    public async Task<IReadOnlyList<ToolLesson>> FindByStatusAsync(string toolId, string status, CancellationToken cancellationToken)
+    {
+        var occasion = new Occasion.NetworkTool(toolId, text => ToolMentionParser.NamesStatus(text, toolId, status));
+        var selected = await selector.SelectAsync(new(directory.GetRequestScope()), occasion, cancellationToken);
+        return Analyze(selected.Where(lesson => occasion.MayBeNamedIn(lesson.Entry.Text)).Take(MaxLessonsPerTool).Select(ToItem));
+    }
+
     /// <summary>Returns the opening lessons of the agent's project, except those that the agent has.</summary>
     public async Task<IEnumerable<RecalledItem>> FindOpeningAsync(Func<string, bool> has, CancellationToken cancellationToken)
     {

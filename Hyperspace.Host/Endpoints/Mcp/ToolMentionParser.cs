@@ -42,6 +42,13 @@ internal sealed partial class ToolMentionParser(IReadOnlyList<string> trustedIds
         static bool Contains(string text, string part) => text.Contains(part, StringComparison.OrdinalIgnoreCase);
     }
 
+    /// <summary>Returns whether a text has an HTTP status code, and all words of a tool's name or of its server's name.</summary>
+    public static bool NamesStatus(string text, string toolId, string status)
+    {
+        var words = text.Contains(status, StringComparison.Ordinal) ? GetWords(text) : [];
+        return words.Contains(status) && GetName(toolId).Split('.').Select(GetWords).Any(name => name.Count > 0 && name.TrueForAll(words.Contains));
+    }
+
     /// <summary>Returns the tools that a lesson names.</summary>
     /// <param name="text">The lesson's text.</param>
     /// <param name="usedIds">The tools that the lesson's author used. They may be strangers' tools, and are preferred if a name is ambiguous.</param>

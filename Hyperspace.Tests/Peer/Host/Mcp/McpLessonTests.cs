@@ -236,13 +236,16 @@ public sealed partial class McpLessonTests : RealTimeTest
     }
 
     [Theory]
-    [InlineData("If the customer lookup returns 404, pad the ID to eight digits.")]
-    [InlineData("404 no such customer means that you must pad the ID to eight digits.")]
-    [InlineData("The CRM answers \"no such customer\" unless you pad the ID to eight digits.")]
-    public async Task Short_error_of_a_network_tool_brings_its_lesson(string lesson)
+    [InlineData(true, "If the customer lookup returns 404, pad the ID to eight digits.")]
+    [InlineData(true, "404 no such customer means that you must pad the ID to eight digits.")]
+    [InlineData(true, "The CRM answers \"no such customer\" unless you pad the ID to eight digits.")]
+    [InlineData(false, "If the customer lookup returns 404, pad the ID to eight digits.")]
+    [InlineData(false, "404 no such customer means that you must pad the ID to eight digits.")]
+    [InlineData(false, "The CRM answers \"no such customer\" unless you pad the ID to eight digits.")]
+    public async Task Short_error_of_a_network_tool_brings_its_lesson(bool hasModel, string lesson)
     {
         var site = await Network.StartSiteAsync(app => app.MapPost("/", () => Results.Text("no such customer", statusCode: 404)));
-        var peer = await Network.StartAsync("ada", options => options with { Learning = options.Learning with { Embedder = OnnxModel.Default } });
+        var peer = await Network.StartAsync("ada", options => options with { Learning = options.Learning with { Embedder = hasModel ? OnnxModel.Default : null } });
         var register = new ToolRegister("crm.customer_lookup", "Finds a buyer.", JsonElement.Parse("""{"type":"object"}"""), new("http", site.Urls.First()));
         var tool = (await SendAsync(peer, register)).ToolId;
         await SendAsync(peer, new LessonsAdd(lesson));
