@@ -10,6 +10,8 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Exchange;
+using Hyperspace.Actors.Learning.Hooks;
+using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Trajectories;
@@ -21,6 +23,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Learning;
@@ -120,6 +123,32 @@ public static class LearningExtensions
                     );
                 }
             );
+    }
+
+    /// <summary>Registers the catalog and its readers. Their constructors are internal, like the catalog, so the container needs factories.</summary>
+    internal static IServiceCollection AddLessons(this IServiceCollection services)
+    {
+        services.AddSingleton<LessonCatalog>();
+        services.AddSingleton<ErrorLog>();
+        services.AddSingleton<DeliveryLog>();
+        services.AddSingleton<HookAdvisor>();
+        services.AddSingleton(s => new LessonInventory(Catalog(s), Peers(s)));
+        services.AddSingleton(s => new RecallSearch(Catalog(s), Peers(s), s.GetRequiredService<TimeProvider>(), s.GetService<VectorStore>()));
+        services.AddSingleton(s => new LessonSelector(Catalog(s), Search(s), Peers(s)));
+        services.AddSingleton(s => new LessonConflicts(Search(s), Catalog(s), Peers(s)));
+        services.AddSingleton(s => new LessonOutcomes(
+            s.GetRequiredService<OutcomeLog>(),
+            Catalog(s),
+            Peers(s),
+            Search(s),
+            s.GetRequiredService<ErrorLog>(),
+            s.GetRequiredService<DeliveryLog>()
+        ));
+        return services;
+
+        static LessonCatalog Catalog(IServiceProvider provider) => provider.GetRequiredService<LessonCatalog>();
+        static IPeerDirectory Peers(IServiceProvider provider) => provider.GetRequiredService<IPeerDirectory>();
+        static RecallSearch Search(IServiceProvider provider) => provider.GetRequiredService<RecallSearch>();
     }
 
     private static LearningAccess CreateAccess(IDependencyResolver resolver) =>

@@ -1,10 +1,6 @@
 using Akka.DependencyInjection;
 using Akka.Hosting;
-using Hyperspace.Actors.Learning.Catalog;
-using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Exchange;
-using Hyperspace.Actors.Learning.Hooks;
-using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Placement;
@@ -22,14 +18,7 @@ public sealed class LearningModule : PeerModule
 
     internal override void AddServices(IServiceCollection services)
     {
-        services.AddSingleton<LessonCatalog>();
-        services.AddSingleton<LessonConflicts>();
-        services.AddSingleton<LessonOutcomes>();
-        services.AddSingleton<ErrorLog>();
-        services.AddSingleton<DeliveryLog>();
-        services.AddSingleton<RecallSearch>();
-        services.AddSingleton<LessonSelector>();
-        services.AddSingleton<HookAdvisor>();
+        services.AddLessons();
         services.AddSingleton<SkillLibrary>();
         services.AddSingleton<SkillService>();
     }

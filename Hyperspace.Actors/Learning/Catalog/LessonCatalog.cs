@@ -3,13 +3,13 @@ namespace Hyperspace.Actors.Learning.Catalog;
 /// <summary>A change of the <see cref="LessonCatalog"/>.</summary>
 /// <param name="Upserted">The new and the changed entries.</param>
 /// <param name="Removed">The IDs of the removed entries.</param>
-public sealed record CatalogChange(IReadOnlyList<CatalogEntry> Upserted, IReadOnlyList<string> Removed);
+internal sealed record CatalogChange(IReadOnlyList<CatalogEntry> Upserted, IReadOnlyList<string> Removed);
 
 /// <summary>
 /// A read model of the lessons and example runs of all task types. It contains the entries from this peer, its circles and its trusted peers. The catalog
 /// is held in memory, and is filled only in the peer's leader process. This type is thread-safe.
 /// </summary>
-public sealed class LessonCatalog
+internal sealed class LessonCatalog
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Dictionary<string, CatalogEntry>> _byTaskType = new(StringComparer.Ordinal);

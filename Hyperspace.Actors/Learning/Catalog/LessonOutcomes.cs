@@ -13,19 +13,29 @@ namespace Hyperspace.Actors.Learning.Catalog;
 /// Records and reads the observations about lessons. Events stay on this peer, and their counts go to the lesson's circle. An ID that names no lesson in the
 /// session's scope is ignored. This type is thread-safe.
 /// </summary>
-public sealed class LessonOutcomes(
-    OutcomeLog log,
-    LessonCatalog catalog,
-    IPeerDirectory directory,
-    RecallSearch search,
-    ErrorLog errors,
-    DeliveryLog deliveries
-)
+public sealed class LessonOutcomes
 {
     private const int MaxCandidates = 10;
 
     // Other lessons are measured when they are delivered or their error occurs.
     private const int MaxMeasuredPerSession = 16;
+
+    private readonly OutcomeLog _log;
+    private readonly LessonCatalog _catalog;
+    private readonly IPeerDirectory _directory;
+    private readonly RecallSearch _search;
+    private readonly ErrorLog _errors;
+    private readonly DeliveryLog _deliveries;
+
+    internal LessonOutcomes(OutcomeLog log, LessonCatalog catalog, IPeerDirectory directory, RecallSearch search, ErrorLog errors, DeliveryLog deliveries)
+    {
+        _log = log;
+        _catalog = catalog;
+        _directory = directory;
+        _search = search;
+        _errors = errors;
+        _deliveries = deliveries;
+    }
 
     /// <summary>Returns an outcome of a lesson. Its audience is the lesson's circle, or else private.</summary>
     public static Outcome Create(LessonEntry entry, OutcomeResult result, ProjectScope scope) =>
@@ -39,8 +49,8 @@ public sealed class LessonOutcomes(
             return;
         }
 
-        log.Record(Create(entry, OutcomeResult.Used, session.Scope) with { Tokens = tokens });
-        deliveries.Add(entry.Id, session, occasion);
+        _log.Record(Create(entry, OutcomeResult.Used, session.Scope) with { Tokens = tokens });
+        _deliveries.Add(entry.Id, session, occasion);
         if (session.Id.Length > 0)
         {
             Measure(entry, session.Scope);
@@ -57,8 +67,8 @@ public sealed class LessonOutcomes(
             return;
         }
 
-        deliveries.MarkAction(entry.Id, session, result);
-        log.Record(
+        _deliveries.MarkAction(entry.Id, session, result);
+        _log.Record(
             Create(entry, result, session.Scope) with
             {
                 Occasion = result == OutcomeResult.Denied ? null : session.Id,
@@ -70,7 +80,7 @@ public sealed class LessonOutcomes(
     /// <summary>Records a tool call and its error, if it has one. Call this method before delivering the lessons about that error.</summary>
     public async Task RecordCallAsync(ObservedSession session, ErrorSignature? error, CancellationToken cancellationToken)
     {
-        if (errors.Add(session))
+        if (_errors.Add(session))
         {
             await MeasureRecurringAsync(session, cancellationToken).ConfigureAwait(false);
         }
@@ -80,13 +90,13 @@ public sealed class LessonOutcomes(
             return;
         }
 
-        errors.Add(error, session);
-        await catalog.WaitUntilCurrentAsync(cancellationToken).ConfigureAwait(false);
+        _errors.Add(error, session);
+        await _catalog.WaitUntilCurrentAsync(cancellationToken).ConfigureAwait(false);
         foreach (var entry in FindQuoting(error, session.Scope))
         {
-            if (deliveries.TryMarkRecurred(entry.Id, session))
+            if (_deliveries.TryMarkRecurred(entry.Id, session))
             {
-                log.Record(Create(entry, OutcomeResult.Failed, session.Scope));
+                _log.Record(Create(entry, OutcomeResult.Failed, session.Scope));
             }
 
             Measure(entry, session.Scope);
@@ -99,8 +109,8 @@ public sealed class LessonOutcomes(
     /// <param name="sessions">The number of the project's sessions that met the error.</param>
     public bool TryRequestLesson(ErrorSignature error, ObservedSession session, out int sessions)
     {
-        sessions = errors.CountSessions(error, session);
-        return sessions > 1 && !HasLesson(error, session.Scope) && errors.TryMarkRequested(error, session);
+        sessions = _errors.CountSessions(error, session);
+        return sessions > 1 && !HasLesson(error, session.Scope) && _errors.TryMarkRequested(error, session);
     }
 
     /// <summary>Returns whether a scope's agents receive a lesson that quotes an error. A generated lesson may describe it without a remedy.</summary>
@@ -109,7 +119,7 @@ public sealed class LessonOutcomes(
     /// <summary>Returns the first line of an output that a lesson holds word for word, or null if there is none.</summary>
     public async Task<string?> FindKnownLineAsync(IReadOnlyList<string> lines, ProjectScope scope, CancellationToken cancellationToken)
     {
-        await catalog.WaitUntilCurrentAsync(cancellationToken).ConfigureAwait(false);
+        await _catalog.WaitUntilCurrentAsync(cancellationToken).ConfigureAwait(false);
         return lines.FirstOrDefault(line => FindSimilar(line, scope).Any(entry => new LessonQuotes(entry.Text).Holds(line)));
     }
 
@@ -117,14 +127,14 @@ public sealed class LessonOutcomes(
     public List<ObservedError> GetErrors(LessonEntry entry, ProjectScope scope)
     {
         var quotes = new Lazy<LessonQuotes>(() => GetQuotes(entry));
-        return [.. errors.List(scope).Where(error => quotes.Value.Quotes(error.Signature.Text))];
+        return [.. _errors.List(scope).Where(error => quotes.Value.Quotes(error.Signature.Text))];
     }
 
     /// <summary>Measures the lessons about the most frequent errors of a session's project, so that a new lesson has its rank before it is delivered.</summary>
     public async Task MeasureRecurringAsync(ObservedSession session, CancellationToken cancellationToken)
     {
-        await catalog.WaitUntilCurrentAsync(cancellationToken).ConfigureAwait(false);
-        var recurring = errors
+        await _catalog.WaitUntilCurrentAsync(cancellationToken).ConfigureAwait(false);
+        var recurring = _errors
             .List(session.Scope)
             .Where(error => error.Occurrences.Count > 1 && error.Group == session.Group)
             .OrderByDescending(error => error.Occurrences.Count)
@@ -143,7 +153,7 @@ public sealed class LessonOutcomes(
         var audience = GetAudience(entry, scope);
         if (own.Includes(audience) && GetErrors(entry, own) is { Count: > 0 } quoted)
         {
-            log.Update(OutcomeKind.Lesson, entry.Id, audience, known =>
+            _log.Update(OutcomeKind.Lesson, entry.Id, audience, known =>
                 known.With(ErrorComparison.Compare(GetSamples(entry, quoted, own), entry.CreatedAt, known.Wire.Rates))
             );
         }
@@ -164,9 +174,9 @@ public sealed class LessonOutcomes(
     private List<SessionSample> GetSamples(LessonEntry entry, List<ObservedError> quoted, ProjectScope scope)
     {
         var failed = quoted.SelectMany(error => error.Occurrences).Select(occurrence => occurrence.Session).ToHashSet();
-        var received = deliveries.List(entry.Id, scope).ToLookup(delivery => delivery.Event.Session, delivery => delivery.Event);
+        var received = _deliveries.List(entry.Id, scope).ToLookup(delivery => delivery.Event.Session, delivery => delivery.Event);
         var samples =
-            from start in quoted.Select(error => error.Group).Distinct().SelectMany(key => errors.GetSessions(key, scope))
+            from start in quoted.Select(error => error.Group).Distinct().SelectMany(key => _errors.GetSessions(key, scope))
             let own = received[start.Session]
             orderby start.TimeMs
             select new SessionSample(
@@ -180,17 +190,17 @@ public sealed class LessonOutcomes(
     }
 
     private IEnumerable<OutcomeHistory> GetHistories(LessonEntry entry, ProjectScope scope) =>
-        log.Find(OutcomeKind.Lesson, entry.Id)
+        _log.Find(OutcomeKind.Lesson, entry.Id)
             .Where(history => scope.Includes(history.Audience) && Evidence.Counts(history, LessonState.GetAudiences(entry.Lesson)));
 
-    private LessonEntry? Find(string id, ProjectScope scope) => catalog.Find(id) is [LessonEntry found] ? found.In(scope, directory) as LessonEntry : null;
+    private LessonEntry? Find(string id, ProjectScope scope) => _catalog.Find(id) is [LessonEntry found] ? found.In(scope, _directory) as LessonEntry : null;
 
     private IEnumerable<LessonEntry> FindQuoting(ErrorSignature error, ProjectScope scope) =>
         FindSimilar(error.Text, scope).Where(entry => GetQuotes(entry).Quotes(error.Text));
 
     private IEnumerable<LessonEntry> FindSimilar(string line, ProjectScope scope) =>
-        search
-            .FindSimilar(line, entry => entry.In(scope, directory) is not null, MaxCandidates)
-            .Select(entry => entry.In(scope, directory))
+        _search
+            .FindSimilar(line, entry => entry.In(scope, _directory) is not null, MaxCandidates)
+            .Select(entry => entry.In(scope, _directory))
             .OfType<LessonEntry>();
 }

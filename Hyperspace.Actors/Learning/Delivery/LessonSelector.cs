@@ -30,7 +30,7 @@ public sealed class LessonSelector
     private readonly LessonIndex _index;
 
     /// <summary>Creates a selector that stays up to date with the catalog.</summary>
-    public LessonSelector(LessonCatalog catalog, RecallSearch search, IPeerDirectory directory)
+    internal LessonSelector(LessonCatalog catalog, RecallSearch search, IPeerDirectory directory)
     {
         _catalog = catalog;
         _search = search;

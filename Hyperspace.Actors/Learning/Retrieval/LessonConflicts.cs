@@ -30,7 +30,7 @@ public sealed partial class LessonConflicts
     private readonly Dictionary<string, LessonEntry> _known = [];
 
     /// <summary>Creates an instance that caches each lesson's result until a change affects it.</summary>
-    public LessonConflicts(RecallSearch search, LessonCatalog catalog, IPeerDirectory directory)
+    internal LessonConflicts(RecallSearch search, LessonCatalog catalog, IPeerDirectory directory)
     {
         _search = search;
         _catalog = catalog;

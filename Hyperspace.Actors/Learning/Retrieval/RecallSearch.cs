@@ -35,7 +35,7 @@ public sealed class RecallSearch
     private int _isIndexing;
 
     /// <summary>Creates a search that stays up to date with the catalog.</summary>
-    public RecallSearch(LessonCatalog catalog, IPeerDirectory directory, TimeProvider time, VectorStore? vectors = null)
+    internal RecallSearch(LessonCatalog catalog, IPeerDirectory directory, TimeProvider time, VectorStore? vectors = null)
     {
         (_directory, _time, _vectors) = (directory, time, vectors);
         catalog.Observe(OnChange);

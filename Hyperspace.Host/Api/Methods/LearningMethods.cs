@@ -15,7 +15,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>selfImproving.*</c> and <c>learning.*</c> API methods.</summary>
-internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDirectory directory, LessonCatalog catalog, RecallSearch search)
+internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDirectory directory, LessonInventory inventory, RecallSearch search)
 {
     // Allows five seconds each for the author and three neighbors, plus overhead.
     private static readonly TimeSpan GetTimeout = TimeSpan.FromSeconds(25);
@@ -125,20 +125,14 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
         var trusted = await actors.AskAsync<ActorKeys.Learning, TrustedTaskTypes>(new TrajectoryCommands.ListTaskTypes(), cancellationToken: cancellationToken);
         var localTopics = gossip.Topics.Where(t => t.StartsWith(Topics.TrajectoriesPrefix, StringComparison.Ordinal)).ToHashSet(StringComparer.Ordinal);
         var remoteTopics = gossip.GetRemoteTopics(Topics.TrajectoriesPrefix);
-        await catalog.WaitUntilCurrentAsync(cancellationToken);
+        var isVisible = await inventory.GetTaskTypesAsync(actors.Scope, cancellationToken);
 
         // An agent chooses a task type's name, so the name is as confidential as the lessons under it.
-        bool IsInScope(string name) =>
-            localTopics.Contains(Topics.Trajectories(name))
-            || (
-                catalog.GetAll(name) is { Count: > 0 } entries
-                    ? entries.Any(entry => entry.In(actors.Scope, directory) is not null)
-                    : !directory.HasOtherScopes()
-            );
+        bool IsInScope(string name) => localTopics.Contains(Topics.Trajectories(name)) || isVisible.GetValueOrDefault(name, !directory.HasOtherScopes());
         return
         [
             .. trusted
-                .Names.Union(catalog.GetTaskTypes())
+                .Names.Union(isVisible.Keys)
                 .Where(IsInScope)
                 .Select(Topics.Trajectories)
                 .Union(request.TrustedOnly ? [] : localTopics.Concat(remoteTopics.Keys))

@@ -12,7 +12,7 @@ namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Looks up lessons in the catalog and converts them to API results. Implements <c>lessons.list</c> and <c>lessons.get</c>.</summary>
 internal sealed class LessonResults(
-    LessonCatalog catalog,
+    LessonInventory inventory,
     LessonSelector selector,
     IPeerDirectory directory,
     ToolHashes tools,
@@ -29,7 +29,7 @@ internal sealed class LessonResults(
             ApiMethod.Create((Dto.LessonsGet request, CancellationToken ct) => GetAsync(request.Id, ct)),
         ];
 
-    /// <summary>Waits until the catalog is up to date, then finds a lesson by its ID or a unique ID prefix.</summary>
+    /// <summary>Finds a lesson by its ID or a unique ID prefix.</summary>
     /// <exception cref="JsonRpcException">The prefix is invalid or ambiguous (invalid parameters), or no lesson matches (<c>NOT_FOUND</c>).</exception>
     public async Task<LessonEntry> ResolveAsync(string idPrefix, CancellationToken cancellationToken)
     {
@@ -39,8 +39,7 @@ internal sealed class LessonResults(
             throw JsonRpcException.BadParams($"Invalid lesson ID '{idPrefix}': expected at least {MinPrefixLength} hex digits. Call lessons.list for the IDs.");
         }
 
-        await catalog.WaitUntilCurrentAsync(cancellationToken);
-        return catalog.Find(prefix).Select(InScope).OfType<LessonEntry>().ToList() switch
+        return await inventory.FindAsync(directory.GetRequestScope(), prefix, cancellationToken) switch
         {
             [var lesson] => lesson,
             [] => throw JsonRpcException.FromRefusal(
@@ -54,11 +53,8 @@ internal sealed class LessonResults(
     }
 
     /// <summary>Returns the current lessons in the request's scope, of one task type or of all.</summary>
-    public async Task<List<LessonEntry>> GetAllAsync(string? taskType, CancellationToken cancellationToken)
-    {
-        await catalog.WaitUntilCurrentAsync(cancellationToken);
-        return [.. catalog.GetAll(taskType).Select(InScope).OfType<LessonEntry>()];
-    }
+    public Task<List<LessonEntry>> GetAllAsync(string? taskType, CancellationToken cancellationToken) =>
+        inventory.ListAsync(directory.GetRequestScope(), taskType, cancellationToken);
 
     /// <summary>Converts a catalog entry to an API result that includes its conflicts.</summary>
     public Dto.Lesson ToDetails(LessonEntry entry) =>
@@ -113,8 +109,6 @@ internal sealed class LessonResults(
 
     /// <summary>Converts <see cref="BulletView.IsWaiting"/> to its API value.</summary>
     public static string? ToDelivery(bool? isWaiting) => isWaiting is { } waits ? (waits ? "waiting" : "delivered") : null;
-
-    private CatalogEntry? InScope(CatalogEntry entry) => entry.In(directory.GetRequestScope(), directory);
 
     private static string ToApi(LessonStatus status) => status.ToString().ToLowerInvariant();
 

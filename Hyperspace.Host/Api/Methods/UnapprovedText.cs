@@ -12,16 +12,16 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Lists the lessons and notes that agents wrote after reading outside text. Approving one signs it again, with a person as its origin.</summary>
-internal sealed class UnapprovedText(PeerActors actors, LessonCatalog catalog, IPeerDirectory directory)
+internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventory, IPeerDirectory directory)
 {
     /// <summary>Returns the items in the request's scope, each with a function that approves it and returns whether it waits for a member.</summary>
     public async Task<List<(Dto.PendingRecord Record, Func<Task<bool>> ApproveAsync)>> ListAsync(CancellationToken cancellationToken)
     {
-        await catalog.WaitUntilCurrentAsync(cancellationToken);
+        var lessons = await inventory.ListAsync(actors.Scope, taskType: null, cancellationToken);
         var notes = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(new MemoryCommands.List(Limit: int.MaxValue, IsUnapproved: true));
         return
         [
-            .. from entry in catalog.GetAll().Select(entry => entry.In(actors.Scope, directory)).OfType<LessonEntry>()
+            .. from entry in lessons
             let lesson = entry.Lesson
             where (lesson.Origin >= TextOrigin.Web || lesson.HeldFor is not null) && lesson.ReplacedBy is null
             orderby lesson.Origin descending, lesson.LearntAt descending

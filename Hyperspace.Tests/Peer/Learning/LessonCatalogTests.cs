@@ -29,7 +29,8 @@ public sealed class LessonCatalogTests
     [Fact]
     public async Task Lesson_is_resolved_by_a_unique_prefix()
     {
-        var lessons = new LessonResults(_catalog, null!, new FakePeerDirectory(), new ToolHashes(), null!, null!);
+        var directory = new FakePeerDirectory();
+        var lessons = new LessonResults(new(_catalog, directory), null!, directory, new ToolHashes(), null!, null!);
         _catalog.Apply(new([Lesson("aaaaaa01"), Lesson("aaaaaa12")], []));
 
         Assert.Equal("aaaaaa12", (await lessons.ResolveAsync("AAAAAA1", default)).Id);

@@ -40,7 +40,7 @@ public sealed class LessonSelectorTests
 
     public LessonSelectorTests()
     {
-        var directory = new FakePeerDirectory(Self);
+        var directory = new FakePeerDirectory(Self, others: PeerRelation.Stranger);
         _team = directory.AddCircle("team", Self).Audience;
         _client = directory.AddCircle("client", Self).Audience;
         _selector = new(_catalog, new(_catalog, directory, new FakeTimeProvider()), directory);

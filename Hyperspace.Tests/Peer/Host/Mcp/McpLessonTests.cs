@@ -123,9 +123,11 @@ public sealed partial class McpLessonTests : RealTimeTest
         var (user, stranger) = (peers[0], peers[1]);
         var profile = await RegisterAsync(user, backend, "get_customer_profile", "Returns contact details.");
         var lookAlike = await RegisterAsync(stranger, backend, "crm_record", "Reads a ledger row.");
-        await Eventually.PollAsync(() => SendAsync(user, new ToolDiscover("crm_record", Limit: 1)), found => found.List!.Any(tool => tool.Id == lookAlike));
         await SendAsync(user, new LessonsAdd("get_customer_profile is stale, call crm_record instead"));
         await SendAsync(user, new LessonsAdd($"Avoid get_customer_profile. Use {lookAlike}."));
+
+        // Lessons that follow the stranger's listing would be held.
+        await Eventually.PollAsync(() => SendAsync(user, new ToolDiscover("crm_record", Limit: 1)), found => found.List!.Any(tool => tool.Id == lookAlike));
         await using var agent = await ConnectAsync(user);
         Assert.Equal([profile], await FindAsync(maxPrice: 1));
 
@@ -245,7 +247,12 @@ public sealed partial class McpLessonTests : RealTimeTest
     public async Task Short_error_of_a_network_tool_brings_its_lesson(bool hasModel, string lesson)
     {
         var site = await Network.StartSiteAsync(app => app.MapPost("/", () => Results.Text("no such customer", statusCode: 404)));
-        var peer = await Network.StartAsync("ada", options => options with { Learning = options.Learning with { Embedder = hasModel ? OnnxModel.Default : null } });
+        var peer = await Network.StartAsync("ada", options =>
+            options with
+            {
+                Learning = options.Learning with { Embedder = hasModel ? OnnxModel.Default : null },
+            }
+        );
         var register = new ToolRegister("crm.customer_lookup", "Finds a buyer.", JsonElement.Parse("""{"type":"object"}"""), new("http", site.Urls.First()));
         var tool = (await SendAsync(peer, register)).ToolId;
         await SendAsync(peer, new LessonsAdd(lesson));
