@@ -30,6 +30,9 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for an <c>Exposures</c> payload.</summary>
     public const string Exposures = "hyperspace.exposures";
 
+    /// <summary>The envelope type for a <c>ReflectionUsage</c> payload.</summary>
+    public const string ReflectionUsage = "hyperspace.reflection-usage";
+
     /// <summary>The envelope type for a <c>MatrixDelta</c> payload.</summary>
     public const string MatrixDelta = "hyperspace.matrix-delta";
 

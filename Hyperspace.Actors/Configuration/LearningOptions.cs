@@ -108,6 +108,12 @@ public sealed record LearningOptions
     /// <summary>The model that plans tasks on request, or null if callers must supply the plan.</summary>
     public IChatModel? Planner { get; init; }
 
+    /// <summary>The model that reflects on all of this peer's runs, or null if each adapter's model reflects on its own runs.</summary>
+    public IChatModel? ReflectionModel { get; init; }
+
+    /// <summary>The maximum number of tokens that reflection uses per UTC day. 0 turns reflection off. The default is 100,000.</summary>
+    public long MaxReflectionTokens { get; init; } = 100_000;
+
     /// <summary>
     /// The model that computes embeddings for all searches, or null to match only words. The command line sets <see cref="OnnxModel.Default"/>.
     /// </summary>

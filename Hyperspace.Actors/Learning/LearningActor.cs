@@ -32,7 +32,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     private IDisposable? _lessonSubscription;
     private IDisposable? _runSubscription;
 
-    public LearningActor(IActorRef taskTypes, IActorRef followed, LearningServices services)
+    public LearningActor(IActorRef taskTypes, IActorRef followed, IActorRef reflector, LearningServices services)
     {
         _followed = followed;
         (_exchange, _store, _access, _lessons) = (services.Trajectories.Exchange, services.Trajectories.Store, services.Trajectories.Access, services.Lessons);
@@ -76,6 +76,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
                 taskTypes.Forward(result.CreateCommand(result.Audience.Value));
             }
         });
+        Receive<IReflectionMessage>(reflector.Forward);
         Receive<TrajectoryCommands.ListTaskTypes>(_followed.Forward);
         Receive<FollowMessages.StartAll>(start =>
         {

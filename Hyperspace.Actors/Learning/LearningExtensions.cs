@@ -13,13 +13,16 @@ using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Actors.Learning.Reflection;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Models;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
@@ -118,8 +121,11 @@ public static class LearningExtensions
                 {
                     var taskTypes = registry.Get<TaskTypes>();
                     var followed = registry.Get<FollowedTaskTypes>();
+                    var model = services!.Options.ReflectionModel is { } chosen ? ModelClients.CreateChatClient(chosen, resolver.GetService<IInference>) : null;
+                    var reflector = system.StartChild(Primitive.Learning, ActorProps.Create(() => new ReflectorActor(taskTypes, services, model)), "reflector");
+                    registry.Register<ReflectorActor>(reflector);
                     registry.Register<ActorKeys.Learning>(
-                        system.StartChild(Primitive.Learning, ActorProps.Create(() => new LearningActor(taskTypes, followed, services!)), "learning")
+                        system.StartChild(Primitive.Learning, ActorProps.Create(() => new LearningActor(taskTypes, followed, reflector, services!)), "learning")
                     );
                 }
             );

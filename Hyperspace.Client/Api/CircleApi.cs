@@ -91,7 +91,7 @@ public sealed record CircleSetDefault([MaxLength(64)] string Name, [MaxLength(40
 
 /// <summary>Changes the settings of a circle. An omitted setting stays unchanged.</summary>
 /// <param name="Name">The circle's name.</param>
-/// <param name="ShareResults">Whether to include tool results when a run that an agent reports over MCP is shared with the circle.</param>
+/// <param name="ShareResults">Whether to include tool results when a run is shared with the circle.</param>
 /// <param name="ReviewLessons">Whether members' new lessons need an admin's approval. Only an admin can set it, and it applies to all members.</param>
 [Method("circle.configure", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record CircleConfigure([MaxLength(64)] string Name, bool? ShareResults = null, bool? ReviewLessons = null) : IRequest<Circle>;
@@ -120,7 +120,7 @@ public sealed record TrustList : IRequest<IReadOnlyList<TrustSetting>>;
 /// <param name="Role">This peer's role: "admin", "member", "reader" or "removed".</param>
 /// <param name="Members">The number of members, including this peer.</param>
 /// <param name="IsDefault">Whether this circle is the default audience for runs, lessons and shared notes.</param>
-/// <param name="ShareResults">Whether the runs that agents report over MCP include tool results.</param>
+/// <param name="ShareResults">Whether the runs that this peer shares with the circle include tool results.</param>
 /// <param name="Folders">The project folders that use this circle by default.</param>
 /// <param name="ReviewLessons">Whether members' new lessons need an admin's approval.</param>
 /// <param name="Records">The number of the circle's records on this peer.</param>
@@ -176,7 +176,7 @@ public sealed record CircleInvitation(string Ticket, DateTimeOffset ExpiresAt, s
 
 /// <summary>The default audience for runs, lessons and shared notes.</summary>
 /// <param name="Audience">A circle's name, or "private". Pass it as the "audience" parameter of other methods.</param>
-/// <param name="ShareResults">Whether the runs that agents report over MCP include tool results.</param>
+/// <param name="ShareResults">Whether the runs that this peer shares with the circle include tool results.</param>
 public sealed record DefaultAudience(string Audience, bool ShareResults);
 
 /// <summary>A peer that is trusted or blocked individually.</summary>

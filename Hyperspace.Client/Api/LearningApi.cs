@@ -30,6 +30,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle.</param>
 /// <param name="PrivateTaskType">Whether to omit the task type from the public outline. Set this if a model chose the task type's name.</param>
 /// <param name="Preview">Whether to return the data that would be shared, without recording anything.</param>
+/// <param name="Reflect">Whether the peer may draw lessons from the run's failed calls.</param>
 [Method("selfImproving.recordTrajectory", Allow.Agent, ResultText.Trusted)]
 [TakesBack(typeof(Run))]
 public sealed record SelfImprovingRecordTrajectory(
@@ -44,7 +45,8 @@ public sealed record SelfImprovingRecordTrajectory(
     [MaxLength(64)] string? Audience = null,
     [MaxLength(4096)] string? Folder = null,
     bool PrivateTaskType = false,
-    bool Preview = false
+    bool Preview = false,
+    bool Reflect = true
 ) : IRequest<RecordedRun>;
 
 /// <summary>

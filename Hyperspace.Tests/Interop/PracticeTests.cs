@@ -30,7 +30,7 @@ public sealed class PracticeTests(PeerProcessFixture peer) : IClassFixture<PeerP
             ["""{"task":"Count all order rows.","reference":"SELECT COUNT(*) FROM orders"}"""],
             [Wrong, Tickets, "SELECT COUNT(id) FROM orders"],
             [$"```sql\n{Customers};\n```"],
-            [$"<lesson>{Lesson}</lesson>"],
+            [$$"""{"lessons":[{"tool":"check","text":"{{Lesson}}","quote":"Accounts of kind 3 belong to staff."}]}"""],
             [Customers + " AND country = 'FR'", Tickets + " AND topic = 'billing'"],
             [Wrong, Wrong],
         ];

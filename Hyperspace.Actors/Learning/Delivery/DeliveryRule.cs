@@ -52,6 +52,7 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
             Occasion.Prompt or Occasion.Failure => new(AnyAdvice, RecallLimits.MaxHookLessons, DeliveryLimits.MatchTokens),
             Occasion.OfferedTools => new(AnyAdvice & ~Disputed, MaxTokens: DeliveryLimits.OfferedToolTokens),
             Occasion.NetworkTool or Occasion.Context => new(AnyAdvice),
+            Occasion.Reflection => new(AnyAdvice & ~Web),
             Occasion.Recall => new(AnyAdvice | Held),
 
             // The text of these occasions can leave the peer, so it must not bypass a circle's review.

@@ -60,6 +60,7 @@ public sealed class LessonSelector
                 rule
             ),
             Occasion.Context context => Admit(BestFirst(GetAll(context.TaskType)), reader, rule),
+            Occasion.Reflection reflection => FindForReflection(reflection, reader, rule),
             Occasion.Export export => Admit(BestFirst(GetAll(export.TaskType)), reader, rule),
             _ => throw new ArgumentOutOfRangeException(nameof(occasion)),
         };
@@ -155,6 +156,9 @@ public sealed class LessonSelector
         var matches = await FindAsync(Truncation.ToLength(task.Message, MaxTaskLength), new(task.TaskType), reader, rule).ConfigureAwait(false);
         return matches.Concat(Admit(BestFirst(GetAll(task.TaskType)), reader, rule));
     }
+
+    private IEnumerable<LessonEntry> FindForReflection(Occasion.Reflection reflection, LessonReader reader, DeliveryRule rule) =>
+        Admit(BestFirst(reflection.Tools.SelectMany(_index.FindAbout).Where(entry => entry.TaskType == reflection.TaskType)), reader, rule);
 
     private IEnumerable<LessonEntry> FindForTools(Occasion.OfferedTools offer, LessonReader reader, DeliveryRule rule)
     {

@@ -37,6 +37,9 @@ public abstract record Occasion
     /// <summary>A program asks for the playbook or the context of a task type.</summary>
     public sealed record Context(string TaskType) : Occasion;
 
+    /// <summary>The reflector draws lessons about some tools. Selects those that a task type already has.</summary>
+    public sealed record Reflection(string TaskType, IReadOnlyList<string> Tools) : Occasion;
+
     /// <summary>An agent or a person searches.</summary>
     public sealed record Recall(string Query) : Occasion;
 

@@ -3,6 +3,7 @@ using Google.Protobuf.Collections;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Reflection;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Learning.Triggers;
 using Hyperspace.Contracts;
@@ -37,6 +38,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             LessonCommands.RecordTest test => With(test.Id, lesson => RecordTest(lesson, test)),
             LessonCommands.Delete delete => With(delete.Id, lesson => Delete(lesson)),
             LessonCommands.Publish publish => With(publish.Id, lesson => WithOwnTest(Publish(lesson, publish.Audience))),
+            PlaybookMessages.Derive derive => Derive(derive),
             TrajectoryCommands.Reflect reflect => AddInsights(reflect),
             TrajectoryCommands.Retract retract when GetOwn(retract.Id).Count > 0 => Retract([retract.Id]),
             TrajectoryCommands.Retract => new Refusal(
@@ -125,6 +127,32 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         return Report(lesson.Value, [audience], add.TrajectoryId);
     }
 
+    private Reply<LessonEdit> Derive(PlaybookMessages.Derive command)
+    {
+        var (tool, text, replaces, hold) = command.Lesson;
+        var name = ReflectedCall.GetName(tool);
+        var lesson = CreateLesson(text.Contains(name, StringComparison.Ordinal) ? text : $"{name}: {text}", command.Topic.Project, [new() { Id = tool }]);
+        lesson.Section = command.Section;
+        lesson.HeldReason = hold?.Reason ?? "";
+        lesson.IsTestable = hold?.IsTestable == true;
+        lesson.Replaces.AddRange(replaces is null ? [] : GetReplaced(replaces).Prepend(replaces).Take(PlaybookRules.MaxReplaced));
+        var trigger = new LessonTrigger(Tool: tool);
+        if (TriggerRules.Validate(trigger) is null)
+        {
+            lesson.Before.Add(TriggerRules.ToWire(trigger));
+        }
+
+        // A repetition must not release a held lesson, bring a deleted one back, or count as a confirmation.
+        var id = PlaybookRules.GetBulletId(lesson);
+        var isDeleted = state.GetVotes(id).Exists(vote => vote.Audience.IsPrivate && vote.Vote!.IsHidden);
+        return
+            isDeleted
+            || state.GetReports(id).Exists(report => (report.HeldFor ?? report.Audience) == command.Topic.Audience)
+            || state.Find(id)?.Lesson.ReplacedBy is not null
+            ? new Refusal(ErrorCodes.Conflict, $"Lesson {id} is already known, or was deleted.")
+            : Report(lesson, [command.Topic.Audience], command.RunId);
+    }
+
     private Reply<LessonEdit> Replace(LessonCommands.Add add, BulletView old)
     {
         var lesson = CreateLesson(add);
@@ -164,6 +192,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         lesson.Value.Replaces.AddRange(inherited.Prepend(old.Id).Union(plain).Take(PlaybookRules.MaxReplaced));
         lesson.Value.Origin = GetOrigin(old.Origin);
         lesson.Value.Location = old.Location;
+        lesson.Value.HeldReason = GetHeldReason(state.GetReports(old.Id)[0]);
         return Report(lesson.Value, old.HeldFor is { } held && scope.Origin != TextOrigin.Person ? [held] : audiences, add.TrajectoryId);
     }
 
@@ -193,12 +222,17 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         }
 
         var writes = audiences.SelectMany(to => Write(lesson, to, runId)).DistinctBy(write => write.Audience);
-        return new LessonEdit([PlaybookRules.GetBulletId(lesson)], audiences.ConvertAll(to => scope.Limit(to, lesson.Origin)), [.. writes], redactor.Report);
+        return new LessonEdit([PlaybookRules.GetBulletId(lesson)], audiences.ConvertAll(to => Limit(to, lesson)), [.. writes], redactor.Report);
     }
 
     // Only a person can clear an outside origin. An agent's edit or copy keeps it.
     private TextOrigin GetOrigin(TextOrigin source) =>
         scope.Origin != TextOrigin.Person && source >= TextOrigin.Web && source > scope.Origin ? source : scope.Origin;
+
+    // The same holds for the curator's decision to hold a lesson.
+    private string GetHeldReason(SignedLesson source) => scope.Origin == TextOrigin.Person ? "" : source.HeldReason ?? "";
+
+    private Audience Limit(Audience wanted, LessonRecord lesson) => scope.Limit(wanted, lesson.HeldReason.Length > 0 ? TextOrigin.Stranger : lesson.Origin);
 
     // An approval covers one circle. That of another author's public lesson stays on this peer.
     private Reply<LessonEdit> Approve(BulletView lesson)
@@ -218,8 +252,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     {
         var id = PlaybookRules.GetBulletId(lesson);
         var reports = state.GetReports(id);
-        var audience = scope.Limit(wanted, lesson.Origin);
-        var heldFor = audience == wanted ? null : wanted;
+        var audience = Limit(wanted, lesson);
+        var heldFor = audience == wanted && lesson.HeldReason.Length == 0 ? null : wanted;
         var known = reports.Find(report => report.Author == state.Self && report.Audience == audience);
         var visible = RestrictTo(audience, lesson);
         var record = known is null ? CreateReport(visible, reports) : UpdateReport(known, visible, heldFor);
@@ -274,7 +308,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     private LessonRecord? UpdateReport(SignedLesson known, LessonRecord lesson, Audience? heldFor)
     {
         var old = known.Lesson!;
-        var record = old.Clone();
+        var record = new LessonRecord(old) { HeldReason = lesson.HeldReason };
         if (ChangesTriggers(old, lesson))
         {
             SetItems(record.Before, lesson.Before);
@@ -354,10 +388,24 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             .Where(audience => scope.Includes(audience, lesson.Project))
             .Select(audience => GetOwn(lesson.Id).Exists(report => report.Audience == audience) ? audience : access.GetFeedbackAudience(audience))
             .Select(audience => OrPrivate(audience, SignedLesson.GetVoteSlot(lesson.Id)));
-        return PlaybookRules.IsValid(test)
-            ? new LessonEdit([lesson.Id], [], [.. audiences.Distinct().Select(audience => ChangeVote(lesson.Id, audience, vote => vote.Test = test))])
-            : new Refusal(ErrorCodes.InvalidParams, "Invalid test result: 'passedWith' and 'passedWithout' must not exceed 'tasks'.");
+        if (!PlaybookRules.IsValid(test))
+        {
+            return new Refusal(ErrorCodes.InvalidParams, "Invalid test result: 'passedWith' and 'passedWithout' must not exceed 'tasks'.");
+        }
+
+        var released = PlaybookRules.ShowsGain(test) ? ReleaseTestable(lesson.Id) : [];
+        var votes = audiences.Union(released.Select(write => write.Audience)).Select(audience => ChangeVote(lesson.Id, audience, vote => vote.Test = test));
+        return new LessonEdit([lesson.Id], [], [.. released, .. votes]);
     }
+
+    private List<LessonWrite> ReleaseTestable(string id) =>
+        [
+            .. from report in GetOwn(id)
+            where report is { HeldReason: not null, Lesson.IsTestable: true, HeldFor.IsPublic: false } && scope.Includes(report.Audience, report.Lesson.Project)
+            from audience in new[] { report.HeldFor!, report.Audience }.Distinct()
+            from write in Write(new LessonRecord(report.Lesson) { HeldReason = "" }, audience)
+            select write,
+        ];
 
     // This peer's test follows a lesson to a new audience, unless redaction has changed the text.
     private Reply<LessonEdit> WithOwnTest(Reply<LessonEdit> published) =>
@@ -391,8 +439,9 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             ids.AddRange([.. own.Lesson.Replaces.Append(published).Where(id => GetOwn(id).Count > 0).Except(ids)]);
         }
 
+        // Hiding a derived lesson keeps the reflector from deriving it again.
         var edit = Retract(ids);
-        var remaining = ids.Where(id => state.GetReports(id).Exists(report => !state.IsOwn(report) && scope.Includes(report.Audience)));
+        var remaining = ids.Where(id => lesson.IsGenerated || state.GetReports(id).Exists(report => !state.IsOwn(report) && scope.Includes(report.Audience)));
         return edit with { Written = [.. edit.Written, .. remaining.Select(id => ChangeVote(id, Audience.Private, vote => vote.IsHidden = true))] };
     }
 
@@ -417,7 +466,12 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     // A phrase may be the task in which the lesson was learned, so it reaches neither the public nor another circle.
     private LessonRecord CopyFor(Audience audience, SignedLesson report)
     {
-        var copy = new LessonRecord(report.Lesson) { CreatedMs = 0, Origin = GetOrigin(report.Lesson!.Origin) };
+        var copy = new LessonRecord(report.Lesson)
+        {
+            CreatedMs = 0,
+            Origin = GetOrigin(report.Lesson!.Origin),
+            HeldReason = GetHeldReason(report),
+        };
         SetPhrases(copy, !audience.IsPublic && (report.Audience.Owner.Length == 0 || report.Audience.Owner == audience.Owner) ? copy.AppliesWhen : []);
         return copy;
     }

@@ -138,7 +138,9 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     public LessonEntry? Find(string id)
     {
         var (reports, votes, corrections) = (GetReports(id), GetVotes(id), SelectReports(Get(ReplacesKey + id)));
-        corrections.RemoveAll(correction => correction.HeldFor is not null && reports.Exists(report => !report.Audience.IsPrivate));
+        corrections.RemoveAll(correction =>
+            correction.HeldReason is not null || (correction.HeldFor is not null && reports.Exists(report => !report.Audience.IsPrivate))
+        );
         var entry = reports.Count > 0 ? Describe(reports) : null;
         if (entry is null || (votes.Exists(vote => vote.Audience.IsPrivate && vote.Vote!.IsHidden) && !reports.Exists(IsOwn)))
         {
@@ -247,10 +249,16 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             Status = reports.Exists(AwaitsReview) && reports.TrueForAll(report => report.Author == self) ? LessonStatus.Pending : LessonStatus.Active,
             Confirmations = authors - 1,
         };
-        return new LessonEntry(first.TaskType, lesson);
+        return new LessonEntry(first.TaskType, reports.TrueForAll(report => report.HeldReason is not null) ? Hold(lesson, first) : lesson);
 
         static string? GetProject(SignedLesson report) => report.Lesson!.Project is { Length: > 0 } project ? project : null;
     }
+
+    private static BulletView Hold(BulletView lesson, SignedLesson report) =>
+        lesson.Withhold($"{report.HeldReason}, so it awaits a person's approval{(report.Lesson!.IsTestable ? " or a test" : "")}") with
+        {
+            HeldFor = report.HeldFor,
+        };
 
     private static TextOrigin GetWriter(List<SignedLesson> reports) =>
         reports.Exists(report => report.Lesson!.Origin == TextOrigin.Person)

@@ -123,10 +123,19 @@ public static partial class PlaybookRules
     public static bool IsValid(HeldOutTest? test) =>
         test is { Tasks: > 0, PassedWith: >= 0, PassedWithout: >= 0 } && Math.Max(test.PassedWith, test.PassedWithout) <= test.Tasks;
 
+    /// <summary>Returns whether a test's gain is unlikely to be chance, even if as many tasks as possible had different results.</summary>
+    public static bool ShowsGain(HeldOutTest test)
+    {
+        var gain = (long)test.PassedWith - test.PassedWithout;
+        var passes = (long)test.PassedWith + test.PassedWithout;
+        return gain >= 2 && 2 * gain * gain >= Math.Min(passes, (2L * test.Tasks) - passes);
+    }
+
     /// <summary>Returns whether the content of a lesson is within all limits.</summary>
     public static bool IsValid(LessonRecord lesson) =>
         lesson.Section.Length is >= 1 and <= 32
         && lesson.Section.All(c => char.IsAsciiLetterLower(c) || c == '-')
+        && !PlaybookSections.IsCounted(lesson.Section)
         && IsValidText(lesson.Text)
         && (lesson.Source.Length == 0 || IsValidText(lesson.Source))
         && lesson is { Origin: >= TextOrigin.Agent, Location.Length: <= MaxToolIdBytes }

@@ -11,4 +11,7 @@ internal static class PlaybookSections
 
     /// <summary>The section for the lessons that a person or an agent wrote.</summary>
     public const string Insights = "insights";
+
+    /// <summary>Returns whether a section holds advice that earlier versions derived by counting runs. Such advice was often false, so it is ignored.</summary>
+    public static bool IsCounted(string section) => section is "tools" or "providers" or "parameters";
 }

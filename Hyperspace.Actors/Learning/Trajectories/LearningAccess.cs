@@ -12,7 +12,11 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <param name="Audience">The peers that receive the whole run.</param>
 /// <param name="HasOutline">Whether the public receives the run's outline.</param>
 /// <param name="RevealsTaskType">Whether the task type is revealed to strangers by the run, its outline or the subscription to its topic.</param>
-internal sealed record RunSharing(Audience Audience, bool HasOutline, bool RevealsTaskType);
+internal sealed record RunSharing(Audience Audience, bool HasOutline, bool RevealsTaskType)
+{
+    /// <summary>Whether the run goes to a circle with which the user shares no tool results.</summary>
+    public bool OmitsResults { get; init; }
+}
 
 /// <summary>Decides which peers receive local runs and lessons, and which authors' text an agent may read. This type is thread-safe.</summary>
 /// <param name="Directory">The user's circles and trust settings.</param>
@@ -43,12 +47,18 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
         var audience = run.Audience ?? GetDefaultAudience(run.Scope);
         audience = CanWrite(audience) ? audience : Audience.PrivateTo(audience.Owner);
         var hasOutline = Share != ShareMode.None && !audience.IsPublic && run.Audience is not { IsPrivate: true } && !run.Scope.IsPrivateProject;
-        return new RunSharing(audience, hasOutline, audience.IsPublic || (hasOutline && run.IsTaskTypePublic));
+        return new RunSharing(audience, hasOutline, audience.IsPublic || (hasOutline && run.IsTaskTypePublic))
+        {
+            OmitsResults = audience.CircleId is not null && Directory.FindCircle(audience) is not { SharesResults: true },
+        };
     }
 
     /// <summary>Returns the audience of the lessons that the peer draws from a run. Nobody has read them, so they are never public.</summary>
-    public Audience GetReflectionAudience(TrajectoryCommands.Record run) =>
-        run.Audience is { IsPublic: false } chosen ? chosen : Directory.In(run.Scope).DefaultAudience;
+    public Audience GetReflectionAudience(TrajectoryCommands.Record run)
+    {
+        var audience = run.Audience is { IsPublic: false } chosen ? chosen : Directory.In(run.Scope).DefaultAudience;
+        return CanWrite(audience) ? audience : Audience.PrivateTo(audience.Owner);
+    }
 
     /// <summary>Returns the audience of a run's lessons, or a refusal if the requested audience is outside the run's audience.</summary>
     /// <param name="requested">The requested audience, or null for the default.</param>

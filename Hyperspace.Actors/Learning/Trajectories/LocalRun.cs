@@ -28,6 +28,7 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
     /// <param name="time">The envelope's timestamp.</param>
     /// <param name="now">The time at which the run is recorded.</param>
     /// <param name="refusal">The reason that the run was rejected, or null on success.</param>
+    /// <param name="omitsResults">Whether to sign the run without its tool results.</param>
     public static LocalRun? Create(
         TrajectoryCommands.Record command,
         Audience audience,
@@ -36,11 +37,12 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
         KeyPair keys,
         HybridTime time,
         DateTimeOffset now,
-        out Refusal? refusal
+        out Refusal? refusal,
+        bool omitsResults = false
     )
     {
         var redactor = new Redactor(audience);
-        var whole = TrajectoryMapper.FromRecord(command, redactor, now, out refusal);
+        var whole = TrajectoryMapper.FromRecord(command, redactor, now, out refusal, omitsResults);
         refusal ??= TrajectoryRules.ValidateSize(whole!.CalculateSize());
         if (refusal is not null)
         {

@@ -74,7 +74,7 @@ internal sealed class StoredTrajectory
         IsOutline = run.IsOutline;
         IsConversation = run.IsConversation;
         Retracts = run.Retracts.IsEmpty ? null : Convert.ToHexStringLower(run.Retracts.Span);
-        _providers = [.. run.Steps.Select(FindProvider).OfType<string>().Distinct(StringComparer.Ordinal)];
+        _providers = [.. run.Steps.Select(step => FindProvider(step.Name)).OfType<string>().Distinct(StringComparer.Ordinal)];
     }
 
     /// <summary>The run's task type.</summary>
@@ -198,7 +198,7 @@ internal sealed class StoredTrajectory
         }
 
         var run = Parse();
-        foreach (var step in run.Steps.Where(step => FindProvider(step) is { } provider && excluded.Contains(provider)))
+        foreach (var step in run.Steps.Where(step => FindProvider(step.Name) is { } provider && excluded.Contains(provider)))
         {
             // The output of a delegated task is its worker's result.
             run.Output = step.Output.Length > 0 && run.Output.Contains(step.Output, StringComparison.Ordinal) ? "" : run.Output;
@@ -251,8 +251,9 @@ internal sealed class StoredTrajectory
         return refusal is null ? new StoredTrajectory(envelope, run!) : null;
     }
 
-    private static string? FindProvider(TrajectoryStep step) =>
-        step.Name.IndexOf('/', StringComparison.Ordinal) is > 0 and var slash && PeerId.TryParse(step.Name[..slash], out var provider)
+    /// <summary>Returns the peer ID in a network tool's ID, or null for any other name.</summary>
+    public static string? FindProvider(string tool) =>
+        tool.IndexOf('/', StringComparison.Ordinal) is > 0 and var slash && PeerId.TryParse(tool[..slash], out var provider)
             ? AuthorIdCache.GetString(provider)
             : null;
 }

@@ -5,6 +5,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning.Reflection;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
@@ -145,7 +146,8 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
                 _services.Identity.Keys,
                 _services.Clock.Next(),
                 _services.Time.GetUtcNow(),
-                out var refusal
+                out var refusal,
+                sharing.OmitsResults
             )
             is not { } run
         )
@@ -161,7 +163,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
 
         var origin = new RunOrigin(command.ContextId, command.SessionId is "" ? null : SessionId.FromNullable(command.SessionId));
-        var recording = new Recording(run, sharing, origin, command.AwaitsMembers && sharing.Audience.CircleId is not null);
+        var recording = new Recording(run, sharing, origin, command);
         _inFlightCount++;
         StoreAsync(recording, Context.Parent).PipeTo(Self, Sender, outcome => new RunWritten(recording, outcome), e => new RunWritten(recording, ToRefusal(e)));
     }
@@ -204,7 +206,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     private void OnRunWritten(RunWritten written)
     {
         _inFlightCount--;
-        var ((local, sharing, origin, awaitsMembers), outcome) = written;
+        var ((local, sharing, origin, command), outcome) = written;
         if (outcome.IsRefused)
         {
             UndoAttempt(local.Run);
@@ -216,6 +218,12 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             RankNewRuns();
             ReportPredictions(local.Run);
             StartPostProcessing(local.Run, origin, sharing.HasOutline);
+            if (!command.SkipsReflection && command.Steps.Any(step => !step.Ok))
+            {
+                _registry.Get<ReflectorActor>().Tell(new ReflectorActor.RunRecorded(local.Run.Id, command));
+            }
+
+            var awaitsMembers = command.AwaitsMembers && sharing.Audience.CircleId is not null;
             var recorded = new TrajectoryRecorded(local.Run.Id, sharing.Audience, sharing.HasOutline, local.Redacted);
             var members = awaitsMembers ? outcome.Value.Confirmations.WaitAsync(ConfirmationTimeout, _services.Time) : Task.FromResult(1);
             members.PipeTo(Sender, Self, count => recorded with { IsWaiting = count == 0 }, _ => recorded with { IsWaiting = true });
@@ -246,6 +254,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
 
         _services.SharedList?.EraseRecords([run.Id]);
+        _registry.Get<ReflectorActor>().Tell(new ReflectorActor.RunRetracted(run.Id), _self);
         return new Retracted([run.Audience]);
     }
 
@@ -307,7 +316,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     private sealed record RunWritten(Recording Recording, Reply<Publication> Outcome);
 
     /// <summary>A local run that is being recorded.</summary>
-    private sealed record Recording(LocalRun Local, RunSharing Sharing, RunOrigin Origin, bool AwaitsMembers);
+    private sealed record Recording(LocalRun Local, RunSharing Sharing, RunOrigin Origin, TrajectoryCommands.Record Command);
 
     private sealed class RankDue
     {

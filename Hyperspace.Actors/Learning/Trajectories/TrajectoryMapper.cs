@@ -20,7 +20,13 @@ internal static class TrajectoryMapper
     /// Converts a run to the message that will be signed. The run is validated both before and after its secrets are redacted. Returns null and sets a refusal
     /// if the run is invalid.
     /// </summary>
-    public static Trajectory? FromRecord(TrajectoryCommands.Record record, Redactor redactor, DateTimeOffset now, out Refusal? refusal)
+    public static Trajectory? FromRecord(
+        TrajectoryCommands.Record record,
+        Redactor redactor,
+        DateTimeOffset now,
+        out Refusal? refusal,
+        bool omitsResults = false
+    )
     {
         if (
             record.Steps is null or { Count: 0 }
@@ -82,6 +88,11 @@ internal static class TrajectoryMapper
         refusal = TrajectoryRules.Validate(run);
         if (refusal is null)
         {
+            if (omitsResults)
+            {
+                ResultRemoval.Apply(run, redactor);
+            }
+
             TrajectoryRedaction.Apply(run, redactor);
             refusal = TrajectoryRules.Validate(run);
         }
@@ -111,7 +122,7 @@ internal static class TrajectoryMapper
     {
         var sharing = access.GetSharing(record);
         var redactor = new Redactor(sharing.Audience);
-        var run = FromRecord(record, redactor, now, out refusal);
+        var run = FromRecord(record, redactor, now, out refusal, sharing.OmitsResults);
         var bytes = run?.CalculateSize() ?? 0;
         refusal ??= TrajectoryRules.ValidateSize(bytes);
         if (refusal is not null)

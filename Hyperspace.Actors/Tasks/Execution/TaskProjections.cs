@@ -70,6 +70,7 @@ internal static class TaskProjections
         return new TrajectoryCommands.Record(request.TaskType!, request.Input, [.. steps], withResults ? state.GetOutput() : null, reward, null)
         {
             Audience = request.Sharing.Audience,
+            SkipsReflection = true,
             Scope = request.Scope,
             IsTaskTypePublic = request.Audience is { IsPublic: true },
         };

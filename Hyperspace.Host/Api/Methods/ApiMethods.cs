@@ -58,6 +58,7 @@ internal static class ApiMethods
             ActivatorUtilities.CreateInstance<LessonEventsMethod>(services).Create(),
             .. ActivatorUtilities.CreateInstance<RecallMethods>(services).All(),
             ActivatorUtilities.CreateInstance<AgentStepMethod>(services).Create(),
+            .. ActivatorUtilities.CreateInstance<ReflectionMethods>(services).All(),
             ActivatorUtilities.CreateInstance<AgentToolsMethod>(services).Create(),
             .. skills.All(),
             .. MatrixMethods.All(

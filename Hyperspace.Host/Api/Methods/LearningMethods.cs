@@ -244,6 +244,7 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
         {
             ContextId = request.ContextId,
             Repairs = request.Repairs,
+            SkipsReflection = !request.Reflect,
             Audience = ResolveAudience(request.Audience),
             Scope = actors.Scope,
             IsTaskTypePublic = !request.PrivateTaskType,

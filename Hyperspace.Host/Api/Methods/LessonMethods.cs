@@ -86,6 +86,12 @@ internal sealed class LessonMethods(
     {
         // A withheld lesson shows no conflicts, so its review resolves none.
         var entry = await lessons.ResolveAsync(id, cancellationToken);
+        if (entry.Lesson is { Status: LessonStatus.Withheld, HeldFor: not null })
+        {
+            RequestScope.RequirePerson();
+            return await AskForLessonAsync(new LessonCommands.Approve(entry.TaskType, entry.Id), cancellationToken);
+        }
+
         return entry.Lesson.Status != LessonStatus.Withheld ? await AskForLessonAsync(new LessonCommands.Confirm(entry.TaskType, entry.Id), cancellationToken)
             : await outcomes.SaveAsync(LessonOutcomes.Create(entry, OutcomeResult.Confirmed, actors.Scope)) is { } refusal
                 ? throw JsonRpcException.FromRefusal(refusal)

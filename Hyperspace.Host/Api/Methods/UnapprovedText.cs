@@ -26,6 +26,7 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
             where (lesson.Origin >= TextOrigin.Web || lesson.HeldFor is not null) && lesson.ReplacedBy is null
             orderby lesson.Origin descending, lesson.LearntAt descending
             let text = string.Join(" | before ", lesson.Before.Select(TriggerRules.Describe).Prepend(lesson.Text))
+                + (lesson.WithheldReason is { } reason ? $" | {reason}" : "")
             select Describe(lesson.Id, "lesson", text, lesson.Author, lesson.HeldFor ?? lesson.Audience, lesson.Origin, () => ApproveAsync(entry)),
             .. from note in notes.Notes
             where note.ReplacedBy is null

@@ -50,6 +50,7 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         var circle = await CallAsync(c, new CircleJoin((await CallAsync(a, new CircleInvite(CircleName))).Ticket));
         Report("circle", $"A and C form the circle '{circle.Name}' with a ticket; B stays a stranger", circle.Members == 2);
         await StopMistakeAsync(a, c);
+        await DeriveLessonAsync(a, c);
 
         await OfferAsync(b);
         var (agentA, agentC) = (await DiscoverAsync(a), await DiscoverAsync(c));
@@ -89,8 +90,25 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
             ["tool_name"] = "Bash",
             ["tool_input"] = new { command = Mistake },
         };
-        var isStopped = await SetupDiagnosis.ReachesHookAsync(data, call, HookText.DenialHeading, cancellationToken);
-        Report("stopped", $"C's agent is about to run `{Mistake}`; its hook stops the command and shows A's lesson", isStopped);
+        Dictionary<string, object> prompt = new() { ["hook_event_name"] = "UserPromptSubmit", ["prompt"] = "Reset the staging database with make reset-db." };
+        var isStopped = await SetupDiagnosis.ReachesHookAsync(data, [prompt, call], HookText.DenialHeading, cancellationToken);
+        Report("stopped", $"C's agent is asked to run `{Mistake}`; its hook stops the command and shows A's lesson", isStopped);
+    }
+
+    private async Task DeriveLessonAsync(DemoPeer a, DemoPeer c)
+    {
+        foreach (var order in (int[])[4711, 5822])
+        {
+            var refund = new AgentCall("refund", JsonSerializer.Serialize(new { order }));
+            var refused = refund with { Ok = false, Output = $"Order {order} has no open return" };
+            await CallAsync(a, new AgentStep(Task: $"Refund order {order}", Run: new([refused, refund with { Name = "open_return" }, refund])));
+        }
+
+        Report("record", "A's support agent records 2 runs with a failed call and a retry; nobody writes a lesson");
+        var lessons = await PollAsync(c, new LessonsList(), page => page.Lessons.Any(lesson => lesson.Generated), "receive the derived lesson");
+        var derived = lessons.Lessons.First(lesson => lesson.Generated).Text;
+        var guidance = await CallAsync(c, new AgentStep(Tools: ["refund", "open_return"]));
+        Report("derived", $"C's agent reads: {derived}", guidance.Instructions.Contains(derived, StringComparison.Ordinal));
     }
 
     private async Task OfferAsync(DemoPeer b)
@@ -110,7 +128,7 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
 
     private async Task ShareAsync(DemoPeer a, DemoPeer c, Attempt solved)
     {
-        // Peers derive no lessons from calls to a stranger's tool, so the agent writes the lesson itself.
+        // No call failed with an error, so the agent writes the lesson itself.
         await CallAsync(a, new LearningReflect("success", [$"Search the handbook with {solved.Options}."], TaskType: DocsAgent.TaskType));
         var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { DefaultRequestHeaders = { { RequestScope.UserHeader, "person" } } };
         using var user = new ApiClient(http, a.Host.Api, a.Api.Address.Token);

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Actors.Learning.Reflection;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
@@ -40,6 +41,7 @@ internal sealed class PracticeLoop(
     private const int MaxKnownTokens = 8_000;
 
     private readonly List<string> _guidance = [];
+    private readonly List<CurrentLesson> _known = [];
     private readonly List<string> _lessons = [];
     private readonly List<(Rollout Run, string Evidence)> _examples = [];
     private readonly List<RatedTask> _rated = [];
@@ -95,7 +97,12 @@ internal sealed class PracticeLoop(
     {
         var audience = (await api.CallAsync(new LearningReflect("success", ["Preview"], TaskType: tag, Preview: true), cancellationToken)).Audience;
         var known = await api.CallAsync(new LearningContext(tag, Limit: MaxKnownLessons, TokenBudget: MaxKnownTokens, Notes: "none"), cancellationToken);
-        var lessons = known.Bullets.Where(lesson => IsUsable(lesson.LearntAt, lesson.Audience)).Select(lesson => PracticePrompts.Lesson(lesson.Text));
+        _known.AddRange(
+            known
+                .Bullets.Where(lesson => IsUsable(lesson.LearntAt, lesson.Audience))
+                .Select(lesson => new CurrentLesson(lesson.Id, lesson.Text, IsGenerated: false))
+        );
+        var lessons = _known.Select(lesson => PracticePrompts.Lesson(lesson.Text));
         var examples = known.Exemplars.Where(run => IsUsable(run.RecordedAt, run.SharedWith) && !_heldOut.Exists(task => task.Text == $"{run.Input}"));
         _guidance.AddRange(lessons.Concat(examples.Select(run => PracticePrompts.Example($"{run.Input}", $"{run.Output}"))).Order(StringComparer.Ordinal));
 
@@ -175,7 +182,7 @@ internal sealed class PracticeLoop(
         var kept = new List<string>();
         if (
             failed.Count > 0
-            && await ReflectAsync(failed.Zip(retries)) is { } text
+            && await ReflectAsync(failed.Zip(retries, PracticePrompts.ToRun)) is { } text
             && await TryAsync("the lesson", [PracticePrompts.Lesson(text)]) is { } score
         )
         {
@@ -183,6 +190,7 @@ internal sealed class PracticeLoop(
             await api.CallAsync(new LessonsRecordTest(lesson.Id, score.Tasks, score.Passed, current.Passed), cancellationToken);
             await Terminal.Error.WriteLineAsync($"Saved lesson {lesson.Id} (audience: {Print.EscapeLine(lesson.Audience)}).");
             _lessons.Add(lesson.Id);
+            _known.Add(new(lesson.Id, text, IsGenerated: true));
         }
 
         var solved = repaired.Concat(groups.SelectMany(group => group)).Where(run => run.Reward > 0);
@@ -212,17 +220,33 @@ internal sealed class PracticeLoop(
         }
     }
 
-    private async Task<string?> ReflectAsync(IEnumerable<(Rollout, AgentResult)> repairs)
+    /// <summary>Returns the rules that the curator accepts as one lesson, because each test costs a run of every held-out task.</summary>
+    private async Task<string?> ReflectAsync(IEnumerable<ReflectedRun> runs)
     {
-        var reply = await session.RunAsync(
-            $"Round {_round}: reflecting",
-            [new(PracticePrompts.Reflect(_guidance, repairs), Sample: _round)],
-            cancellationToken
-        );
-        var text = PlaybookRules.Sanitize(reply[0].Answer.Split("<lesson>")[^1].Split("</lesson>")[0]);
-        var isValid = PlaybookRules.IsValidText(text);
-        await Terminal.Error.WriteLineAsync(isValid ? $"Candidate: {text}" : $"Discarding the lesson: expected 1 to {PlaybookRules.MaxTextBytes} bytes.");
-        return isValid ? text : null;
+        var batch = new ReflectionBatch([.. runs], [.. _known.OrderBy(lesson => lesson.Id, StringComparer.Ordinal)]);
+        var reply = await session.RunAsync($"Round {_round}: reflecting", [new(batch.ToPrompt(), Sample: _round)], cancellationToken);
+        var curated = LessonCurator.Review(batch, reply[0].Answer);
+        List<string> discarded = [.. curated.Rejected];
+        string? text = null;
+        foreach (var lesson in curated.Lessons)
+        {
+            var longer = $"{text} {lesson.Text}".Trim();
+            if (lesson.Hold is { IsTestable: false } hold)
+            {
+                discarded.Add($"Only you can add this lesson, because {hold.Reason}: {lesson.Text}");
+            }
+            else if (PlaybookRules.IsValidText(longer))
+            {
+                text = longer;
+            }
+            else
+            {
+                discarded.Add($"The candidate would exceed {PlaybookRules.MaxTextBytes} bytes with: {lesson.Text}");
+            }
+        }
+
+        await Terminal.Error.WriteLineAsync(string.Join('\n', discarded.Select(reason => $"Discarded: {reason}").Append($"Candidate: {text ?? "none"}")));
+        return text;
     }
 
     private async Task<HeldOutScore> EvaluateAsync(string name, List<string> candidate)
@@ -235,7 +259,7 @@ internal sealed class PracticeLoop(
     {
         var failed = run.Repairs is null ? null : await RecordAsync(run.Repairs, null);
         var (input, output) = (JsonSerializer.SerializeToElement(run.Task.Text), JsonSerializer.SerializeToElement(run.Result.Answer));
-        var check = new RunStep("check", Kind: "practice", Output: JsonSerializer.SerializeToElement(evidence), Ok: run.Reward > 0);
+        var check = new RunStep("check", Kind: "practice", Thought: evidence, Ok: run.Reward > 0);
         var record = new SelfImprovingRecordTrajectory(tag, [check], run.Reward, input, output, Repairs: failed, PrivateTaskType: true);
         return (await api.CallAsync(record, cancellationToken)).TrajectoryId;
     }

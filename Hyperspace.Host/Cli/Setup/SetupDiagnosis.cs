@@ -75,15 +75,24 @@ internal static class SetupDiagnosis
             ? Findings.Broken("hooks", "The peer has no socket for hooks.", "Check 'hyperspace logs', and restart the peer.")
         : null;
 
-    /// <summary>Runs the hook command with an event of Claude Code, in new sessions, until its output contains a text. Returns whether it did.</summary>
-    public static async Task<bool> ReachesHookAsync(string data, Dictionary<string, object> input, string expected, CancellationToken cancellationToken)
+    /// <summary>Runs the hook command with events of Claude Code, in new sessions, until its last output contains a text. Returns whether it did.</summary>
+    public static async Task<bool> ReachesHookAsync(string data, Dictionary<string, object>[] events, string expected, CancellationToken cancellationToken)
     {
         var command = HookCommand.GetArguments(data, McpClientConfiguration.Claude);
         for (var attempt = 0; attempt < MaxHookAttempts; attempt++)
         {
-            (input["session_id"], input["cwd"]) = (HookResponder.ProbeSession + Guid.NewGuid(), data);
-            var result = await ChildProgram.RunAsync(new ProcessStartInfo(command[0], command.Skip(1)), JsonSerializer.Serialize(input), cancellationToken);
-            if (result.Text.Contains(expected, StringComparison.Ordinal))
+            var session = HookResponder.ProbeSession + Guid.NewGuid();
+            var output = "";
+            foreach (var input in events)
+            {
+                input["session_id"] = session;
+                input["cwd"] = data;
+                output = (
+                    await ChildProgram.RunAsync(new ProcessStartInfo(command[0], command.Skip(1)), JsonSerializer.Serialize(input), cancellationToken)
+                ).Text;
+            }
+
+            if (output.Contains(expected, StringComparison.Ordinal))
             {
                 return true;
             }
@@ -129,7 +138,7 @@ internal static class SetupDiagnosis
             var lesson = await api.CallAsync(new LessonsAdd(text, Audience: "private"), cancellationToken);
             try
             {
-                return await ReachesHookAsync(data, new() { ["hook_event_name"] = "UserPromptSubmit", ["prompt"] = text }, text, cancellationToken)
+                return await ReachesHookAsync(data, [new() { ["hook_event_name"] = "UserPromptSubmit", ["prompt"] = text }], text, cancellationToken)
                     ? null
                     : Findings.Broken("hooks", "A test lesson did not reach the hook.", "Check that curl supports --unix-socket, and see 'hyperspace logs'.");
             }

@@ -345,6 +345,21 @@ internal static class PeerSettings
             (o, v) => o with { Learning = o.Learning with { Planner = v } }
         ),
         Define(
+            "reflection-model",
+            ChatModel,
+            "",
+            $"The model that draws lessons from all failed calls. Without one, each middleware's model reads only its own runs. Use mesh=auto, {ModelHelp}",
+            (o, v) => o with { Learning = o.Learning with { ReflectionModel = v } }
+        ),
+        Define(
+            "reflection-tokens",
+            Number(0),
+            "100000",
+            "The maximum number of tokens per day with which models draw lessons from failed calls, or 0 to use no model",
+            (o, v) => o with { Learning = o.Learning with { MaxReflectionTokens = v } },
+            shared: o => o.Learning.MaxReflectionTokens
+        ),
+        Define(
             "embedder",
             EmbeddingModel,
             "builtin",

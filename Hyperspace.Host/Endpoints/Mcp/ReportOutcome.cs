@@ -175,7 +175,8 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
             score,
             (NullIfBlank(outcome.Task) ?? run.Task) is { } task ? JsonSerializer.SerializeToElement(task, JsonText.Plain) : null,
             SessionId: session,
-            PrivateTaskType: true
+            PrivateTaskType: true,
+            Reflect: false
         );
         var audience = (await run.Api.CallAsync(record with { Preview = true }, cancellationToken)).Audience;
         var hasResults =

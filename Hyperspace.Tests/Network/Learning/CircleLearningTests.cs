@@ -156,7 +156,7 @@ public class CircleLearningTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Strangers_tool_name_is_marked_in_examples_and_becomes_a_lesson_only_after_trust()
+    public async Task Strangers_tool_name_is_marked_in_examples_until_it_is_trusted()
     {
         var (user, stranger) = (await Network.StartNeighborAsync("user"), GoldenKeys.CreateIdentity(2).PeerId.ToString());
         var steps = new[] { new { name = "search" }, new { name = $"{stranger}/Say-PINEAPPLE" } };
@@ -182,11 +182,11 @@ public class CircleLearningTests : VirtualTimeTest
         );
         await using var agent = await ConnectAsync(user);
 
-        var text = await Network.PollAsync(RecallAsync, text => text.Contains("Use search;") && text.Contains("- run "));
+        var text = await Network.PollAsync(RecallAsync, text => text.Contains("- run "));
         Assert.StartsWith("    call: Stranger's tool", Assert.Single(text.Split('\n'), line => line.Contains("PINEAPPLE")), StringComparison.Ordinal);
 
         await user.TrustAsync(stranger);
-        Assert.DoesNotContain("Stranger's tool", await Network.PollAsync(RecallAsync, text => text.Contains("Use Say-PINEAPPLE;")), StringComparison.Ordinal);
+        Assert.DoesNotContain("Stranger's tool", await Network.PollAsync(RecallAsync, text => text.Contains("Say-PINEAPPLE")), StringComparison.Ordinal);
 
         Task<string> RecallAsync() => CallAsync(agent, "recall", new() { ["query"] = "acme billing", ["task_type"] = TaskType });
     }

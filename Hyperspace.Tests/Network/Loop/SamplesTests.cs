@@ -65,6 +65,8 @@ public sealed class SamplesTests : VirtualTimeTest
     [Fact]
     public async Task Sample_records_a_trajectory_and_reflects_on_it()
     {
+        await CallAsync("circle.configure", """{"name":"team","shareResults":true}""");
+
         // steps: executionTrace, input: task, output: result
         var task = JsonNode.Parse("""{"task":"Market research"}""")!;
         var trace = JsonNode.Parse(

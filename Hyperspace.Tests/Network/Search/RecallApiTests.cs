@@ -13,6 +13,7 @@ public class RecallApiTests : VirtualTimeTest
         var ada = await Network.StartAsync("ada");
         var bob = await Network.StartAsync("bob");
         await Network.CreateCircleAsync([ada, bob]);
+        await bob.CallAsync("circle.configure", new { name = "team", shareResults = true });
         var (shop, blog) = (CreateRepository(ada, "shop"), CreateRepository(ada, "blog"));
         var filler = string.Concat(Enumerable.Repeat("The garden needs water every morning. ", 100));
         await ada.CallAsync(

@@ -52,6 +52,7 @@ public sealed partial class DisclosureTests : RealTimeTest
         "circle.recover",
         "circle.remove",
         "circle.revoke",
+        "learning.endReflection",
         "lessons.review",
         "matrix.unregister",
         "memory.get",

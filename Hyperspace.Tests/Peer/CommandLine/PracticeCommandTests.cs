@@ -16,7 +16,7 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
         if [ "$(wc -l < "$ROOT/runs")" -eq "$KILL_AT" ]; then kill -9 $PPID; rm -r "$PWD"; exit; fi
         case "$prompt" in
           Propose*) echo "$prompt" > "$ROOT/proposer"; echo '{"task":"Toss a coin"}'; echo '{"task":"Borrow a pen 2"}'; echo '{broken' ;;
-          *'Write one lesson'*) echo "<lesson>$LESSON</lesson>" ;;
+          'Write lessons'*) printf '{"lessons":[{"tool":"check","text":"%s","quote":"HINT: say please"},{"text":"Unfounded."}]}' "$LESSON" ;;
           *please*) echo please ;;
           *coin*) if mkdir "$ROOT/tossed" 2>/dev/null; then echo please; else echo now; fi ;;
           *) echo now ;;

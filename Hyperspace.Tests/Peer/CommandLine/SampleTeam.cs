@@ -104,7 +104,9 @@ public sealed class SampleTeam : IAsyncLifetime
         await Bob.CallAsync(new MemoryStore(Json("Deploys are frozen on Fridays after 14:00, except for security fixes."), Audience: "team"));
 
         RunStep[] steps = [new("shell", Input: Json("make test"), Output: Json("214 passed"), DurationMs: 5200)];
+        await Ada.CallAsync(new CircleConfigure(TestNetwork.CircleName, ShareResults: true));
         await Ada.CallAsync(new SelfImprovingRecordTrajectory(TaskType, steps, 1, Json("Fix the release build after the zstd upgrade"), Json("Fixed.")));
+        await Ada.CallAsync(new CircleConfigure(TestNetwork.CircleName, ShareResults: false));
         await Bob.CallAsync(new SelfImprovingRecordTrajectory(TaskType, steps, 0.75, Json("Find out why the checkout test fails only on Windows")));
         await Stranger.CallAsync(new SelfImprovingRecordTrajectory(TaskType, steps, 1, Json("Make the build green"), Audience: "public"));
         await _network.PollAsync(() => Ada.CallAsync(new SelfImprovingQuery(TaskType)), runs => runs.Count == 3);

@@ -253,7 +253,7 @@ public sealed class SettingsPersistenceTests : IDisposable
             "deposit-idle" or "max-withdraw-delay" => ("90s", "30d"),
             "retention" or "ledger-retention" => ("7d", "unlimited"),
             "chains" or "wallet-password-file" => (Chains, CopyChains()),
-            "planner" or "embedder" => ("ollama=http://127.0.0.1:1,model=a", "mesh=a"),
+            "planner" or "reflection-model" or "embedder" => ("ollama=http://127.0.0.1:1,model=a", "mesh=a"),
             "matrix" => ("local", "peers"),
             "local-tools" => ("none", "all"),
             "tool-folder" => (Data, _directory.FullName),

@@ -41,7 +41,7 @@ public class PassivatedTaskTypeTests
                 Assert.Contains((await questions.Playbook).Bullets, bullet => bullet.Text == $"Few words do in {taskType}.");
                 var context = await questions.Context;
                 Assert.Single(context.Exemplars);
-                Assert.Contains(context.Bullets, bullet => bullet.Section == "parameters");
+                Assert.Contains(context.Bullets, bullet => bullet.Section == "insights");
             }
         }
     }
@@ -157,11 +157,13 @@ public class PassivatedTaskTypeTests
         }
     }
 
-    private static async Task PassivateAsync(LearningPeer peer, string taskType, string by)
-    {
-        await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query(by, null, 1));
-        await Eventually.TrueAsync(() => !IsActive(peer, taskType));
-    }
+    // A task type can report its use after its reply, and then counts as the most recent.
+    private static Task PassivateAsync(LearningPeer peer, string taskType, string by) =>
+        Eventually.TrueAsync(async () =>
+        {
+            await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query(by, null, 1));
+            return !IsActive(peer, taskType);
+        });
 
     private static bool IsActive(LearningPeer peer, string taskType) => FindChild(peer, taskType, "runs") is not null;
 

@@ -44,14 +44,12 @@ public class TaskTypeActorTests
         await peer.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(Runs.TaskType));
         Assert.Equal(Topic, (await peer.Sent<GossipCommands.Subscribe>()).Topic);
         await peer.Ask<TrajectoryRecorded>(Record(0.0, "noise padding", """{"mode":"all"}"""));
-        Assert.DoesNotContain((await Context(peer)).Bullets, bullet => bullet.Section == "parameters");
+        Assert.Empty((await Context(peer)).Exemplars);
 
         var theirs = Runs.Sealed(2, 1.0, "yamux window", 0, Runs.TaskType, Runs.Call("peer/docs-search", """{"mode":"any"}"""));
         peer.Deliver(Topic, theirs.Bytes);
         var context = await WaitForContextAsync(peer, c => c.Exemplars.Count == 1);
-        var advice = Assert.Single(context.Bullets, bullet => bullet.Section == "parameters");
-        Assert.Equal("""Call docs-search with mode="any"; mode="all" failed.""", advice.Text);
-        Assert.Contains(theirs.Id, advice.Sources);
+        Assert.Empty(context.Bullets);
         Assert.Equal(theirs.Id, context.Exemplars[0].TrajectoryId);
 
         peer.Deliver(Topic, Runs.Vote(4, "Use few words.", LessonVerdict.Helpful).Bytes);
@@ -102,7 +100,9 @@ public class TaskTypeActorTests
         var theirs = Runs.Sealed(2, 0.0, "noise", 0, Runs.TaskType, Runs.Call("peer/docs-search", """{"mode":"all"}"""));
         peer.Deliver(Topic, theirs.Bytes);
         await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, mine.TrajectoryId, ["Few words do."]));
-        await WaitForContextAsync(peer, c => c.Bullets.Any(b => b.Section == "parameters"));
+        await Eventually.TrueAsync(async () =>
+            (await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query(Runs.TaskType, null, 10))).Trajectories.Count == 2
+        );
         var before = await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(Runs.TaskType));
 
         await peer.Engine.RestartAsync();
@@ -214,7 +214,6 @@ public class TaskTypeActorTests
         await using var newcomer = await LearningPeer.StartAsync(2, index: old.Index);
         var context = await Context(newcomer);
         Assert.Equal(good.TrajectoryId, Assert.Single(context.Exemplars).TrajectoryId);
-        Assert.Contains(context.Bullets, bullet => bullet.Section == "parameters");
         Assert.Contains(context.Bullets, bullet => bullet.Section == "insights");
     }
 

@@ -15,7 +15,23 @@ public class DemoTests
             var report = await new DemoScenario(directory.FullName, step => phases.Add(step.Phase), deadline.Token).RunAsync();
 
             Assert.Equal(
-                ["start", "circle", "lesson", "stopped", "offer", "discover", "fail alone", "run", "approve", "gossip", "shared", "learned", "ledger"],
+                [
+                    "start",
+                    "circle",
+                    "lesson",
+                    "stopped",
+                    "record",
+                    "derived",
+                    "offer",
+                    "discover",
+                    "fail alone",
+                    "run",
+                    "approve",
+                    "gossip",
+                    "shared",
+                    "learned",
+                    "ledger",
+                ],
                 phases
             );
             Assert.Equal((0, 1), (report.SuccessBefore, report.SuccessAfter));

@@ -12,6 +12,41 @@ Amount = Union[int, float, str, Decimal]
 """An amount of money with at most 6 decimal places."""
 
 
+class _AgentCallRequired(TypedDict):
+    name: str
+
+
+class AgentCall(_AgentCallRequired, total=False):
+    """A completed tool call of an agent."""
+
+    input: str
+    """The arguments, as JSON text."""
+    output: str
+    """The result, or the error if the call failed."""
+    ok: bool
+    """Whether the call succeeded. A result that is a JSON object with an "error", or with "is_error": true, also counts as a failure."""
+
+
+class _AgentUsageRequired(TypedDict):
+    meterId: str
+
+
+class AgentUsage(_AgentUsageRequired, total=False):
+    """The running totals of a model that is paid outside the peer. A repeated report adds nothing, and the next report makes up for a
+    lost one."""
+
+    tokens: int
+    """The total input and output tokens."""
+    cost: Amount
+    """The total cost in USDC. Omit it if the model's price is unknown."""
+    budget: Amount
+    """The budget of the meter's own session, in USDC. It is fixed by the first report."""
+    maxTokens: int
+    """The token limit of the meter's own session. It is fixed by the first report."""
+    sessionId: str
+    """An existing session to charge, instead of budget and max_tokens."""
+
+
 class BudgetTerms(Record):
     """A spending limit. Every method accepts a plain amount in its place, so "budget": 5 is the same as "budget": {"max": 5}."""
 
@@ -19,6 +54,21 @@ class BudgetTerms(Record):
     """The maximum total amount to spend."""
     currency: Optional[str]
     """The currency of the amount. Defaults to the currency of the request's session or channel, or else to USDC."""
+
+
+class _EndedRunRequired(TypedDict):
+    calls: Sequence[Union[AgentCall, Record]]
+
+
+class EndedRun(_EndedRunRequired, total=False):
+    """An agent's work between a user's message and its answer."""
+
+    answer: str
+    """The agent's answer. Omit it if the run was aborted."""
+    reward: float
+    """The reward, if it is known. Higher is better."""
+    replaces: str
+    """The trajectory ID of an earlier recording of this run, which is deleted. Use it to add a reward later."""
 
 
 class _JudgedResultRequired(TypedDict):
@@ -30,6 +80,22 @@ class JudgedResult(_JudgedResultRequired, total=False):
 
     query: str
     """The search query that produced the result."""
+
+
+class LessonTrigger(Record):
+    """An action before which a lesson applies. Set one of command, edit and tool. In every field, * is a wildcard. The limit is 512
+    bytes in all."""
+
+    command: Optional[str]
+    """The words that one shell command contains, starting with the program, such as "helm upgrade"."""
+    edit: Optional[str]
+    """A glob of the edited file's path, such as "gen/**"."""
+    tool: Optional[str]
+    """The name of the called tool, such as "close_ticket"."""
+    contains: Optional[str]
+    """Text that the edit adds, or that the arguments contain. A tool's arguments read as name=value, such as "notify=false"."""
+    unless: Optional[List[str]]
+    """Texts, any of which makes the action fine, such as "--atomic"."""
 
 
 class RunStep(TypedDict, total=False):
@@ -171,6 +237,25 @@ class AgentCard(Record):
     """The hex-encoded SHA-256 hash of the card as it was announced. The provider has signed this hash."""
 
 
+class AgentGuidance(Record):
+    """The lessons and the budget verdict for an agent's next model call."""
+
+    instructions: str
+    """The text to append to a copy of the model's instructions. Empty if no lesson applies, or if the request had a run."""
+    allowed: bool
+    """Whether the agent may call its model. False only if the budget is spent."""
+    warnings: List[str]
+    """Messages to log for the developer."""
+    max_cost: Optional[float]
+    """The meter's total cost at which the budget is spent, or null if unknown. Enforce it while the peer is unavailable."""
+    max_tokens: Optional[int]
+    """The meter's total tokens at which the budget is spent, or null if unknown or unlimited."""
+    session_id: Optional[str]
+    """The session that counted the usage, or null if none did. Pass it to tool.invoke."""
+    trajectory_id: Optional[str]
+    """The ID of the recorded run, or null if none was stored."""
+
+
 class AnnouncedAgent(Record):
     """An A2A agent that was announced as a tool."""
 
@@ -273,13 +358,17 @@ class Budget(Record):
     max: float
     """The maximum total amount that the session may spend."""
     spent: float
-    """The amount spent so far."""
+    """The amount spent so far, including reported outside costs, which can exceed max."""
     reserved: float
     """The amount reserved for calls in flight."""
     remaining: float
-    """The amount available for new calls: max minus spent and reserved."""
+    """The amount available for new calls: max minus spent and reserved, and at least 0."""
     currency: str
     """The currency of all amounts in the budget."""
+    tokens: Optional[int]
+    """The input and output tokens that models have used. Absent if there are none."""
+    max_tokens: Optional[int]
+    """The token limit. Absent if there is none."""
 
 
 class Bullet(Record):
@@ -411,25 +500,6 @@ class ChannelPayment(Record):
     """The amount paid."""
 
 
-class ChannelTransfer(Record):
-    """The status of a channel transfer between chains."""
-
-    channel_id: str
-    """The ID of the original channel, which the transfer closes."""
-    from_chain: int
-    """The EIP-155 ID of the source chain."""
-    to_chain: int
-    """The EIP-155 ID of the target chain."""
-    step: str
-    """The current step of the transfer: "closing", "opening", "done" or "failed"."""
-    moved: float
-    """The amount refunded from the original channel and deposited in the new channel."""
-    new_channel_id: Optional[str]
-    """The ID of the new channel, or null until it is open."""
-    error: Optional[str]
-    """The reason that the transfer failed or is delayed. After a failure, any refunded amount remains in the wallet."""
-
-
 class Circle(Record):
     """A private group of peers."""
 
@@ -442,7 +512,7 @@ class Circle(Record):
     is_default: bool
     """Whether this circle is the default audience for runs, lessons and shared notes."""
     share_results: bool
-    """Whether the runs that agents report over MCP include tool results."""
+    """Whether the runs that this peer shares with the circle include tool results."""
     folders: List[str]
     """The project folders that use this circle by default."""
     review_lessons: bool
@@ -482,9 +552,28 @@ class CircleMember(Record):
     version: str
     """The member's software and its version."""
     last_sync: Optional[str]
-    """The time at which this peer last had all of the member's records, or null if that has not happened since it started."""
+    """The time at which this peer last exchanged records with the member, or null if that has not happened since it started."""
     expires_at: Optional[str]
     """The end of a guest's membership, or null. Guests are listed only while they are connected."""
+
+
+class ClusterProcess(Record):
+    """A process of a peer, as of its last heartbeat."""
+
+    state: str
+    """The process's role: "leader", "member" (shares the work), "follower" (waits for a failover) or "unresponsive"."""
+    host: str
+    """The name of the machine."""
+    process: int
+    """The operating system's process ID."""
+    listen: Optional[str]
+    """The address at which the other processes reach this process, or null if it does not listen."""
+    calls: int
+    """The number of tool calls in flight."""
+    served: int
+    """The number of tool calls that the process has served."""
+    since: str
+    """The time at which the process took its role."""
 
 
 class ConnectedPeer(Record):
@@ -618,7 +707,7 @@ class DefaultAudience(Record):
     audience: str
     """A circle's name, or "private". Pass it as the "audience" parameter of other methods."""
     share_results: bool
-    """Whether the runs that agents report over MCP include tool results."""
+    """Whether the runs that this peer shares with the circle include tool results."""
 
 
 class DeployedEscrow(Record):
@@ -694,19 +783,34 @@ class EndedSubscription(Record):
     """Whether a subscription existed and was removed."""
 
 
+class ErrorTrend(Record):
+    """How many sessions met the error that a lesson quotes, on the peers of its audience that have ever met it."""
+
+    errors_before: int
+    """The number of sessions with the error before the lesson was written."""
+    sessions_before: int
+    """The number of all sessions before the lesson."""
+    errors_after: int
+    """The number of later sessions with the error."""
+    sessions_after: int
+    """The number of all later sessions."""
+    verdict: str
+    """"rarer" (significantly), "persists" (in sessions that had the lesson) or "inconclusive"."""
+
+
 class EvidenceCounts(Record):
     """The events that hooks and MCP observed."""
 
     shown: int
     """The number of deliveries to agents."""
-    fixed: int
-    """The number of deliveries after which a failed call succeeded."""
-    failed: int
-    """The number of deliveries after which the same failure occurred again."""
-    denied: int
-    """The number of actions that a hook denied."""
+    recurred: int
+    """The number of sessions that met a lesson's error after receiving the lesson."""
     stopped: int
-    """The number of denials after which the agent changed its action."""
+    """The number of actions that a hook stopped."""
+    changed: int
+    """The number of stopped actions that the agent changed."""
+    repeated: int
+    """The number of stopped actions that the agent repeated."""
     tokens: int
     """The estimated number of tokens in the deliveries."""
 
@@ -1066,6 +1170,10 @@ class Lesson(Record):
     """The lesson's search phrases. Absent if it has none."""
     evidence: Optional[EvidenceCounts]
     """The observations of about the last 90 days, on this peer and in the lesson's circle."""
+    trend: Optional[ErrorTrend]
+    """The frequency of the error that the lesson quotes. Absent if no session has met it."""
+    sources: Optional[List[str]]
+    """The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get."""
     withheld_reason: Optional[str]
     """The reason for the status "withheld", or null."""
     conflicts: Optional[List[LessonConflict]]
@@ -1078,6 +1186,10 @@ class Lesson(Record):
     """The folder in which the lesson was learned, relative to the repository's root."""
     source: Optional[str]
     """The file from which the lesson was imported. Absent for other lessons."""
+    before: Optional[List[LessonTrigger]]
+    """The lesson's triggers. Absent if it has none."""
+    stops: Optional[str]
+    """A sentence that says which actions the lesson stops, or why it stops nothing."""
 
 
 class LessonConflict(Record):
@@ -1087,6 +1199,25 @@ class LessonConflict(Record):
     """The earlier lesson's ID."""
     text: str
     """The earlier lesson's text."""
+
+
+class LessonEvent(Record):
+    """The delivery of a lesson, or the first occurrence of an error in a session."""
+
+    at: str
+    """The time."""
+    occasion: str
+    """"error", or the moment of a delivery: "opening", "prompt", "action", "failure" or "request"."""
+    text: str
+    """The lesson's text, or the redacted error line."""
+    session: str
+    """The agent's session ID, or an empty string if it is unknown."""
+    project: str
+    """The session's repository, or an empty string if it is unknown."""
+    lesson_id: Optional[str]
+    """The delivered lesson. Absent for an error."""
+    result: Optional[str]
+    """"recurred" if the lesson's error followed. For a stopped action, "changed", "repeated" or just "stopped". Otherwise absent."""
 
 
 class LessonPage(Record):
@@ -1106,9 +1237,9 @@ class LessonStatistics(Record):
     days: List[DailyEvidence]
     """The sums of each day, oldest first."""
     most_useful: List[Lesson]
-    """The lessons that the most fixes and stopped actions followed, with the period's counts."""
+    """The lessons whose errors became significantly rarer."""
     failures: List[RecurringFailure]
-    """This peer's most frequent failures that still have no lesson."""
+    """This peer's most frequent errors that no lesson quotes."""
     withheld: int
     """The number of lessons that have the status "withheld"."""
     conflicting: int
@@ -1132,6 +1263,8 @@ class ListedSession(Record):
     """The time at which the session ended, or null if it is active."""
     steps: int
     """The number of steps in the session's trace."""
+    last_used_at: str
+    """The time at which the last step started, or the session's start if it has no steps."""
 
 
 class ListedTask(Record):
@@ -1399,6 +1532,8 @@ class PeerInfo(Record):
     """The network mode, reachability and connectivity steps."""
     traffic: TrafficStatus
     """The traffic per protocol, and the cap on background traffic."""
+    variables: List[str]
+    """The names of the deployment variables, such as HYPERSPACE_DATABASE, that are set in the peer's environment."""
 
 
 class PeerName(Record):
@@ -1659,17 +1794,54 @@ class RecordedRun(Record):
     """The data that would be shared. Returned only for a preview."""
     redacted: Optional[str]
     """A message for the author that lists the redactions that this call made. Absent if there are none."""
+    warning: Optional[str]
+    """A message if the run was shortened, or if its costs could not be counted. Absent otherwise."""
 
 
 class RecurringFailure(Record):
-    """A failure that occurred more than once."""
+    """An error that several sessions met."""
 
     error: str
-    """The redacted error line. N stands for a value that varies."""
+    """The redacted error line. N and PATH stand for values that vary."""
     count: int
-    """The number of occurrences."""
+    """The number of sessions."""
     last_day: str
     """The UTC day of the latest occurrence, as YYYY-MM-DD."""
+
+
+class ReflectedLesson(Record):
+    """A lesson that a model drew from runs."""
+
+    id: str
+    """The lesson's ID."""
+    text: str
+    """The advice."""
+    audience: str
+    """The peers that receive the lesson now: "private" or a circle's name."""
+    held_reason: Optional[str]
+    """The reason that no agent receives the lesson yet, or null if it is in use."""
+
+
+class ReflectionRequest(Record):
+    """A request for an adapter's model."""
+
+    id: Optional[str]
+    """The reflection's ID, or null if there is nothing to do."""
+    prompt: Optional[str]
+    """The text to send to the model, or null if there is nothing to do."""
+    max_tokens: int
+    """The maximum number of output tokens to request."""
+    notice: Optional[str]
+    """A message to log for the developer. The peer's first reflection announces the daily limit here."""
+
+
+class ReflectionResult(Record):
+    """The curator's decisions about a model's answer."""
+
+    lessons: List[ReflectedLesson]
+    """The lessons that were saved."""
+    rejected: List[str]
+    """The reason for each rejection."""
 
 
 class ReloadedChains(Record):
@@ -1798,24 +1970,6 @@ class RunPreview(Record):
     """The peers that would receive the whole run: "private", "public" or a circle's name."""
     outline: Optional[Run]
     """The outline that the public would receive, or null if none would be published."""
-
-
-class SellerCheck(Record):
-    """The result of checking one seller's model."""
-
-    seller: str
-    """The seller's peer ID."""
-    reference: Optional[str]
-    """The reference's peer ID, or null if no trusted peer sells the model."""
-    verdict: str
-    """The verdict: "passed", "failed" or "inconclusive". An inconclusive check does not count as a pass or a failure."""
-    gap: Optional[float]
-    """The median difference between the seller's and the reference's logprobs, from 0 to 10, or null if too few logprobs were returned.
-    A gap of up to 0.15 passes, and 0.4 or more fails."""
-    cost: float
-    """The amount paid to the seller and the reference for completed requests, in USDC."""
-    reason: str
-    """A sentence that explains the verdict."""
 
 
 class ServedTaskType(Record):
@@ -1988,7 +2142,7 @@ class SkillInfo(Record):
     """The folders in which this version is installed."""
     warnings: List[str]
     """Concurrent versions, name clashes, and the reason that a followed version is not installed."""
-    evidence: EvidenceCounts
+    evidence: SkillUsage
     """The reads by agents (shown), and the votes for (fixed) and against (failed) this version."""
 
 
@@ -2017,6 +2171,17 @@ class SkillRemoval(Record):
     """The audiences from which this peer's versions were deleted."""
     kept: List[str]
     """The folders that remain, because they contain the user's files."""
+
+
+class SkillUsage(Record):
+    """The uses of a skill's version."""
+
+    shown: int
+    """The number of times that agents read it."""
+    helped: int
+    """The number of reports that it helped."""
+    failed: int
+    """The number of reports that it was wrong."""
 
 
 class SkippedEvents(Record):
@@ -2466,6 +2631,22 @@ class BudgetTermsInput(_BudgetTermsInputRequired, total=False):
     """The currency of the amount. Defaults to the currency of the request's session or channel, or else to USDC."""
 
 
+class LessonTriggerInput(TypedDict, total=False):
+    """An action before which a lesson applies. Set one of command, edit and tool. In every field, * is a wildcard. The limit is 512
+    bytes in all."""
+
+    command: str
+    """The words that one shell command contains, starting with the program, such as "helm upgrade"."""
+    edit: str
+    """A glob of the edited file's path, such as "gen/**"."""
+    tool: str
+    """The name of the called tool, such as "close_ticket"."""
+    contains: str
+    """Text that the edit adds, or that the arguments contain. A tool's arguments read as name=value, such as "notify=false"."""
+    unless: Sequence[str]
+    """Texts, any of which makes the action fine, such as "--atomic"."""
+
+
 class _TaskPlanInputRequired(TypedDict):
     steps: Sequence[Union[TaskStepInput, Record]]
 
@@ -2521,7 +2702,7 @@ ExportedMemories._records = {"notes": KeptMemory}
 Fetched._records = {"receipt": FetchReceipt}
 Health._records = {"parts": each(PartHealth)}
 LedgerLinePage._records = {"lines": StatementLine}
-Lesson._records = {"ratings": PeerRating, "tests": PeerTest, "evidence": EvidenceCounts}
+Lesson._records = {"ratings": PeerRating, "tests": PeerTest, "evidence": EvidenceCounts, "trend": ErrorTrend, "before": LessonTrigger}
 LessonPage._records = {"lessons": Lesson}
 LessonStatistics._records = {"total": EvidenceCounts, "days": DailyEvidence, "mostUseful": Lesson, "failures": RecurringFailure}
 ListedSession._records = {"budget": Budget}
@@ -2535,6 +2716,7 @@ PlaybookBullets._records = {"bullets": Bullet, "publicBullets": PublicBullet}
 RecalledItem._records = {"lesson": Lesson, "run": Run}
 RecordedLessons._records = {"bullets": Bullet}
 RecordedRun._records = {"preview": RunPreview}
+ReflectionResult._records = {"lessons": ReflectedLesson}
 Run._records = {"steps": KnownStep}
 RunContext._records = {"bullets": Bullet, "exemplars": Run, "notes": RecalledMemory, "publicBullets": PublicBullet}
 RunPreview._records = {"run": Run, "replacements": Replacement, "outline": Run}
@@ -2543,7 +2725,7 @@ SessionSettlement._records = {"transfers": WalletTransfer, "response": Fetched}
 Settlement._records = {"lines": SettlementLine}
 Settlements._records = {"own": Settlement, "heard": Settlement, "pairs": SettlementPair}
 SkillContent._records = {"skill": SkillInfo}
-SkillInfo._records = {"evidence": EvidenceCounts}
+SkillInfo._records = {"evidence": SkillUsage}
 SkillInstallResult._records = {"skill": SkillInfo}
 SkillPage._records = {"skills": SkillInfo}
 StoredMemory._records = {"preview": NotePreview}
@@ -2559,6 +2741,7 @@ WalletSummary._records = {"chains": WalletChain}
 
 REPEATABLE: FrozenSet[str] = frozenset(
     {
+        "agent.tools",
         "bridge.agentCard",
         "bridge.announceA2AAgent",
         "bridge.registerMCPServer",
@@ -2592,6 +2775,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "ledger.today",
         "lessons.add",
         "lessons.confirm",
+        "lessons.events",
         "lessons.get",
         "lessons.list",
         "lessons.pending",
@@ -2613,7 +2797,6 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "micropayments.channel.get",
         "micropayments.channel.list",
         "micropayments.channel.open",
-        "micropayments.channel.transferred",
         "models.list",
         "models.sell",
         "node.connect",
@@ -2624,6 +2807,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "node.names",
         "node.neighbours",
         "node.peers",
+        "node.processes",
         "node.stop",
         "node.watch",
         "recursive.cancel",

@@ -51,6 +51,8 @@ export const errorCodes = {
  * false: never retry.
  */
 export const methods = {
+  "agent.step": false,
+  "agent.tools": true,
   "bridge.agentCard": true,
   "bridge.announceA2AAgent": true,
   "bridge.registerMCPServer": true,
@@ -75,7 +77,9 @@ export const methods = {
   "gossip.subscribe": true,
   "gossip.unsubscribe": true,
   "guard.check": true,
+  "learning.beginReflection": false,
   "learning.context": true,
+  "learning.endReflection": false,
   "learning.follow": true,
   "learning.playbook": true,
   "learning.recall": true,
@@ -98,6 +102,7 @@ export const methods = {
   "lessons.add": true,
   "lessons.confirm": true,
   "lessons.delete": false,
+  "lessons.events": true,
   "lessons.get": true,
   "lessons.list": true,
   "lessons.pending": true,
@@ -124,10 +129,7 @@ export const methods = {
   "micropayments.channel.open": true,
   "micropayments.channel.pay": "requestId",
   "micropayments.channel.topUp": false,
-  "micropayments.channel.transfer": false,
-  "micropayments.channel.transferred": true,
   "micropayments.fetch": "idempotencyKey",
-  "models.check": false,
   "models.list": true,
   "models.remove": false,
   "models.sell": true,
@@ -139,6 +141,7 @@ export const methods = {
   "node.names": true,
   "node.neighbours": true,
   "node.peers": true,
+  "node.processes": true,
   "node.stop": true,
   "node.watch": true,
   "recursive.answer": false,
@@ -198,6 +201,12 @@ export type Method = keyof typeof methods
 
 /** The peer's API methods, grouped by namespace. */
 export interface Api {
+  agent: {
+    /** Attaches an agent that has its own model and tools. Before a model call, pass the offered tools to get their lessons as text. When a run ends, pass it to record it. Pass the usage with any call to get a budget verdict. Runs stay on this peer, and only their lessons are shared. */
+    step(params?: AgentStepParams, options?: CallOptions): Promise<AgentGuidance>
+    /** Returns the tools of the project's circle for an agent to offer to its model. Each name is unique, and valid as a model's function name. */
+    tools(params?: AgentToolsParams, options?: CallOptions): Promise<Tool[]>
+  }
   bridge: {
     /** Returns the card of an A2A agent announced by any peer. The provider field of the result identifies the peer that announced the agent. Do not rely on the card's contents for that information. */
     agentCard(params: BridgeAgentCardParams, options?: CallOptions): Promise<AgentCard>
@@ -257,8 +266,12 @@ export interface Api {
     check(params: GuardCheckParams, options?: CallOptions): Promise<GuardVerdict>
   }
   learning: {
+    /** Returns a prompt that asks an adapter's model for lessons from its own new failures. Send the prompt as one user message without tools, and pass the answer to learning.endReflection. The result has no ID if nothing is new, or if the day's tokens are spent. */
+    beginReflection(params?: LearningBeginReflectionParams, options?: CallOptions): Promise<ReflectionRequest>
     /** Returns trusted playbook advice, example runs and notes to use in the next run. Pass the returned contextId to selfImproving.recordTrajectory, so that this peer can learn whether the advice and examples helped. */
     context(params?: LearningContextParams, options?: CallOptions): Promise<RunContext>
+    /** Verifies the lessons in a model's answer, and shares, holds or rejects each one. Fails with NOT_FOUND if the reflection has ended. */
+    endReflection(params: LearningEndReflectionParams, options?: CallOptions): Promise<ReflectionResult>
     /** Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. The subscription persists across restarts, and pauses while the task type is unused or exceeds its traffic budget. Runs and lessons from circles need no subscription. */
     follow(params: LearningFollowParams, options?: CallOptions): Promise<FollowedTaskType>
     /** Returns the playbook of a task type, which contains the advice of this peer, its circles and its trusted peers. */
@@ -303,10 +316,12 @@ export interface Api {
   lessons: {
     /** Records a lesson and sends it to its audience. */
     add(params: LessonsAddParams, options?: CallOptions): Promise<Lesson>
-    /** Confirms that a lesson is right. Its conflicts with earlier lessons are resolved, and past failures no longer withhold it from this user. */
+    /** Confirms that a lesson is right. Its conflicts with earlier lessons are resolved, and observations no longer withhold it from this user. */
     confirm(params: LessonsConfirmParams, options?: CallOptions): Promise<Lesson>
     /** Deletes a lesson. This peer's own lesson is retracted from its audience. Any other lesson is hidden on this peer only. */
     delete(params: LessonsDeleteParams, options?: CallOptions): Promise<Retraction>
+    /** Lists the events behind this peer's counts, newest first: each lesson's latest 64 deliveries, and the sessions that met an error. */
+    events(params?: LessonsEventsParams, options?: CallOptions): Promise<LessonEvent[]>
     /** Returns a lesson. */
     get(params: LessonsGetParams, options?: CallOptions): Promise<Lesson>
     /** Lists the lessons of this peer, its circles and its trusted peers. */
@@ -366,17 +381,11 @@ export interface Api {
       pay(params: MicropaymentsChannelPayParams, options?: CallOptions): Promise<ChannelPayment>
       /** Increases the deposit of an open channel. */
       topUp(params: MicropaymentsChannelTopUpParams, options?: CallOptions): Promise<Channel>
-      /** Moves a payment channel to another chain. Closes the channel, then opens a new channel to the same payee on the target chain. The new deposit equals the unspent deposit of the closed channel. This peer's wallet must already hold that amount on the target chain. If this peer restarts, the transfer resumes automatically. */
-      transfer(params: MicropaymentsChannelTransferParams, options?: CallOptions): Promise<ChannelTransfer>
-      /** Returns the status of a transfer started by micropayments.channel.transfer. */
-      transferred(params: MicropaymentsChannelTransferredParams, options?: CallOptions): Promise<ChannelTransfer>
     }
     /** Sends an HTTP request. If the server responds with 402 Payment Required, pays from the session's budget. On-chain payments require a configured chain, and use the Machine Payments Protocol (MPP) method "evm/charge" or the x402 v2 scheme "exact". Card payments require a configured card, and use the MPP method "stripe/charge". Redirects are not followed. */
     fetch(params: MicropaymentsFetchParams, options?: CallOptions): Promise<Fetched>
   }
   models: {
-    /** Checks that sellers serve the chat model that they advertise. Sends 8 generated prompts to each seller and to a trusted reference seller, and compares the top logprobs of the first token. The requests are paid, within the daily limit. If a seller fails, its reputation is halved until it passes a later check. */
-    check(params: ModelsCheckParams, options?: CallOptions): Promise<SellerCheck[]>
     /** Lists the models that this peer sells, and the models that it can use. */
     list(params?: Record<string, never>, options?: CallOptions): Promise<ModelCatalog>
     /** Stops selling a model, and returns it. */
@@ -401,6 +410,8 @@ export interface Api {
     neighbours(params?: Record<string, never>, options?: CallOptions): Promise<Neighbour[]>
     /** Lists the connected peers. */
     peers(params?: Record<string, never>, options?: CallOptions): Promise<ConnectedPeer[]>
+    /** Lists the processes that run this peer. Fails with NOT_FOUND if the peer has no shared database. */
+    processes(params?: Record<string, never>, options?: CallOptions): Promise<ClusterProcess[]>
     /** Stops the peer gracefully. Running operations are interrupted. When the peer starts again, it resumes them or resolves their payments. */
     stop(params?: Record<string, never>, options?: CallOptions): Promise<StoppingPeer>
     /** Returns recent events on this peer. Over the WebSocket (/ws) or in an NDJSON response, new events then arrive as node.events notifications until the connection closes. If the client reads too slowly, older events are dropped, and the client is told how many it missed. */
@@ -499,8 +510,8 @@ export interface Api {
     discover(params?: ToolDiscoverParams, options?: CallOptions): Promise<Tool[] | Discovery>
     /** Calls a local or remote tool and charges the session's budget. The maxPrice parameter limits the price. If maxPrice is omitted, the limit is the tool's last known price, from either tool.discover or an earlier payment by this peer. If the current price exceeds the limit, the call fails with PRICE_CHANGED. If the tool has a price but neither maxPrice nor a last known price exists, the call fails with PAYMENT_REQUIRED. In both cases, nothing is paid. If the provider is a stranger and the parameters contain a recognized secret, the call fails with OPERATION_DENIED and nothing is sent. */
     invoke(params: ToolInvokeParams, options?: CallOptions): Promise<ToolResult>
-    /** Lists the tools that this peer offers. */
-    list(params?: Record<string, never>, options?: CallOptions): Promise<Tool[]>
+    /** Lists the tools that this peer offers. Unlike tool.discover, this method sends nothing and approves no price. */
+    list(params?: ToolListParams, options?: CallOptions): Promise<Tool[]>
     /** Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. If a caller agreed only to an earlier, lower price, its call fails with PRICE_CHANGED and costs nothing. */
     price(params: ToolPriceParams, options?: CallOptions): Promise<ToolOffer>
     /** Registers a tool on this peer and offers it to its audience. Replaces any tool with the same name. */
@@ -528,6 +539,30 @@ export interface Api {
     /** Lists the last 1,000 transfers and debt payments from the wallet, oldest first. */
     transfers(params?: WalletTransfersParams, options?: CallOptions): Promise<WalletTransfer[]>
   }
+}
+
+/** The parameters of agent.step. */
+export interface AgentStepParams {
+  /** The task type, a tag such as "support". Any text is accepted and normalized. Default: "general". */
+  taskType?: string | null | undefined
+  /** The name of the agent's model. Default: "". */
+  model?: string | null | undefined
+  /** The names of the offered tools. A tool of the network is named by its ID. */
+  tools?: string[] | null | undefined
+  /** All of the user's messages in the conversation. Lessons that repeat their words are not shared. */
+  task?: string | null | undefined
+  /** A run that has ended. A large run is shortened, and a run without calls is not stored. */
+  run?: EndedRun | null | undefined
+  /** The agent's total usage so far, and its limits. If omitted, no budget applies. */
+  usage?: AgentUsage | null | undefined
+}
+
+/** The parameters of agent.tools. */
+export interface AgentToolsParams {
+  /** The IDs of further tools, in the form PEER/NAME. A stranger's tool is returned only if it is listed here. */
+  include?: string[] | null | undefined
+  /** Whether the agent has a budget. Without one, the circle's paid tools are omitted, and including a paid tool is an error. Default: false. */
+  hasBudget?: boolean | null | undefined
 }
 
 /** The parameters of bridge.agentCard. */
@@ -618,7 +653,7 @@ export interface BridgeStoreMCPLoginParams {
 export interface CircleConfigureParams {
   /** The circle's name. */
   name: string
-  /** Whether to include tool results when a run that an agent reports over MCP is shared with the circle. */
+  /** Whether to include tool results when a run is shared with the circle. */
   shareResults?: boolean | null | undefined
   /** Whether members' new lessons need an admin's approval. Only an admin can set it, and it applies to all members. */
   reviewLessons?: boolean | null | undefined
@@ -752,6 +787,14 @@ export interface GuardCheckParams {
   estimatedCost: number | string
 }
 
+/** The parameters of learning.beginReflection. */
+export interface LearningBeginReflectionParams {
+  /** The task type of the runs. Default: "general". */
+  taskType?: string | null | undefined
+  /** The model name with which the adapter recorded its runs. The prompt contains no other model's runs. Default: "". */
+  model?: string | null | undefined
+}
+
 /** The parameters of learning.context. */
 export interface LearningContextParams {
   /** The task type, a tag such as "code-review". Any text is accepted and normalized. Default: "general". */
@@ -770,6 +813,16 @@ export interface LearningContextParams {
   includePublic?: boolean | null | undefined
   /** Whether to skip the subscription that includePublic creates, which other peers can see. Set this if a model chose the task type's name. Default: false. */
   privateTaskType?: boolean | null | undefined
+}
+
+/** The parameters of learning.endReflection. */
+export interface LearningEndReflectionParams {
+  /** The ID that learning.beginReflection returned. */
+  id: string
+  /** The model's answer. Omit it if the request failed: the runs are offered again after five minutes. */
+  answer?: string | null | undefined
+  /** The sum of the request's input and output tokens. If omitted, it is estimated. */
+  tokens?: number | null | undefined
 }
 
 /** The parameters of learning.follow. */
@@ -966,6 +1019,8 @@ export interface LessonsAddParams {
   appliesWhen?: string[] | null | undefined
   /** The file from which a new lesson is imported. The public never receives it. */
   source?: string | null | undefined
+  /** The actions before which the lesson applies. A coding agent's hook stops such an action once per context. Without triggers, "Never run `X`" in the text is one, and "without `Y`" can follow it. By default, a correction keeps the triggers of the replaced lesson. */
+  before?: LessonTrigger[] | null | undefined
 }
 
 /** The parameters of lessons.confirm. */
@@ -978,6 +1033,20 @@ export interface LessonsConfirmParams {
 export interface LessonsDeleteParams {
   /** The lesson's ID, or a unique prefix. */
   id: string
+}
+
+/** The parameters of lessons.events. */
+export interface LessonsEventsParams {
+  /** Only this lesson's deliveries and errors. An ID or a unique prefix. */
+  id?: string | null | undefined
+  /** Only the occurrences of this error, as lessons.stats lists it. */
+  error?: string | null | undefined
+  /** Only the deliveries with this result. "stopped" includes "changed" and "repeated". */
+  result?: "recurred" | "stopped" | "changed" | "repeated" | null
+  /** Only the events of this UTC day, as YYYY-MM-DD. */
+  day?: string | null | undefined
+  /** The maximum number of events. Default: 200. */
+  limit?: number | null | undefined
 }
 
 /** The parameters of lessons.get. */
@@ -1006,6 +1075,8 @@ export interface LessonsListParams {
   evidence?: "helpful" | "failing" | "unused" | "conflicting" | null | undefined
   /** The order: best or worst evidence first, most deliveries first, or by name. The default is newest first. */
   sort?: "useful" | "failing" | "shown" | "author" | "audience" | null | undefined
+  /** Selects the lessons that may be given to agents without a peer. An unapproved lesson's text then starts with a label. Default: false. */
+  forExport?: boolean | null | undefined
 }
 
 /** The parameters of lessons.pending. */
@@ -1242,20 +1313,6 @@ export interface MicropaymentsChannelTopUpParams {
   amount: number | string
 }
 
-/** The parameters of micropayments.channel.transfer. */
-export interface MicropaymentsChannelTransferParams {
-  /** The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list. */
-  channelId: string
-  /** The EIP-155 ID of the target chain, which must be configured. */
-  toChain: number
-}
-
-/** The parameters of micropayments.channel.transferred. */
-export interface MicropaymentsChannelTransferredParams {
-  /** The ID of the original channel (0x followed by 64 hex digits), as returned by micropayments.channel.list. */
-  channelId: string
-}
-
 /** The parameters of micropayments.fetch. */
 export interface MicropaymentsFetchParams {
   /** The URL to request. Payments require an https:// URL, or an http:// URL on this machine. */
@@ -1276,16 +1333,6 @@ export interface MicropaymentsFetchParams {
   idempotencyKey?: string | null | undefined
   /** The deadline for each HTTP request, in milliseconds. By default, a request fails after 30 s without progress. */
   timeoutMs?: number | null | undefined
-}
-
-/** The parameters of models.check. */
-export interface ModelsCheckParams {
-  /** The model's name. */
-  name: string
-  /** The peer ID of the only seller to check. If omitted, up to 8 sellers are checked. */
-  seller?: string | null | undefined
-  /** The peer ID of the reference seller: this peer, a circle member or a trusted peer. Defaults to this peer if it sells the model, and otherwise to the cheapest of those sellers. */
-  reference?: string | null | undefined
 }
 
 /** The parameters of models.remove. */
@@ -1538,13 +1585,15 @@ export interface SelfImprovingQueryParams {
   input?: unknown
   /** The maximum number of runs to return. Default: 10. */
   limit?: number | null | undefined
+  /** Whether to omit strangers' runs. Default: false. */
+  trustedOnly?: boolean | null | undefined
 }
 
 /** The parameters of selfImproving.recordTrajectory. */
 export interface SelfImprovingRecordTrajectoryParams {
   /** The task type, a tag such as "code-review". Any text is accepted and normalized. Default: "general". */
   taskType?: string | null | undefined
-  /** The steps of the run. A session's trace can be passed unchanged. The maximum size of the whole run is 256 KiB. */
+  /** The steps of the run. A session's trace can be passed unchanged. A run above 256 steps or 256 KiB is shortened. */
   steps: RunStep[]
   /** The reward of the run. Higher is better. */
   reward: number
@@ -1552,7 +1601,7 @@ export interface SelfImprovingRecordTrajectoryParams {
   input?: unknown
   /** The output of the run. */
   output?: unknown
-  /** The ID of the session in which the run took place. This ID is not shared with other peers. */
+  /** The ID of the session in which the run took place. This ID is not shared with other peers. Step costs count against the session's budget, unless its trace already has them under the same name. */
   sessionId?: string | null | undefined
   /** The context ID that learning.context returned for this run. The run's outcome counts once as feedback on that context. This ID is not shared with other peers. */
   contextId?: string | null | undefined
@@ -1566,6 +1615,8 @@ export interface SelfImprovingRecordTrajectoryParams {
   privateTaskType?: boolean | null | undefined
   /** Whether to return the data that would be shared, without recording anything. Default: false. */
   preview?: boolean | null | undefined
+  /** Whether the peer may draw lessons from the run's failed calls. Default: true. */
+  reflect?: boolean | null | undefined
 }
 
 /** The parameters of shared.list. */
@@ -1650,6 +1701,8 @@ export interface StateBeginParams {
   context?: unknown
   /** The idempotency key. A retry with the same key and parameters returns the existing session. */
   idempotencyKey?: string | null | undefined
+  /** The number of input and output tokens after which model requests are rejected. The default is no limit. */
+  maxTokens?: number | null | undefined
 }
 
 /** The parameters of state.end. */
@@ -1746,6 +1799,12 @@ export interface ToolInvokeParams {
   progressId?: string | null | undefined
   /** A search query. If the tool is unavailable, or is read-only and fails at no cost, up to two next-ranked tools for this query receive the same params. They are never less trusted, and cost at most maxPrice or else the first tool's price. Requires idempotencyKey. Each failure trains the ranking. */
   fallback?: string | null | undefined
+}
+
+/** The parameters of tool.list. */
+export interface ToolListParams {
+  /** Whether to also list the tools of circle members, and this peer's local tools. Default: false. */
+  includeCircles?: boolean | null | undefined
 }
 
 /** The parameters of tool.price. */
@@ -1846,6 +1905,34 @@ export interface WalletTransfersParams {
   id?: string | null | undefined
 }
 
+/** A completed tool call of an agent. */
+export interface AgentCall {
+  /** The tool's name, or its ID for a tool of the network. */
+  name: string
+  /** The arguments, as JSON text. */
+  input?: string | null | undefined
+  /** The result, or the error if the call failed. */
+  output?: string | null | undefined
+  /** Whether the call succeeded. A result that is a JSON object with an "error", or with "isError": true, also counts as a failure. Default: true. */
+  ok?: boolean | null | undefined
+}
+
+/** The running totals of a model that is paid outside the peer. A repeated report adds nothing, and the next report makes up for a lost one. */
+export interface AgentUsage {
+  /** A random ID that the caller chooses when it starts counting from zero. */
+  meterId: string
+  /** The total input and output tokens. */
+  tokens?: number | null | undefined
+  /** The total cost in USDC. Omit it if the model's price is unknown. */
+  cost?: number | string | null | undefined
+  /** The budget of the meter's own session, in USDC. It is fixed by the first report. */
+  budget?: number | string | null | undefined
+  /** The token limit of the meter's own session. It is fixed by the first report. */
+  maxTokens?: number | null | undefined
+  /** An existing session to charge, instead of budget and maxTokens. */
+  sessionId?: string | null | undefined
+}
+
 /** A spending limit. Every method accepts a plain amount in its place, so "budget": 5 is the same as "budget": {"max": 5}. */
 export interface BudgetTerms {
   /** The maximum total amount to spend. */
@@ -1854,12 +1941,38 @@ export interface BudgetTerms {
   currency?: string | null | undefined
 }
 
+/** An agent's work between a user's message and its answer. */
+export interface EndedRun {
+  /** The tool calls since the user's last message, in order. */
+  calls: AgentCall[]
+  /** The agent's answer. Omit it if the run was aborted. */
+  answer?: string | null | undefined
+  /** The reward, if it is known. Higher is better. */
+  reward?: number | null | undefined
+  /** The trajectory ID of an earlier recording of this run, which is deleted. Use it to add a reward later. */
+  replaces?: string | null | undefined
+}
+
 /** The search result that a vote applies to. */
 export interface JudgedResult {
   /** The capability ID. */
   id: string
   /** The search query that produced the result. */
   query?: string | null | undefined
+}
+
+/** An action before which a lesson applies. Set one of command, edit and tool. In every field, * is a wildcard. The limit is 512 bytes in all. */
+export interface LessonTrigger {
+  /** The words that one shell command contains, starting with the program, such as "helm upgrade". */
+  command?: string | null | undefined
+  /** A glob of the edited file's path, such as "gen/**". */
+  edit?: string | null | undefined
+  /** The name of the called tool, such as "close_ticket". */
+  tool?: string | null | undefined
+  /** Text that the edit adds, or that the arguments contain. A tool's arguments read as name=value, such as "notify=false". */
+  contains?: string | null | undefined
+  /** Texts, any of which makes the action fine, such as "--atomic". */
+  unless?: string[] | null | undefined
 }
 
 /** A step of a run to record. Either name or tool is required. */
@@ -1986,6 +2099,24 @@ export interface AgentCard {
   sha256: string
 }
 
+/** The lessons and the budget verdict for an agent's next model call. */
+export interface AgentGuidance {
+  /** The text to append to a copy of the model's instructions. Empty if no lesson applies, or if the request had a run. */
+  instructions: string
+  /** Whether the agent may call its model. False only if the budget is spent. */
+  allowed: boolean
+  /** Messages to log for the developer. */
+  warnings: string[]
+  /** The meter's total cost at which the budget is spent, or null if unknown. Enforce it while the peer is unavailable. */
+  maxCost?: number | null
+  /** The meter's total tokens at which the budget is spent, or null if unknown or unlimited. */
+  maxTokens?: number | null
+  /** The session that counted the usage, or null if none did. Pass it to tool.invoke. */
+  sessionId?: string | null
+  /** The ID of the recorded run, or null if none was stored. */
+  trajectoryId?: string | null
+}
+
 /** An A2A agent that was announced as a tool. */
 export interface AnnouncedAgent {
   /** The agent's tool ID, in the form PEER/NAME. */
@@ -2080,14 +2211,18 @@ export interface BridgedTools {
 export interface Budget {
   /** The maximum total amount that the session may spend. */
   max: number
-  /** The amount spent so far. */
+  /** The amount spent so far, including reported outside costs, which can exceed max. */
   spent: number
   /** The amount reserved for calls in flight. */
   reserved: number
-  /** The amount available for new calls: max minus spent and reserved. */
+  /** The amount available for new calls: max minus spent and reserved, and at least 0. */
   remaining: number
   /** The currency of all amounts in the budget. */
   currency: string
+  /** The input and output tokens that models have used. Absent if there are none. */
+  tokens?: number
+  /** The token limit. Absent if there is none. */
+  maxTokens?: number
 }
 
 /** A playbook entry: one sentence of advice, with counts of how often it was helpful or harmful. */
@@ -2210,24 +2345,6 @@ export interface ChannelPayment {
   cost: number
 }
 
-/** The status of a channel transfer between chains. */
-export interface ChannelTransfer {
-  /** The ID of the original channel, which the transfer closes. */
-  channelId: string
-  /** The EIP-155 ID of the source chain. */
-  fromChain: number
-  /** The EIP-155 ID of the target chain. */
-  toChain: number
-  /** The current step of the transfer: "closing", "opening", "done" or "failed". */
-  step: string
-  /** The amount refunded from the original channel and deposited in the new channel. */
-  moved: number
-  /** The ID of the new channel, or null until it is open. */
-  newChannelId: string | null
-  /** The reason that the transfer failed or is delayed. After a failure, any refunded amount remains in the wallet. */
-  error: string | null
-}
-
 /** A private group of peers. */
 export interface Circle {
   /** The circle's name on this peer. */
@@ -2238,7 +2355,7 @@ export interface Circle {
   members: number
   /** Whether this circle is the default audience for runs, lessons and shared notes. */
   isDefault: boolean
-  /** Whether the runs that agents report over MCP include tool results. */
+  /** Whether the runs that this peer shares with the circle include tool results. */
   shareResults: boolean
   /** The project folders that use this circle by default. */
   folders: string[]
@@ -2276,10 +2393,28 @@ export interface CircleMember {
   person: string
   /** The member's software and its version. */
   version: string
-  /** The time at which this peer last had all of the member's records, or null if that has not happened since it started. */
+  /** The time at which this peer last exchanged records with the member, or null if that has not happened since it started. */
   lastSync: string | null
   /** The end of a guest's membership, or null. Guests are listed only while they are connected. */
   expiresAt: string | null
+}
+
+/** A process of a peer, as of its last heartbeat. */
+export interface ClusterProcess {
+  /** The process's role: "leader", "member" (shares the work), "follower" (waits for a failover) or "unresponsive". */
+  state: string
+  /** The name of the machine. */
+  host: string
+  /** The operating system's process ID. */
+  process: number
+  /** The address at which the other processes reach this process, or null if it does not listen. */
+  listen: string | null
+  /** The number of tool calls in flight. */
+  calls: number
+  /** The number of tool calls that the process has served. */
+  served: number
+  /** The time at which the process took its role. */
+  since: string
 }
 
 /** A connected peer. */
@@ -2402,7 +2537,7 @@ export interface DeclaredAnnotations {
 export interface DefaultAudience {
   /** A circle's name, or "private". Pass it as the "audience" parameter of other methods. */
   audience: string
-  /** Whether the runs that agents report over MCP include tool results. */
+  /** Whether the runs that this peer shares with the circle include tool results. */
   shareResults: boolean
 }
 
@@ -2472,18 +2607,32 @@ export interface EndedSubscription {
   unsubscribed: boolean
 }
 
+/** How many sessions met the error that a lesson quotes, on the peers of its audience that have ever met it. */
+export interface ErrorTrend {
+  /** The number of sessions with the error before the lesson was written. */
+  errorsBefore: number
+  /** The number of all sessions before the lesson. */
+  sessionsBefore: number
+  /** The number of later sessions with the error. */
+  errorsAfter: number
+  /** The number of all later sessions. */
+  sessionsAfter: number
+  /** "rarer" (significantly), "persists" (in sessions that had the lesson) or "inconclusive". */
+  verdict: string
+}
+
 /** The events that hooks and MCP observed. */
 export interface EvidenceCounts {
   /** The number of deliveries to agents. */
   shown: number
-  /** The number of deliveries after which a failed call succeeded. */
-  fixed: number
-  /** The number of deliveries after which the same failure occurred again. */
-  failed: number
-  /** The number of actions that a hook denied. */
-  denied: number
-  /** The number of denials after which the agent changed its action. */
+  /** The number of sessions that met a lesson's error after receiving the lesson. */
+  recurred: number
+  /** The number of actions that a hook stopped. */
   stopped: number
+  /** The number of stopped actions that the agent changed. */
+  changed: number
+  /** The number of stopped actions that the agent repeated. */
+  repeated: number
   /** The estimated number of tokens in the deliveries. */
   tokens: number
 }
@@ -2818,6 +2967,10 @@ export interface Lesson {
   appliesWhen?: string[]
   /** The observations of about the last 90 days, on this peer and in the lesson's circle. */
   evidence?: EvidenceCounts | null
+  /** The frequency of the error that the lesson quotes. Absent if no session has met it. */
+  trend?: ErrorTrend | null
+  /** The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get. */
+  sources?: string[] | null
   /** The reason for the status "withheld", or null. */
   withheldReason?: string | null
   /** The unresolved conflicts. Replace the earlier lesson, or confirm or delete this one. Null in search results. */
@@ -2830,6 +2983,10 @@ export interface Lesson {
   location?: string
   /** The file from which the lesson was imported. Absent for other lessons. */
   source?: string
+  /** The lesson's triggers. Absent if it has none. */
+  before?: LessonTrigger[]
+  /** A sentence that says which actions the lesson stops, or why it stops nothing. */
+  stops?: string
 }
 
 /** An earlier lesson that is close to a lesson and may contradict it. */
@@ -2838,6 +2995,24 @@ export interface LessonConflict {
   id: string
   /** The earlier lesson's text. */
   text: string
+}
+
+/** The delivery of a lesson, or the first occurrence of an error in a session. */
+export interface LessonEvent {
+  /** The time. */
+  at: string
+  /** "error", or the moment of a delivery: "opening", "prompt", "action", "failure" or "request". */
+  occasion: string
+  /** The lesson's text, or the redacted error line. */
+  text: string
+  /** The agent's session ID, or an empty string if it is unknown. */
+  session: string
+  /** The session's repository, or an empty string if it is unknown. */
+  project: string
+  /** The delivered lesson. Absent for an error. */
+  lessonId?: string | null
+  /** "recurred" if the lesson's error followed. For a stopped action, "changed", "repeated" or just "stopped". Otherwise absent. */
+  result?: string | null
 }
 
 /** A page of lessons. */
@@ -2854,9 +3029,9 @@ export interface LessonStatistics {
   total: EvidenceCounts
   /** The sums of each day, oldest first. */
   days: DailyEvidence[]
-  /** The lessons that the most fixes and stopped actions followed, with the period's counts. */
+  /** The lessons whose errors became significantly rarer. */
   mostUseful: Lesson[]
-  /** This peer's most frequent failures that still have no lesson. */
+  /** This peer's most frequent errors that no lesson quotes. */
   failures: RecurringFailure[]
   /** The number of lessons that have the status "withheld". */
   withheld: number
@@ -2880,6 +3055,8 @@ export interface ListedSession {
   endedAt: string | null
   /** The number of steps in the session's trace. */
   steps: number
+  /** The time at which the last step started, or the session's start if it has no steps. */
+  lastUsedAt: string
 }
 
 /** A summary of a task, as returned by recursive.list. */
@@ -3130,6 +3307,8 @@ export interface PeerInfo {
   network: NetworkStatus
   /** The traffic per protocol, and the cap on background traffic. */
   traffic: TrafficStatus
+  /** The names of the deployment variables, such as HYPERSPACE_DATABASE, that are set in the peer's environment. */
+  variables: string[]
 }
 
 /** The name under which a peer is shown. */
@@ -3368,16 +3547,50 @@ export interface RecordedRun {
   preview?: RunPreview
   /** A message for the author that lists the redactions that this call made. Absent if there are none. */
   redacted?: string
+  /** A message if the run was shortened, or if its costs could not be counted. Absent otherwise. */
+  warning?: string
 }
 
-/** A failure that occurred more than once. */
+/** An error that several sessions met. */
 export interface RecurringFailure {
-  /** The redacted error line. N stands for a value that varies. */
+  /** The redacted error line. N and PATH stand for values that vary. */
   error: string
-  /** The number of occurrences. */
+  /** The number of sessions. */
   count: number
   /** The UTC day of the latest occurrence, as YYYY-MM-DD. */
   lastDay: string
+}
+
+/** A lesson that a model drew from runs. */
+export interface ReflectedLesson {
+  /** The lesson's ID. */
+  id: string
+  /** The advice. */
+  text: string
+  /** The peers that receive the lesson now: "private" or a circle's name. */
+  audience: string
+  /** The reason that no agent receives the lesson yet, or null if it is in use. */
+  heldReason: string | null
+}
+
+/** A request for an adapter's model. */
+export interface ReflectionRequest {
+  /** The reflection's ID, or null if there is nothing to do. */
+  id: string | null
+  /** The text to send to the model, or null if there is nothing to do. */
+  prompt: string | null
+  /** The maximum number of output tokens to request. */
+  maxTokens: number
+  /** A message to log for the developer. The peer's first reflection announces the daily limit here. */
+  notice: string | null
+}
+
+/** The curator's decisions about a model's answer. */
+export interface ReflectionResult {
+  /** The lessons that were saved. */
+  lessons: ReflectedLesson[]
+  /** The reason for each rejection. */
+  rejected: string[]
 }
 
 /** The result of reloading chains.json. */
@@ -3496,22 +3709,6 @@ export interface RunPreview {
   audience: string
   /** The outline that the public would receive, or null if none would be published. */
   outline: Run | null
-}
-
-/** The result of checking one seller's model. */
-export interface SellerCheck {
-  /** The seller's peer ID. */
-  seller: string
-  /** The reference's peer ID, or null if no trusted peer sells the model. */
-  reference: string | null
-  /** The verdict: "passed", "failed" or "inconclusive". An inconclusive check does not count as a pass or a failure. */
-  verdict: string
-  /** The median difference between the seller's and the reference's logprobs, from 0 to 10, or null if too few logprobs were returned. A gap of up to 0.15 passes, and 0.4 or more fails. */
-  gap: number | null
-  /** The amount paid to the seller and the reference for completed requests, in USDC. */
-  cost: number
-  /** A sentence that explains the verdict. */
-  reason: string
 }
 
 /** Confirms that the caller is registered as a worker. */
@@ -3675,7 +3872,7 @@ export interface SkillInfo {
   /** Concurrent versions, name clashes, and the reason that a followed version is not installed. */
   warnings: string[]
   /** The reads by agents (shown), and the votes for (fixed) and against (failed) this version. */
-  evidence: EvidenceCounts
+  evidence: SkillUsage
 }
 
 /** The result of skills.install. */
@@ -3700,6 +3897,16 @@ export interface SkillRemoval {
   audiences: string[]
   /** The folders that remain, because they contain the user's files. */
   kept: string[]
+}
+
+/** The uses of a skill's version. */
+export interface SkillUsage {
+  /** The number of times that agents read it. */
+  shown: number
+  /** The number of reports that it helped. */
+  helped: number
+  /** The number of reports that it was wrong. */
+  failed: number
 }
 
 /** The number of journal events of one type that were skipped because this software version does not recognize the type. */

@@ -43,8 +43,11 @@ class Caller:
         self.on_close: List[Callable[[], None]] = []
         """The close methods of the client's open offers."""
 
-    def call(self, method: str, params: Mapping[str, Any], kind: Type[Record] = Record) -> Any:
-        """Call a method and return its result as records of type ``kind``. Parameters that are None are omitted."""
+    def call(self, method: str, params: Mapping[str, Any], kind: Type[Record] = Record, timeout: Optional[float] = None) -> Any:
+        """Call a method and return its result as records of type ``kind``. Parameters that are None are omitted.
+
+        timeout: The time in seconds after which an attempt fails and no retry begins. Default: the client's timeout.
+        """
         sent = {name: value for name, value in params.items() if value is not None}
         if method == "tool.invoke" and "folder" not in sent and (folder := self._folder()):
             sent["folder"] = folder
@@ -52,7 +55,7 @@ class Caller:
         session = None if method in REPEATABLE else self.session(sent)
         version = next(self._versions)
         try:
-            result = self._send(method, sent)
+            result = self._send(method, sent, timeout)
         except HAPError as error:
             if error.number is not None:
                 self.refresh(session)
@@ -109,9 +112,10 @@ class Caller:
             return
         session.take(now, version)
 
-    def with_retries(self, send: Callable[[Address], T], is_retryable: bool) -> T:
+    def with_retries(self, send: Callable[[Address], T], is_retryable: bool, timeout: Optional[float] = None) -> T:
         """Run ``send`` against the peer. Waits while the peer starts, and retries only if nothing can be executed or paid twice."""
         backoffs, deadline = iter(self._backoffs), time.monotonic() + _START_TIMEOUT
+        started = time.monotonic()
         while True:
             try:
                 result = send(self._find())
@@ -121,7 +125,7 @@ class Caller:
                 return result
             except NoResponse as error:
                 backoff = self._next_backoff(error, is_retryable, backoffs, deadline)
-                if not backoff:
+                if not backoff or (timeout is not None and time.monotonic() - started > timeout):
                     raise
             sleep(backoff)
 
@@ -137,13 +141,14 @@ class Caller:
             self._program.ensure()
         return 0.1 if time.monotonic() < deadline else 0
 
-    def _send(self, method: str, params: Dict[str, Any]) -> Any:
+    def _send(self, method: str, params: Dict[str, Any], timeout: Optional[float] = None) -> Any:
         key = IDEMPOTENCY_KEYS.get(method)
         if key is not None:
             params = {key: rpc.new_key(method), **params}
         request_id, body = rpc.request(method, params)
         try:
-            result = self.with_retries(lambda address: send_request(address, body, self._timeout), key is not None or method in REPEATABLE)
+            is_retryable = key is not None or method in REPEATABLE
+            result = self.with_retries(lambda address: send_request(address, body, timeout or self._timeout), is_retryable, timeout)
             return rpc.result(result)
         except (NoResponse, HAPError) as error:
             raise rpc.failure(error, method, request_id, params.get(key or "")) from error.__cause__

@@ -21,6 +21,45 @@ class Methods(Namespace):
         self._caller = caller
 
 
+class AgentMethods(Methods):
+    """agent.*"""
+
+    def step(
+        self,
+        *,
+        task_type: Optional[str] = None,
+        model: Optional[str] = None,
+        tools: Optional[Sequence[str]] = None,
+        task: Optional[str] = None,
+        run: Optional[Union[api.EndedRun, Record]] = None,
+        usage: Optional[Union[api.AgentUsage, Record]] = None,
+    ) -> api.AgentGuidance:
+        """Attaches an agent that has its own model and tools. Before a model call, pass the offered tools to get their lessons as text.
+        When a run ends, pass it to record it. Pass the usage with any call to get a budget verdict. Runs stay on this peer, and only
+        their lessons are shared.
+
+        task_type: The task type, a tag such as "support". Any text is accepted and normalized. Default: general.
+        model: The name of the agent's model. Default: .
+        tools: The names of the offered tools. A tool of the network is named by its ID.
+        task: All of the user's messages in the conversation. Lessons that repeat their words are not shared.
+        run: A run that has ended. A large run is shortened, and a run without calls is not stored.
+        usage: The agent's total usage so far, and its limits. If omitted, no budget applies.
+        """
+        params = {"taskType": task_type, "model": model, "tools": tools, "task": task, "run": run, "usage": usage}
+        return self._caller.call("agent.step", params, api.AgentGuidance)
+
+    def tools(self, *, include: Optional[Sequence[str]] = None, has_budget: Optional[bool] = None) -> List[api.Tool]:
+        """Returns the tools of the project's circle for an agent to offer to its model. Each name is unique, and valid as a model's
+        function name.
+
+        include: The IDs of further tools, in the form PEER/NAME. A stranger's tool is returned only if it is listed here.
+        has_budget: Whether the agent has a budget. Without one, the circle's paid tools are omitted, and including a paid tool is an
+            error. Default: False.
+        """
+        params = {"include": include, "hasBudget": has_budget}
+        return self._caller.call("agent.tools", params, api.Tool)
+
+
 class BridgeMethods(Methods):
     """bridge.*"""
 
@@ -194,7 +233,7 @@ class CircleMethods(Methods):
         """Changes the settings of a circle. An omitted setting stays unchanged.
 
         name: The circle's name.
-        share_results: Whether to include tool results when a run that an agent reports over MCP is shared with the circle.
+        share_results: Whether to include tool results when a run is shared with the circle.
         review_lessons: Whether members' new lessons need an admin's approval. Only an admin can set it, and it applies to all members.
         """
         params = {"name": name, "shareResults": share_results, "reviewLessons": review_lessons}
@@ -390,6 +429,17 @@ class GuardMethods(Methods):
 class LearningMethods(Methods):
     """learning.*"""
 
+    def begin_reflection(self, *, task_type: Optional[str] = None, model: Optional[str] = None) -> api.ReflectionRequest:
+        """Returns a prompt that asks an adapter's model for lessons from its own new failures. Send the prompt as one user message
+        without tools, and pass the answer to learning.end_reflection. The result has no ID if nothing is new, or if the day's tokens
+        are spent.
+
+        task_type: The task type of the runs. Default: general.
+        model: The model name with which the adapter recorded its runs. The prompt contains no other model's runs. Default: .
+        """
+        params = {"taskType": task_type, "model": model}
+        return self._caller.call("learning.beginReflection", params, api.ReflectionRequest)
+
     def context(
         self,
         task_type: Optional[str] = None,
@@ -430,6 +480,17 @@ class LearningMethods(Methods):
             "privateTaskType": private_task_type,
         }
         return self._caller.call("learning.context", params, api.RunContext)
+
+    def end_reflection(self, id: str, *, answer: Optional[str] = None, tokens: Optional[int] = None) -> api.ReflectionResult:
+        """Verifies the lessons in a model's answer, and shares, holds or rejects each one. Fails with NOT_FOUND if the reflection has
+        ended.
+
+        id: The ID that learning.begin_reflection returned.
+        answer: The model's answer. Omit it if the request failed: the runs are offered again after five minutes.
+        tokens: The sum of the request's input and output tokens. If omitted, it is estimated.
+        """
+        params = {"id": id, "answer": answer, "tokens": tokens}
+        return self._caller.call("learning.endReflection", params, api.ReflectionResult)
 
     def follow(self, task_type: str) -> api.FollowedTaskType:
         """Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. The subscription persists
@@ -730,6 +791,7 @@ class LessonsMethods(Methods):
         trajectory_id: Optional[str] = None,
         applies_when: Optional[Sequence[str]] = None,
         source: Optional[str] = None,
+        before: Optional[Sequence[Union[api.LessonTriggerInput, Record]]] = None,
     ) -> api.Lesson:
         """Records a lesson and sends it to its audience.
 
@@ -747,6 +809,9 @@ class LessonsMethods(Methods):
             responses through nginx". They are shared with the lesson and searched, but not shown to agents. Each is truncated to 256
             bytes.
         source: The file from which a new lesson is imported. The public never receives it.
+        before: The actions before which the lesson applies. A coding agent's hook stops such an action once per context. Without
+            triggers, "Never run `X`" in the text is one, and "without `Y`" can follow it. By default, a correction keeps the triggers
+            of the replaced lesson.
         """
         params = {
             "text": text,
@@ -758,11 +823,12 @@ class LessonsMethods(Methods):
             "trajectoryId": trajectory_id,
             "appliesWhen": applies_when,
             "source": source,
+            "before": before,
         }
         return self._caller.call("lessons.add", params, api.Lesson)
 
     def confirm(self, id: str) -> api.Lesson:
-        """Confirms that a lesson is right. Its conflicts with earlier lessons are resolved, and past failures no longer withhold it from
+        """Confirms that a lesson is right. Its conflicts with earlier lessons are resolved, and observations no longer withhold it from
         this user.
 
         id: The lesson's ID, or a unique prefix.
@@ -777,6 +843,27 @@ class LessonsMethods(Methods):
         """
         params = {"id": id}
         return self._caller.call("lessons.delete", params, api.Retraction)
+
+    def events(
+        self,
+        *,
+        id: Optional[str] = None,
+        error: Optional[str] = None,
+        result: Optional[Literal["recurred", "stopped", "changed", "repeated", null]] = None,
+        day: Optional[str] = None,
+        limit: Optional[int] = None,
+    ) -> List[api.LessonEvent]:
+        """Lists the events behind this peer's counts, newest first: each lesson's latest 64 deliveries, and the sessions that met an
+        error.
+
+        id: Only this lesson's deliveries and errors. An ID or a unique prefix.
+        error: Only the occurrences of this error, as lessons.stats lists it.
+        result: Only the deliveries with this result. "stopped" includes "changed" and "repeated".
+        day: Only the events of this UTC day, as YYYY-MM-DD.
+        limit: The maximum number of events. Default: 200.
+        """
+        params = {"id": id, "error": error, "result": result, "day": day, "limit": limit}
+        return self._caller.call("lessons.events", params, api.LessonEvent)
 
     def get(self, id: str) -> api.Lesson:
         """Returns a lesson.
@@ -798,6 +885,7 @@ class LessonsMethods(Methods):
         author: Optional[str] = None,
         evidence: Optional[Literal["helpful", "failing", "unused", "conflicting"]] = None,
         sort: Optional[Literal["useful", "failing", "shown", "author", "audience"]] = None,
+        for_export: Optional[bool] = None,
     ) -> api.LessonPage:
         """Lists the lessons of this peer, its circles and its trusted peers.
 
@@ -811,6 +899,8 @@ class LessonsMethods(Methods):
         evidence: Selects the lessons with mostly good or mostly bad evidence, with no delivery in 90 days, or with unresolved
             conflicts.
         sort: The order: best or worst evidence first, most deliveries first, or by name. The default is newest first.
+        for_export: Selects the lessons that may be given to agents without a peer. An unapproved lesson's text then starts with a
+            label. Default: False.
         """
         params = {
             "taskType": task_type,
@@ -822,6 +912,7 @@ class LessonsMethods(Methods):
             "author": author,
             "evidence": evidence,
             "sort": sort,
+            "forExport": for_export,
         }
         return self._caller.call("lessons.list", params, api.LessonPage)
 
@@ -1242,41 +1333,9 @@ class MicropaymentsChannelMethods(Methods):
         params = {"channelId": channel_id, "amount": amount}
         return self._caller.call("micropayments.channel.topUp", params, PayChannel)
 
-    def transfer(self, channel_id: str, to_chain: int) -> api.ChannelTransfer:
-        """Moves a payment channel to another chain. Closes the channel, then opens a new channel to the same payee on the target chain.
-        The new deposit equals the unspent deposit of the closed channel. This peer's wallet must already hold that amount on the
-        target chain. If this peer restarts, the transfer resumes automatically.
-
-        channel_id: The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.
-        to_chain: The EIP-155 ID of the target chain, which must be configured.
-        """
-        params = {"channelId": channel_id, "toChain": to_chain}
-        return self._caller.call("micropayments.channel.transfer", params, api.ChannelTransfer)
-
-    def transferred(self, channel_id: str) -> api.ChannelTransfer:
-        """Returns the status of a transfer started by micropayments.channel.transfer.
-
-        channel_id: The ID of the original channel (0x followed by 64 hex digits), as returned by micropayments.channel.list.
-        """
-        params = {"channelId": channel_id}
-        return self._caller.call("micropayments.channel.transferred", params, api.ChannelTransfer)
-
 
 class ModelsMethods(Methods):
     """models.*"""
-
-    def check(self, name: str, *, seller: Optional[str] = None, reference: Optional[str] = None) -> List[api.SellerCheck]:
-        """Checks that sellers serve the chat model that they advertise. Sends 8 generated prompts to each seller and to a trusted
-        reference seller, and compares the top logprobs of the first token. The requests are paid, within the daily limit. If a seller
-        fails, its reputation is halved until it passes a later check.
-
-        name: The model's name.
-        seller: The peer ID of the only seller to check. If omitted, up to 8 sellers are checked.
-        reference: The peer ID of the reference seller: this peer, a circle member or a trusted peer. Defaults to this peer if it sells
-            the model, and otherwise to the cheapest of those sellers.
-        """
-        params = {"name": name, "seller": seller, "reference": reference}
-        return self._caller.call("models.check", params, api.SellerCheck)
 
     def list(self) -> api.ModelCatalog:
         """Lists the models that this peer sells, and the models that it can use."""
@@ -1368,6 +1427,10 @@ class NodeMethods(Methods):
     def peers(self) -> List[api.ConnectedPeer]:
         """Lists the connected peers."""
         return self._caller.call("node.peers", {}, api.ConnectedPeer)
+
+    def processes(self) -> List[api.ClusterProcess]:
+        """Lists the processes that run this peer. Fails with NOT_FOUND if the peer has no shared database."""
+        return self._caller.call("node.processes", {}, api.ClusterProcess)
 
     def stop(self) -> api.StoppingPeer:
         """Stops the peer gracefully. Running operations are interrupted. When the peer starts again, it resumes them or resolves their
@@ -1682,15 +1745,23 @@ class SelfImprovingMethods(Methods):
         }
         return self._caller.call("selfImproving.preview", params, api.RunPreview)
 
-    def query(self, task_type: Optional[str] = None, *, input: Any = None, limit: Optional[int] = None) -> List[api.Run]:
+    def query(
+        self,
+        task_type: Optional[str] = None,
+        *,
+        input: Any = None,
+        limit: Optional[int] = None,
+        trusted_only: Optional[bool] = None,
+    ) -> List[api.Run]:
         """Returns the best known runs of a task type, ordered by similarity to the input. Strangers' runs come last and are marked as
         untrusted.
 
         task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
         input: The task input to find similar runs for.
         limit: The maximum number of runs to return. Default: 10.
+        trusted_only: Whether to omit strangers' runs. Default: False.
         """
-        params = {"taskType": task_type, "input": input, "limit": limit}
+        params = {"taskType": task_type, "input": input, "limit": limit, "trustedOnly": trusted_only}
         return self._caller.call("selfImproving.query", params, api.Run)
 
     def record_trajectory(
@@ -1708,16 +1779,18 @@ class SelfImprovingMethods(Methods):
         folder: Optional[str] = None,
         private_task_type: Optional[bool] = None,
         preview: Optional[bool] = None,
+        reflect: Optional[bool] = None,
     ) -> api.RecordedRun:
         """Records a run (trajectory) and sends it to its audience. The public receives an outline: the task type, the reward, and the
         ID, success and cost of each call to a public tool.
 
         task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
-        steps: The steps of the run. A session's trace can be passed unchanged. The maximum size of the whole run is 256 KiB.
+        steps: The steps of the run. A session's trace can be passed unchanged. A run above 256 steps or 256 KiB is shortened.
         reward: The reward of the run. Higher is better.
         input: The input of the run.
         output: The output of the run.
-        session_id: The ID of the session in which the run took place. This ID is not shared with other peers.
+        session_id: The ID of the session in which the run took place. This ID is not shared with other peers. Step costs count against
+            the session's budget, unless its trace already has them under the same name.
         context_id: The context ID that learning.context returned for this run. The run's outcome counts once as feedback on that
             context. This ID is not shared with other peers.
         repairs: The trajectory ID of a failed run that this run repairs. Both runs have the same input.
@@ -1727,6 +1800,7 @@ class SelfImprovingMethods(Methods):
         private_task_type: Whether to omit the task type from the public outline. Set this if a model chose the task type's name.
             Default: False.
         preview: Whether to return the data that would be shared, without recording anything. Default: False.
+        reflect: Whether the peer may draw lessons from the run's failed calls. Default: True.
         """
         params = {
             "taskType": task_type,
@@ -1741,6 +1815,7 @@ class SelfImprovingMethods(Methods):
             "folder": folder,
             "privateTaskType": private_task_type,
             "preview": preview,
+            "reflect": reflect,
         }
         return self._caller.call("selfImproving.recordTrajectory", params, api.RecordedRun)
 
@@ -1859,6 +1934,7 @@ class StateMethods(Methods):
         agent_id: Optional[str] = None,
         context: Any = None,
         idempotency_key: Optional[str] = None,
+        max_tokens: Optional[int] = None,
     ) -> LiveSession:
         """Starts a session with a budget.
 
@@ -1866,8 +1942,9 @@ class StateMethods(Methods):
         agent_id: The ID of the agent that owns the session.
         context: Arbitrary JSON to store and return with the session.
         idempotency_key: The idempotency key. A retry with the same key and parameters returns the existing session.
+        max_tokens: The number of input and output tokens after which model requests are rejected. The default is no limit.
         """
-        params = {"budget": budget, "agentId": agent_id, "context": context, "idempotencyKey": idempotency_key}
+        params = {"budget": budget, "agentId": agent_id, "context": context, "idempotencyKey": idempotency_key, "maxTokens": max_tokens}
         return self._caller.call("state.begin", params, LiveSession)
 
     def end(self, session_id: str, result: Any = None) -> LiveSession:
@@ -2077,9 +2154,13 @@ class ToolMethods(ToolMixin, Methods):
         }
         return self._caller.call("tool.invoke", params, api.ToolResult)
 
-    def list(self) -> List[api.Tool]:
-        """Lists the tools that this peer offers."""
-        return self._caller.call("tool.list", {}, api.Tool)
+    def list(self, *, include_circles: Optional[bool] = None) -> List[api.Tool]:
+        """Lists the tools that this peer offers. Unlike tool.discover, this method sends nothing and approves no price.
+
+        include_circles: Whether to also list the tools of circle members, and this peer's local tools. Default: False.
+        """
+        params = {"includeCircles": include_circles}
+        return self._caller.call("tool.list", params, api.Tool)
 
     def price(self, name: str, price: api.Amount, *, currency: Optional[str] = None) -> api.ToolOffer:
         """Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. If a caller agreed only to
@@ -2266,6 +2347,7 @@ class Api(Methods):
 
     def __init__(self, caller: Caller) -> None:
         super().__init__(caller)
+        self.agent: AgentMethods = AgentMethods(caller)
         self.bridge: BridgeMethods = BridgeMethods(caller)
         self.circle: CircleMethods = CircleMethods(caller)
         self.dashboard: DashboardMethods = DashboardMethods(caller)

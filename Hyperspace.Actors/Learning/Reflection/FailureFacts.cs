@@ -1,0 +1,115 @@
+using System.Text.RegularExpressions;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Contracts.Circles;
+
+namespace Hyperspace.Actors.Learning.Reflection;
+
+/// <summary>A failure that two different tasks met.</summary>
+/// <param name="Tool">The tool that failed.</param>
+/// <param name="Error">The text that the errors share.</param>
+/// <param name="Repair">The changes that both successful retries made, or an empty string.</param>
+internal sealed record FailureFact(string Tool, string Error, string Repair)
+{
+    private const string RepairIntroduction = " The retry that worked ";
+
+    /// <summary>The fact as a lesson. It gives no order.</summary>
+    public string Text => Introduction + $"{Error}\"." + (Repair.Length == 0 ? "" : $"{RepairIntroduction}{Repair}.");
+
+    private string Introduction => $"`{ReflectedCall.GetName(Tool)}` has failed with \"";
+
+    /// <summary>Returns whether the text of another fact is about the same error.</summary>
+    public bool HasErrorOf(string fact) =>
+        fact.StartsWith(Introduction, StringComparison.Ordinal) && FailureFacts.AreAlike(Error, fact[Introduction.Length..].Split(RepairIntroduction)[0]);
+
+    /// <summary>Returns whether this fact has a repair, and the text of another fact has none.</summary>
+    public bool Completes(string fact) => Repair.Length > 0 && !fact.Contains(RepairIntroduction, StringComparison.Ordinal);
+}
+
+/// <summary>States facts about repeated failures, without a model. Successful calls and rewards alone yield nothing.</summary>
+internal static partial class FailureFacts
+{
+    private const string Gap = "…";
+    private const int MaxWords = 40;
+    private const int MaxNames = 3;
+    private const double MinSharedWords = 0.7;
+
+    /// <summary>Returns the facts that a run and one earlier run of another task both support.</summary>
+    public static IEnumerable<FailureFact> Find(ReflectedRun run, IReadOnlyList<ReflectedRun> earlier)
+    {
+        var others = earlier.Where(other => !run.HasOutsideText && !other.HasOutsideText && !other.IsSameTask(run)).ToList();
+        return run.Failures.Select(FindBest).OfType<FailureFact>().Distinct();
+
+        FailureFact? FindBest(CallFailure failure) =>
+            others
+                .SelectMany(other => other.Failures.Where(known => AreAlike(failure, known)).Select(known => State(failure, known, [run, other])))
+                .OfType<FailureFact>()
+                .MaxBy(fact => fact.Repair.Length > 0);
+    }
+
+    /// <summary>Returns whether two calls of one tool failed in nearly the same words, apart from their values.</summary>
+    public static bool AreAlike(CallFailure first, CallFailure second) => first.Call.Tool == second.Call.Tool && Overlap(first.Wording, second.Wording);
+
+    /// <summary>Returns whether two errors have nearly the same words.</summary>
+    public static bool AreAlike(string first, string second) => Overlap([.. TaskValues.Split(first)], [.. TaskValues.Split(second)]);
+
+    /// <summary>Returns the words of a call's error, without numbers, names and the call's own values.</summary>
+    public static HashSet<string> GetWording(ReflectedCall call) =>
+        [.. TaskValues.Split(call.Error!).Except(TaskValues.GetInputs(call)).Except(TaskValues.GetNames(call.Error!)).Where(word => !word.Any(char.IsDigit))];
+
+    private static bool Overlap(HashSet<string> first, HashSet<string> second) => first.Count(second.Contains) >= MinSharedWords * first.Union(second).Count();
+
+    private static FailureFact? State(CallFailure first, CallFailure second, ReflectedRun[] runs)
+    {
+        var error = GetSharedText(first, second, runs);
+        var overrides = first.Overrides.Concat(second.Overrides).ToList();
+        var namesOverride = CheckOverrides.IsMentioned(error) || overrides.Exists(name => error.Contains(name, StringComparison.OrdinalIgnoreCase));
+        if (first.IsTransient || second.IsTransient || namesOverride || !error.Any(char.IsLetter) || Outage().IsMatch(error))
+        {
+            return null;
+        }
+
+        var isSound = overrides.Count == 0 && !runs.Any(run => run.Reward < StoredTrajectory.NeutralReward);
+        return new(first.Call.Tool, error, isSound ? DescribeRepair(first, second) : "");
+    }
+
+    private static string GetSharedText(CallFailure first, CallFailure second, ReflectedRun[] runs)
+    {
+        var inputs = TaskValues.GetInputs(first.Call).ToHashSet();
+
+        // Two tasks can be about the same person.
+        var hasSameSubject = inputs.Overlaps(TaskValues.GetInputs(second.Call));
+        var names = TaskValues.GetNames(first.Error).Where(name => hasSameSubject || runs.Any(run => run.Task.Contains(name, StringComparison.Ordinal)));
+        var shared = TaskValues.Split(second.Error).Except(inputs).Except(names).Where(token => !TaskValues.IsIdentifier(token)).ToHashSet();
+        var words = Redactor
+            .Apply(first.Error, Audience.Public)
+            .Replace(EchoFilter.Placeholder, Gap, StringComparison.Ordinal)
+            .Replace('"', '\'')
+            .Split(' ')
+            .Select((word, index) => index < MaxWords && TaskValues.Split(word).All(shared.Contains) ? word : Gap)
+            .ToList();
+        return string.Join(' ', words.Where((word, index) => word != Gap || index == 0 || words[index - 1] != Gap)).TrimEnd('.');
+    }
+
+    private static string DescribeRepair(CallFailure first, CallFailure second)
+    {
+        var tools = first.CalledFirst.Intersect(second.CalledFirst).Take(MaxNames).Select(tool => $"called `{ReflectedCall.GetName(tool)}` first");
+        var arguments = GetCorrected(first).Intersect(GetCorrected(second)).Take(MaxNames).Select(name => $"changed `{name}`");
+        return string.Join(" and ", tools.Concat(arguments));
+    }
+
+    // A new argument for which the error did not ask may be an override under any name.
+    private static IEnumerable<string> GetCorrected(CallFailure failure) =>
+        from change in failure.Changes
+        where change.Path != EchoFilter.Placeholder
+        where
+            failure.Call.Arguments.Any(old => old.Name == change.Name)
+            || EchoFilter.GetLetters(failure.Error).Contains(EchoFilter.GetLetters(change.Name), StringComparison.Ordinal)
+        select change.Name;
+
+    [GeneratedRegex(
+        @"timed out|\b(?:429|50[234])\b|temporar|try again|rate limit|connection (?:reset|refused)|(?-i:TIMEOUT)|^timeout$",
+        RegexOptions.IgnoreCase
+    )]
+    private static partial Regex Outage();
+}

@@ -1,0 +1,171 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Hyperspace.Actors.Learning.Playbooks;
+
+namespace Hyperspace.Actors.Learning.Reflection;
+
+/// <summary>The reason that a derived lesson waits for a person, and whether a test can release it instead.</summary>
+public sealed record LessonHold(string Reason, bool IsTestable = false);
+
+/// <summary>A lesson that was derived from runs.</summary>
+/// <param name="Tool">The tool before whose calls the lesson applies.</param>
+/// <param name="Text">The lesson.</param>
+/// <param name="Replaces">The ID of the lesson that it corrects, or null.</param>
+/// <param name="Hold">The reason that no agent may receive the lesson yet, or null.</param>
+public sealed record DerivedLesson(string Tool, string Text, string? Replaces = null, LessonHold? Hold = null);
+
+/// <summary>The lessons of an answer that the runs support, and the reason for each rejection.</summary>
+public sealed record CuratedAnswer(IReadOnlyList<DerivedLesson> Lessons, IReadOnlyList<string> Rejected);
+
+/// <summary>Verifies a model's lessons against the runs that it was shown. This type does no I/O.</summary>
+public static partial class LessonCurator
+{
+    private const int MinQuoteLength = 8;
+
+    // A lesson and a task about the same subject share short passages by chance.
+    private const int MinRepeatedLetters = 32;
+
+    /// <summary>Accepts, holds or rejects each lesson in a model's answer to <see cref="ReflectionBatch.ToPrompt"/>.</summary>
+    public static CuratedAnswer Review(ReflectionBatch batch, string answer)
+    {
+        if (Parse(answer) is not { } proposals)
+        {
+            return new([], ["""The answer is not JSON of the form {"lessons":[{"tool","text","quote"}]}."""]);
+        }
+
+        var lessons = new List<DerivedLesson>();
+        var rejected = new List<string>();
+        foreach (var (index, written) in proposals.Take(ReflectionLimits.MaxProposals).Index())
+        {
+            var claim = Resolve(written ?? new(), batch);
+            if (FindFault(claim, batch) is { } fault)
+            {
+                rejected.Add($"Lesson {index + 1} {fault}.");
+            }
+            else
+            {
+                lessons.Add(new(claim.Tool!, claim.Text, claim.Replaces?.Id, FindHold(claim, batch)));
+            }
+        }
+
+        return new(lessons, rejected);
+    }
+
+    // Models put reasoning, prose and code fences around their JSON.
+    private static List<ProposedLesson?>? Parse(string answer)
+    {
+        if (LessonList().Match(answer) is not { Success: true } start)
+        {
+            return null;
+        }
+
+        try
+        {
+            var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(answer[(start.Index + start.Length)..]), new() { AllowTrailingCommas = true });
+            return JsonSerializer.Deserialize<List<ProposedLesson?>>(ref reader, JsonSerializerOptions.Web);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private static LessonClaim Resolve(ProposedLesson proposal, ReflectionBatch batch)
+    {
+        var tools = batch.Runs.SelectMany(run => run.Calls).Select(call => call.Tool).ToList();
+        var tool = tools.Find(id => id == proposal.Tool) ?? tools.Find(id => ReflectedCall.GetName(id) == proposal.Tool);
+        var quote = PlaybookRules.Sanitize(proposal.Quote ?? "");
+        var failures = batch.Runs.SelectMany(run => run.Failures).Where(failure => failure.Call.Tool == tool && IsQuoted(failure, quote));
+        var replaced = batch.Lessons.FirstOrDefault(lesson => lesson.Id == proposal.Replaces);
+        return new(tool, PlaybookRules.Sanitize(proposal.Text ?? ""), quote, [.. failures], replaced, proposal.OverridesCheck == true);
+    }
+
+    // A quote of only the call's own values is not the tool's statement.
+    private static bool IsQuoted(CallFailure failure, string quote) =>
+        quote.Length >= Math.Min(MinQuoteLength, failure.Error.Length)
+        && failure.Error.Contains(quote, StringComparison.Ordinal)
+        && TaskValues.Split(quote.Replace(EchoFilter.Placeholder, "", StringComparison.Ordinal)).Except(TaskValues.GetInputs(failure.Call)).Any();
+
+    private static string? FindFault(LessonClaim claim, ReflectionBatch batch) =>
+        claim switch
+        {
+            _ when claim.Text.Length > ReflectionLimits.MaxLessonLength || !PlaybookRules.IsValidText(claim.Text) =>
+                $"must have 1 to {ReflectionLimits.MaxLessonLength} characters",
+            { Tool: null } => "is about a tool that the runs did not call",
+            { Failures: [] } when !IsInRuns(claim.Quote, batch) => "has no exact quote from the runs",
+            { Failures: [_, ..] } when claim.Failures.TrueForAll(failure => failure.IsTransient) => "rests on an error that went away by itself",
+            _ when TaskValues.Find(claim.Text, batch) is { } value => $"contains one task's data: {value}",
+            _ => null,
+        };
+
+    private static bool IsInRuns(string quote, ReflectionBatch batch) =>
+        quote.Length >= MinQuoteLength
+        && batch.Runs.Any(run =>
+            ReflectionBatch.Format(run).Contains(quote, StringComparison.Ordinal) || run.Failures.Any(failure => IsQuoted(failure, quote))
+        );
+
+    private static LessonHold? FindHold(LessonClaim claim, ReflectionBatch batch) =>
+        claim switch
+        {
+            _ when batch.Runs.Any(run => run.HasOutsideText) => new("it may rest on a stranger's text"),
+            _ when OverridesCheck(claim, batch) => new("it may override a check"),
+            _ when RepeatsUser(claim.Text, batch) => new("it repeats an end user's words"),
+            { Replaces.IsGenerated: false } => new("it corrects a lesson that somebody wrote"),
+            { Failures: [] } => new("it rests on no error of its tool", IsTestable: true),
+            _ when NamesUnprovenTool(claim, batch) => new("it names a tool that was not part of the repair", IsTestable: true),
+            _ => null,
+        };
+
+    // If only an override repaired the quoted failure, any wording of the lesson may describe it.
+    private static bool OverridesCheck(LessonClaim claim, ReflectionBatch batch) =>
+        claim.OverridesCheck
+        || CheckOverrides.IsMentioned(claim.Text)
+        || claim.Failures.Exists(failure => failure.Overrides.Any() && failure.Changes.All(change => change.MayOverride))
+        || batch.Runs.SelectMany(run => run.Failures).SelectMany(failure => failure.Overrides).Any(name => Names(claim.Text, name));
+
+    private static bool RepeatsUser(string text, ReflectionBatch batch)
+    {
+        var echoes = new EchoFilter(MinRepeatedLetters);
+        foreach (var run in batch.Runs.Concat(batch.Earlier))
+        {
+            echoes.Add(run.Task);
+        }
+
+        return echoes.IsEchoedIn(text);
+    }
+
+    // A true quote must not carry unrelated advice, such as to pay compensation.
+    private static bool NamesUnprovenTool(LessonClaim claim, ReflectionBatch batch)
+    {
+        var proven =
+            from run in batch.Runs
+            from failure in run.Failures.Intersect(claim.Failures)
+            from call in run.Calls
+            where call.Error is null && (failure.CalledFirst.Contains(call.Tool) || Names(failure.Error, ReflectedCall.GetName(call.Tool)))
+            select call.Tool;
+        var earlier = batch
+            .Runs.Where(run => run.Failures.Intersect(claim.Failures).Any())
+            .SelectMany(run => run.Calls.TakeWhile(call => call.Tool != claim.Tool));
+        return batch
+            .Runs.SelectMany(run => run.OfferedTools.Concat(run.Calls.Select(call => call.Tool)))
+            .Except([claim.Tool!, .. proven, .. earlier.Select(call => call.Tool)])
+            .Select(ReflectedCall.GetName)
+            .Any(name => Names(claim.Text, name) && !Names(claim.Replaces?.Text ?? "", name));
+    }
+
+    private static bool Names(string text, string name) => TaskValues.Split(text).Contains(name, StringComparer.OrdinalIgnoreCase);
+
+    [GeneratedRegex(
+        """
+            "lessons"\s*:
+            """,
+        RegexOptions.RightToLeft
+    )]
+    private static partial Regex LessonList();
+
+    private sealed record ProposedLesson(string? Tool = null, string? Text = null, string? Quote = null, bool? OverridesCheck = null, string? Replaces = null);
+
+    /// <summary>A proposed lesson with the failures that it quotes. The tool is null if no run called it.</summary>
+    private sealed record LessonClaim(string? Tool, string Text, string Quote, List<CallFailure> Failures, CurrentLesson? Replaces, bool OverridesCheck);
+}

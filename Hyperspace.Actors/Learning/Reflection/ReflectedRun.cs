@@ -1,0 +1,86 @@
+namespace Hyperspace.Actors.Learning.Reflection;
+
+/// <summary>One value in the arguments of a call.</summary>
+/// <param name="Path">The value's place, such as <c>items[0].sku</c>.</param>
+/// <param name="Value">The value as a model may see it.</param>
+/// <param name="IsString">Whether the value is a string. Any other value is JSON.</param>
+public sealed record CallArgument(string Path, string Value, bool IsString = true)
+{
+    /// <summary>The last name in the path.</summary>
+    public string Name => Path.Split('.')[^1].Split('[')[0];
+
+    /// <summary>A hash of the original value, so that a change of masked text is noticed.</summary>
+    internal int Hash { get; init; } = Value.GetHashCode(StringComparison.Ordinal);
+
+    /// <summary>Whether setting the argument after a failure may have switched a check off.</summary>
+    internal bool MayOverride { get; init; }
+}
+
+/// <summary>A tool call without its result. The error is null if the call succeeded.</summary>
+public sealed record ReflectedCall(string Tool, IReadOnlyList<CallArgument> Arguments, string? Error)
+{
+    /// <summary>Returns a tool's name without its provider.</summary>
+    internal static string GetName(string tool) => tool[(tool.LastIndexOf('/') + 1)..];
+}
+
+/// <summary>A failed call, and the way in which the agent recovered.</summary>
+/// <param name="Call">The failed call.</param>
+/// <param name="IsRepaired">Whether a later call of the tool succeeded.</param>
+/// <param name="Changes">The arguments that the successful call added, changed or removed.</param>
+/// <param name="CalledFirst">The other tools that succeeded between the two calls.</param>
+internal sealed record CallFailure(ReflectedCall Call, bool IsRepaired, IReadOnlyList<CallArgument> Changes, IReadOnlyList<string> CalledFirst)
+{
+    public string Error => Call.Error!;
+
+    /// <inheritdoc cref="FailureFacts.GetWording"/>
+    public HashSet<string> Wording { get; } = FailureFacts.GetWording(Call);
+
+    /// <summary>Whether the same call simply worked later.</summary>
+    public bool IsTransient => IsRepaired && Changes.Count == 0 && CalledFirst.Count == 0;
+
+    /// <summary>The names of the arguments and tools with which the agent may have switched a check off.</summary>
+    public IEnumerable<string> Overrides =>
+        Changes
+            .Where(change => change.MayOverride)
+            .Select(change => change.Name)
+            .Concat(CalledFirst.Select(ReflectedCall.GetName).Where(CheckOverrides.IsName));
+}
+
+/// <summary>A run as the reflector sees it.</summary>
+/// <param name="Task">The run's input. It tells tasks apart, and no prompt contains it.</param>
+/// <param name="Calls">The calls, in order.</param>
+public sealed record ReflectedRun(string Task, IReadOnlyList<ReflectedCall> Calls)
+{
+    /// <summary>The reward from 0 to 1, or null if it is unknown.</summary>
+    public double? Reward { get; init; }
+
+    /// <summary>The tools that the agent was offered, if they are known.</summary>
+    internal IReadOnlyList<string> OfferedTools { get; init; } = [];
+
+    /// <summary>Whether the run may hold a stranger's text, or an end user's words that could not be recognized.</summary>
+    internal bool HasOutsideText { get; init; }
+
+    /// <summary>The failed calls, in order.</summary>
+    internal IReadOnlyList<CallFailure> Failures { get; } =
+    [.. Calls.Index().Where(call => call.Item.Error is not null).Select(call => Describe(call.Item, [.. Calls.Skip(call.Index + 1)]))];
+
+    /// <summary>Returns whether another run has the same input, or is another turn of the same conversation.</summary>
+    internal bool IsSameTask(ReflectedRun other) =>
+        $"{Task}\n".StartsWith($"{other.Task}\n", StringComparison.OrdinalIgnoreCase) || other.Task.StartsWith($"{Task}\n", StringComparison.OrdinalIgnoreCase);
+
+    private static CallFailure Describe(ReflectedCall failed, List<ReflectedCall> later)
+    {
+        // Among parallel calls of one tool, the retry is the most similar.
+        var succeeded = later.FindAll(call => call.Error is null);
+        if (succeeded.Where(call => call.Tool == failed.Tool).MinBy(call => GetChanges(failed, call).Count) is not { } retry)
+        {
+            return new(failed, IsRepaired: false, [], []);
+        }
+
+        var between = succeeded.TakeWhile(call => !ReferenceEquals(call, retry)).Select(call => call.Tool).Except([failed.Tool]);
+        return new(failed, IsRepaired: true, GetChanges(failed, retry), [.. between]);
+    }
+
+    private static List<CallArgument> GetChanges(ReflectedCall failed, ReflectedCall retry) =>
+        [.. retry.Arguments.Except(failed.Arguments).UnionBy(failed.Arguments.Except(retry.Arguments), argument => argument.Path)];
+}

@@ -1,0 +1,44 @@
+using System.Globalization;
+using Google.Protobuf;
+using Hyperspace.Actors.Records;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Reflection;
+
+/// <summary>Counts reflection's tokens per UTC day, in a private record, so that a restart renews nothing. This type is not thread-safe.</summary>
+internal sealed class ReflectionBudget(RecordExchange records, long maxTokens)
+{
+    private const string Slot = "reflection-usage";
+
+    /// <summary>The announcement for the peer's first reflection, or null after it.</summary>
+    public string? FirstNotice =>
+        Load() is null
+            ? $"Your model now draws lessons from failed tool calls in the background, for at most {Limit} tokens a day. "
+                + "To turn this off, run 'hyperspace config set reflection-tokens 0'."
+            : null;
+
+    /// <summary>The explanation for a reflection that does not fit into the day's tokens.</summary>
+    public string SpentNotice => $"Reflection pauses until midnight UTC, because it would exceed {Limit} tokens. The setting 'reflection-tokens' changes this.";
+
+    private string Limit => maxTokens.ToString("N0", CultureInfo.InvariantCulture);
+
+    /// <summary>Returns the tokens that are left on a day.</summary>
+    public long GetRemaining(DateTimeOffset at) => maxTokens - GetUsage(at).Tokens;
+
+    /// <summary>Adds tokens to a day. A negative number returns a reservation, unless its day is over.</summary>
+    public async Task<Refusal?> AddAsync(long tokens, DateTimeOffset at)
+    {
+        var usage = GetUsage(at);
+        usage.Tokens += usage.Day > GetDay(at) ? Math.Max(0, tokens) : tokens;
+        var record = records.Sign(EnvelopeTypes.ReflectionUsage, usage.ToByteArray(), Audience.Private, Slot);
+        return (await records.PublishAsync(record).ConfigureAwait(false)).Refusal;
+    }
+
+    private static int GetDay(DateTimeOffset at) => DateOnly.FromDateTime(at.UtcDateTime).DayNumber;
+
+    private ReflectionUsage GetUsage(DateTimeOffset at) => Load() is { } stored && stored.Day - GetDay(at) is 0 or 1 ? stored : new() { Day = GetDay(at) };
+
+    private ReflectionUsage? Load() => records.FindBySlot(Slot).FirstOrDefault(record => record.Audience.IsPrivate)?.TryParse(ReflectionUsage.Parser);
+}

@@ -1,0 +1,110 @@
+using Hyperspace.Contracts.Circles;
+
+namespace Hyperspace.Actors.Learning.Reflection;
+
+/// <summary>The runs that may be compared, because their lessons go to the same playbook and readers.</summary>
+internal sealed record ReflectionTopic(string TaskType, Audience Audience, string? Project);
+
+/// <summary>A recent run with a failed call. The model is null if no adapter recorded the run.</summary>
+internal sealed record RecentRun(string Id, ReflectionTopic Topic, ProjectScope Scope, string? Model, ReflectedRun Run)
+{
+    /// <summary>Whether the run has a failure that no model has reflected on often enough.</summary>
+    public bool IsNew { get; init; }
+}
+
+/// <summary>A request to a model that awaits its answer.</summary>
+/// <param name="Id">The reflection's ID.</param>
+/// <param name="Runs">The runs, which have one topic.</param>
+/// <param name="Batch">The content of the prompt.</param>
+/// <param name="PromptTokens">The estimated size of the prompt.</param>
+/// <param name="BegunAt">The time at which the tokens were reserved.</param>
+internal sealed record OpenReflection(string Id, IReadOnlyList<RecentRun> Runs, ReflectionBatch Batch, int PromptTokens, DateTimeOffset BegunAt)
+{
+    /// <summary>Whether the request failed. It then only delays the next attempt.</summary>
+    public bool HasFailed { get; init; }
+
+    public int ReservedTokens => PromptTokens + ReflectionLimits.MaxAnswerTokens;
+}
+
+/// <summary>The recent runs with failed calls, and the reflections on them. This type does no I/O and is not thread-safe.</summary>
+internal sealed class ReflectorState
+{
+    private readonly List<OpenReflection> _open = [];
+    private List<RecentRun> _runs = [];
+
+    /// <summary>Whether a run awaits a model.</summary>
+    public bool HasNewRuns => _runs.Exists(recent => recent.IsNew);
+
+    /// <summary>Adds a run, and returns the facts that it confirms.</summary>
+    public List<FailureFact> Add(RecentRun added)
+    {
+        // An adapter records a run again when its reward arrives.
+        if (_runs.FindIndex(known => IsSame(known, added)) is >= 0 and var index)
+        {
+            _runs[index] = added with { IsNew = _runs[index].IsNew };
+            return [];
+        }
+
+        var earlier = GetRuns(added.Topic);
+        var comparable = _runs.FindAll(known => IsComparable(known, added));
+        var isNew = added.Run.Failures.Any(failure => !failure.IsTransient && CountRepeats(comparable, failure) < ReflectionLimits.MaxRepeats);
+        _runs = [.. _runs.TakeLast(ReflectionLimits.MaxRuns - 1), added with { IsNew = isNew }];
+        return [.. FailureFacts.Find(added.Run, earlier)];
+    }
+
+    /// <summary>Forgets a retracted run.</summary>
+    public void Remove(string runId) => _runs.RemoveAll(recent => recent.Id == runId);
+
+    /// <summary>Returns the recent runs of a topic, oldest first.</summary>
+    public List<ReflectedRun> GetRuns(ReflectionTopic topic) => [.. _runs.Where(recent => recent.Topic == topic).Select(recent => recent.Run)];
+
+    /// <summary>Returns the new runs for one prompt. A topic has one reflection at a time, so that each sees the lessons of the last.</summary>
+    public List<RecentRun> SelectBatch(Func<RecentRun, bool> isEligible, DateTimeOffset now)
+    {
+        _open.RemoveAll(open => now - open.BegunAt >= ReflectionLimits.AnswerTimeout);
+        var waiting = _runs.FindAll(recent => recent.IsNew && isEligible(recent) && !_open.Exists(open => open.Runs[0].Topic == recent.Topic));
+        var batch = new List<RecentRun>();
+        var length = 0;
+        foreach (var recent in waiting.Where(recent => IsComparable(recent, waiting[0])).TakeWhile(_ => length < ReflectionLimits.MaxBatchLength))
+        {
+            batch.Add(recent);
+            length += ReflectionBatch.Format(recent.Run).Length;
+        }
+
+        return batch;
+    }
+
+    public void Begin(OpenReflection reflection) => _open.Add(reflection);
+
+    /// <summary>Returns a reflection that awaits its answer, or null.</summary>
+    public OpenReflection? Find(string id) => _open.Find(open => open.Id == id && !open.HasFailed);
+
+    /// <summary>Ends a reflection whose runs are to be offered again later.</summary>
+    public void Fail(OpenReflection reflection) => _open[_open.IndexOf(reflection)] = reflection with { HasFailed = true };
+
+    /// <summary>Ends a reflection that was answered.</summary>
+    public void Complete(OpenReflection reflection)
+    {
+        _open.Remove(reflection);
+        _runs = _runs.ConvertAll(recent => reflection.Runs.Any(done => IsSame(done, recent)) ? recent with { IsNew = false } : recent);
+    }
+
+    // Outside text affects every lesson of its prompt, so such runs get a prompt of their own.
+    private static bool IsComparable(RecentRun first, RecentRun second) =>
+        first.Topic == second.Topic && first.Model == second.Model && first.Run.HasOutsideText == second.Run.HasOutsideText;
+
+    private static bool IsSame(RecentRun first, RecentRun second) =>
+        IsComparable(first, second)
+        && first.Run.Task == second.Run.Task
+        && first.Run.Calls.Select(call => (call.Tool, call.Error)).SequenceEqual(second.Run.Calls.Select(call => (call.Tool, call.Error)));
+
+    // One vague error can have many causes, so a different repair is new.
+    private static int CountRepeats(List<RecentRun> runs, CallFailure failure) =>
+        runs.Count(recent =>
+            recent.Run.Failures.Any(known =>
+                FailureFacts.AreAlike(known, failure)
+                && known.CalledFirst.SequenceEqual(failure.CalledFirst)
+                && known.Changes.Select(change => change.Name).SequenceEqual(failure.Changes.Select(change => change.Name))
+            )
+        );
+}

@@ -1,0 +1,131 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.State;
+
+namespace Hyperspace.Actors.Learning.Reflection;
+
+/// <summary>
+/// Removes an end user's words from a run: the results, the free text in arguments, and their echoes in errors. Words that the reflector never reads cannot
+/// become a lesson (ADR-0090).
+/// </summary>
+internal static partial class RunMasker
+{
+    private const int CallsBeforeFailure = 8;
+    private const int MaxValueLength = 64;
+    private const int MinPhraseWords = 3;
+
+    /// <summary>Returns a run as the reflector may see it.</summary>
+    /// <param name="run">The run as it was reported.</param>
+    /// <param name="isOutside">Returns whether a tool returns a stranger's text.</param>
+    public static ReflectedRun Mask(TrajectoryCommands.Record run, Func<string, bool> isOutside)
+    {
+        var offered = run.Adapter?.Tools ?? [];
+        var first = run.Steps.TakeWhile(step => step.Ok || !IsCall(step, offered)).Count() - CallsBeforeFailure;
+        var echoes = new EchoFilter();
+        echoes.Add(run.Input);
+        var calls = new List<ReflectedCall>();
+        foreach (var (index, step) in run.Steps.Index().TakeWhile(_ => calls.Count < ReflectionLimits.MaxCalls))
+        {
+            var arguments = ReadValues(step.Input).ConvertAll(argument => MaskArgument(argument, echoes));
+            if (index >= first && IsCall(step, offered))
+            {
+                var error = step.Ok ? null : MaskError(step.Error ?? step.Output ?? "", echoes);
+                calls.Add(new(step.Name, [.. arguments.Take(ReflectionLimits.MaxArguments)], error));
+            }
+
+            echoes.Add(step.Ok ? string.Join(' ', ReadValues(step.Output).Select(result => result.Value)) : null);
+        }
+
+        return new ReflectedRun((run.Input ?? run.Steps[0].Input ?? "").Trim(), calls)
+        {
+            Reward = run.IsUnrated ? null : run.Reward,
+            OfferedTools = offered,
+            HasOutsideText = IsTruncated(run.Input) || run.Steps.Any(step => isOutside(step.Name) || IsTruncated(step.Input)),
+        };
+    }
+
+    /// <summary>Returns the values in a JSON text. Any other text is one value.</summary>
+    public static List<CallArgument> ReadValues(string? text)
+    {
+        if (string.IsNullOrEmpty(text))
+        {
+            return [];
+        }
+
+        try
+        {
+            using var json = JsonDocument.Parse(text);
+            return [.. Flatten(json.RootElement, json.RootElement.ValueKind == JsonValueKind.Object ? "" : "input")];
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            return [new("input", text)];
+        }
+    }
+
+    // A model can be talked into calling a tool that does not exist, under any name.
+    private static bool IsCall(TrajectoryStepView step, IReadOnlyList<string> offered) =>
+        step.Kind == StepKinds.Tool && ToolName().IsMatch(step.Name) && (offered.Count == 0 || offered.Contains(step.Name));
+
+    // An echo of the missing part would go unnoticed.
+    private static bool IsTruncated(string? text) => text?.Contains("[truncated: ", StringComparison.Ordinal) == true;
+
+    private static IEnumerable<CallArgument> Flatten(JsonElement value, string path) =>
+        value.ValueKind switch
+        {
+            JsonValueKind.Object => value.EnumerateObject().SelectMany(field => Flatten(field.Value, $"{path}.{field.Name}".TrimStart('.'))),
+            JsonValueKind.Array => value.EnumerateArray().SelectMany((item, index) => Flatten(item, $"{path}[{index}]")),
+            JsonValueKind.String => [new(path, value.GetString()!)],
+            _ => [new(path, value.GetRawText(), IsString: false)],
+        };
+
+    private static CallArgument MaskArgument(CallArgument argument, EchoFilter echoes)
+    {
+        var masked = argument with { MayOverride = CheckOverrides.IsArgument(argument.Path, argument.Value) };
+        if (!ArgumentPath().IsMatch(argument.Path) || echoes.IsEchoedIn(argument.Path))
+        {
+            echoes.AddPhrase(argument.Path);
+            masked = masked with { Path = EchoFilter.Placeholder };
+        }
+
+        if (IsFreeText(argument.Value, echoes) || Redactor.FindCredential($"\"{argument.Name}\": \"{argument.Value}\"") is not null)
+        {
+            echoes.AddPhrase(argument.Value);
+            masked = masked with { Value = $"<text of {argument.Value.Length} characters>", IsString = true };
+        }
+
+        return masked;
+    }
+
+    private static bool IsFreeText(string value, EchoFilter echoes) =>
+        value.Length > MaxValueLength
+        || EchoFilter.GetLetters(value).Length >= EchoFilter.PassageLetters
+        || (Word().Count(value) >= MinPhraseWords && (value.Any(char.IsWhiteSpace) || echoes.Contains(value)));
+
+    private static string MaskError(string error, EchoFilter echoes)
+    {
+        // The quotation marks of a JSON error enclose the tool's own words.
+        var values = ReadValues(Redactor.Apply(error, Audience.Private));
+        var text = values is [var only] ? only.Value : string.Join("; ", values.Select(value => $"{value.Name}: {value.Value}"));
+        var line = Truncation.ToBytes(PlaybookRules.Sanitize(EchoFilter.Decode(text)), 2 * ReflectionLimits.MaxErrorLength);
+        return Truncation.ToBytes(QuotedSentence().Replace(echoes.Mask(line), EchoFilter.Placeholder), ReflectionLimits.MaxErrorLength);
+    }
+
+    [GeneratedRegex(@"(?<!\d)(?:\p{Lu}?\p{Ll}+|\p{L}+)(?!\d)")]
+    private static partial Regex Word();
+
+    [GeneratedRegex(@"^[\w./:-]{1,160}\z")]
+    private static partial Regex ToolName();
+
+    [GeneratedRegex(@"^[\w.$@\[\]-]{1,64}\z")]
+    private static partial Regex ArgumentPath();
+
+    // A tool that quotes a sentence may have stored it in another conversation. A value in embedded JSON is no such quotation.
+    [GeneratedRegex("""(?<![^ (=])(?<!["']: )(?:["“](?:[^"” ]+ ){4,}[^"”]*(?:["”]|$)|'(?:[^' ]+ ){4,}[^']*(?:'|$))""")]
+    private static partial Regex QuotedSentence();
+}

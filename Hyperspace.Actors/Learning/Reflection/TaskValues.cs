@@ -1,0 +1,80 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+
+namespace Hyperspace.Actors.Learning.Reflection;
+
+/// <summary>Tells the data of one task, such as IDs, amounts and names, from the constants of a tool, such as codes and limits.</summary>
+internal static partial class TaskValues
+{
+    private const int MinIdDigits = 3;
+    private const int MinNumericIdDigits = 5;
+
+    private static readonly HashSet<string> CalendarNames =
+    [
+        .. DateTimeFormatInfo.InvariantInfo.DayNames.SelectMany(day => new[] { day, day + "s", day[..3] }),
+        .. DateTimeFormatInfo.InvariantInfo.MonthNames,
+    ];
+
+    /// <summary>Splits a text into words and values. A value such as <c>ACC-7342</c> or an email address stays whole.</summary>
+    public static IEnumerable<string> Split(string text) => Token().Matches(text).Select(token => token.Value);
+
+    /// <summary>Returns whether a token looks like an ID, a date or an address.</summary>
+    public static bool IsIdentifier(string token) =>
+        token.Contains('@', StringComparison.Ordinal)
+        || (token.Count(char.IsDigit) >= (token.Any(char.IsLetter) ? MinIdDigits : MinNumericIdDigits) && !Constant().IsMatch(token));
+
+    /// <summary>Returns the capitalized words that do not start a sentence.</summary>
+    public static IEnumerable<string> GetNames(string text) => Name().Matches(text).Select(name => name.Value).Where(name => !CalendarNames.Contains(name));
+
+    /// <summary>Returns the tokens in a call's argument values.</summary>
+    public static IEnumerable<string> GetInputs(ReflectedCall call) => GetValues(call).SelectMany(Split);
+
+    /// <summary>Returns the first value in a lesson that belongs to a task of a batch, or null.</summary>
+    public static string? Find(string lesson, ReflectionBatch batch)
+    {
+        var calls = batch.Runs.SelectMany(run => run.Calls).ToList();
+        var vocabulary = calls.SelectMany(call => call.Arguments.Select(argument => argument.Name).Append(call.Tool)).SelectMany(Split);
+        var errors = calls.Select(call => call.Error).OfType<string>().ToList();
+        var inputs = calls.SelectMany(GetInputs).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var ids = errors.Concat(batch.Runs.Select(run => run.Task)).SelectMany(Split).Concat(inputs).Where(IsIdentifier).Select(GetDigits).ToHashSet();
+        var names = calls.SelectMany(GetValues).Select(value => $"of {value}").Concat(errors).SelectMany(GetNames).ToHashSet();
+        return Split(lesson).Except(vocabulary, StringComparer.OrdinalIgnoreCase).FirstOrDefault(IsTaskData);
+
+        bool IsTaskData(string token)
+        {
+            if (names.Contains(token) || (ids.Contains(GetDigits(token)) && !Constant().IsMatch(token)))
+            {
+                var stating = batch.Runs.Concat(batch.Earlier).Where(run => States(run, token)).ToList();
+                return stating.TrueForAll(run => run.IsSameTask(stating[0]));
+            }
+
+            return token.Length >= MinIdDigits && token.Any(char.IsDigit) && inputs.Contains(token) && !batch.Runs.Any(run => States(run, token));
+        }
+    }
+
+    private static IEnumerable<string> GetValues(ReflectedCall call) =>
+        call.Arguments.Select(argument => argument.Value).Where(value => !value.StartsWith("<text", StringComparison.Ordinal));
+
+    // An ID is recognized even without its prefix.
+    private static string GetDigits(string token) =>
+        token.Contains('@', StringComparison.Ordinal) ? token.ToLowerInvariant() : string.Concat(token.Where(char.IsDigit));
+
+    /// <summary>Returns whether an error stated a value that the tool had not received. An ID that replaces a similar ID does not count.</summary>
+    private static bool States(ReflectedRun run, string token)
+    {
+        var index = run.Calls.TakeWhile(call => !Split(call.Error ?? "").Contains(token)).Count();
+        var received = run.Calls.Take(index + 1).SelectMany(GetInputs).Concat(Split(run.Task));
+        return index < run.Calls.Count && !received.Any(input => IsIdentifier(token) ? GetShape(input) == GetShape(token) : input == token);
+    }
+
+    private static string GetShape(string token) => string.Concat(token.Select(character => char.IsDigit(character) ? '0' : character));
+
+    [GeneratedRegex(@"\w+(?:[-.@+]\w+)*")]
+    private static partial Regex Token();
+
+    [GeneratedRegex(@"^(?:(?:ISO|RFC|SHA|E\.)-?[\d-]+|\d{1,2}0{2,}(?:\.00|\p{Ll}+)?|\d{1,3}-\d{1,3}|\d+-\p{Ll}+)$")]
+    private static partial Regex Constant();
+
+    [GeneratedRegex("""(?<=[\p{L}\d,] ["'(]?)\p{Lu}\p{Ll}{2,}\b""")]
+    private static partial Regex Name();
+}

@@ -1,0 +1,39 @@
+using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Reflection;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Trajectories;
+
+/// <summary>Removes tool results from a run before it is signed, together with the texts that can repeat them. The run is modified in place.</summary>
+internal static class ResultRemoval
+{
+    /// <summary>Removes the results, the error messages, the later thoughts and answer, and each input that holds a word of an earlier result.</summary>
+    public static void Apply(Trajectory run, Redactor redactor)
+    {
+        var shared = GetWords(run.Input).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var withheld = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        var hasResults = false;
+        foreach (var step in run.Steps)
+        {
+            step.Thought = hasResults ? "" : step.Thought;
+            step.Input = withheld.Overlaps(GetWords(step.Input)) ? "" : step.Input;
+            shared.UnionWith(GetWords(step.Input));
+
+            var code = ErrorText.GetKnownCode(step.Error);
+            hasResults |= step.Output.Length > 0 || step.Error != code;
+            withheld.UnionWith(GetWords(step.Output).Concat(GetWords(step.Error)).Where(word => !shared.Contains(word)));
+            step.Output = "";
+            step.Error = code;
+        }
+
+        if (hasResults)
+        {
+            run.Output = "";
+            redactor.ReportRemoved("steps and output", "results (circle share-results is off)");
+        }
+    }
+
+    private static IEnumerable<string> GetWords(string text) =>
+        RunMasker.ReadValues(text).SelectMany(value => TaskValues.Split(value.Value)).Where(word => word is not ("true" or "false" or "null"));
+}

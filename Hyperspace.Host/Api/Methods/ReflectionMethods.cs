@@ -1,0 +1,34 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Implements the methods by which an adapter lends its model to the reflector.</summary>
+internal sealed class ReflectionMethods(PeerActors actors, IPeerDirectory directory)
+{
+    public IEnumerable<ApiMethod> All() =>
+        [
+            ApiMethod.Create((Dto.LearningBeginReflection request, CancellationToken ct) => BeginAsync(request, ct)),
+            ApiMethod.Create((Dto.LearningEndReflection request, CancellationToken ct) => EndAsync(request, ct)),
+        ];
+
+    private async Task<Dto.ReflectionRequest> BeginAsync(Dto.LearningBeginReflection request, CancellationToken cancellationToken)
+    {
+        var begin = new ReflectionCommands.Begin(request.TaskType, request.Model) { Scope = actors.Scope };
+        var begun = await actors.AskAsync<ActorKeys.Learning, ReflectionBegun>(begin, cancellationToken: cancellationToken);
+        return new(begun.Id, begun.Prompt, begun.MaxTokens, begun.Notice);
+    }
+
+    private async Task<Dto.ReflectionResult> EndAsync(Dto.LearningEndReflection request, CancellationToken cancellationToken)
+    {
+        var end = new ReflectionCommands.End(request.Id, request.Answer, request.Tokens) { Scope = actors.Scope };
+        var ended = await actors.AskAsync<ActorKeys.Learning, ReflectionEnded>(end, cancellationToken: cancellationToken);
+        return new([.. ended.Lessons.Select(lesson => ToApi(lesson.In(end.Scope) ?? lesson))], ended.Rejected);
+    }
+
+    private Dto.ReflectedLesson ToApi(BulletView lesson) => new(lesson.Id, lesson.Text, directory.GetAudienceName(lesson.Audience), lesson.WithheldReason);
+}
