@@ -50,7 +50,7 @@ public class UsageErrorTests
     [InlineData("net|--dht-protocol|kad", "--dht-protocol")]
     public async Task Usage_error_exits_with_code_2_and_one_line(string arguments, string named)
     {
-        var result = await Cli.RunAsync(null, arguments.Split('|', StringSplitOptions.RemoveEmptyEntries));
+        var result = await Cli.RunInAsync(Environment.CurrentDirectory, null, arguments.Split('|', StringSplitOptions.RemoveEmptyEntries));
         Assert.Equal(2, result.ExitCode);
         Assert.Contains(named, result.Errors, StringComparison.Ordinal);
         Assert.Single(result.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries));
