@@ -1,10 +1,11 @@
 using FsCheck.Xunit;
+using Xunit.Sdk;
 
 namespace Hyperspace.Tests;
 
 /// <summary>
 /// Controls slow tests, which run only with <c>HYPERSPACE_TESTS=all</c>, as in <c>.ci/run</c>. Otherwise, tests marked with <see cref="ThoroughFactAttribute"/>
-/// or <see cref="ThoroughTheoryAttribute"/> are skipped, and some other tests run fewer cases.
+/// or <see cref="ThoroughTheoryAttribute"/> are left out, and some other tests run fewer cases.
 /// </summary>
 internal static class Thorough
 {
@@ -22,13 +23,15 @@ internal static class Thorough
 }
 
 /// <summary>A skippable fact that runs only with <c>HYPERSPACE_TESTS=all</c>.</summary>
-public sealed class ThoroughFactAttribute : SkippableFactAttribute
+[TraitDiscoverer("Hyperspace.Tests.ThoroughCategory", "Hyperspace.Tests.Support")]
+public sealed class ThoroughFactAttribute : SkippableFactAttribute, ITraitAttribute
 {
     public ThoroughFactAttribute() => Skip = Thorough.Skip;
 }
 
 /// <summary>A skippable theory that runs only with <c>HYPERSPACE_TESTS=all</c>.</summary>
-public sealed class ThoroughTheoryAttribute : SkippableTheoryAttribute
+[TraitDiscoverer("Hyperspace.Tests.ThoroughCategory", "Hyperspace.Tests.Support")]
+public sealed class ThoroughTheoryAttribute : SkippableTheoryAttribute, ITraitAttribute
 {
     public ThoroughTheoryAttribute() => Skip = Thorough.Skip;
 }
