@@ -40,9 +40,11 @@ let targets: (string * string * string list * (unit -> unit)) list =
           dotnet [ "restore"; solution; "--locked-mode" ]
           dotnet [ "tool"; "restore" ]
       "build", "Build the solution with warnings as errors.", [ "restore" ], fun () -> dotnet [ "build"; solution; "--no-restore" ]
-      "test", "Run the tests, including the interop tests.", [ "build" ], fun () -> dotnet [ "test"; solution; "--no-build" ]
+      "test", "Run the tests, except the slow tests.", [ "build" ], fun () -> dotnet [ "test"; solution; "--no-build" ]
       "interop", "Run only the interop tests against third-party software.", [ "build" ],
-      fun () -> dotnet [ "test"; "Hyperspace.Tests/Interop"; "--no-build" ]
+      fun () ->
+          System.Environment.SetEnvironmentVariable("HYPERSPACE_TESTS", "all")
+          dotnet [ "test"; "Hyperspace.Tests/Interop"; "--no-build" ]
       "format", "Format the code.", [ "restore" ],
       fun () ->
           dotnet [ "format"; "style"; solution; "--no-restore" ]

@@ -55,7 +55,7 @@ public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, ICl
 
     public override async Task InitializeAsync() => (_payer, _payee, _) = await Network.StartTradeAsync();
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData("streamed", null)]
     [InlineData("asked for", """{"streaming":false}""")]
     [InlineData("HTTP+JSON", null)]
@@ -141,7 +141,7 @@ public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, ICl
         Assert.Equal("""["TaskNotFoundError","TaskNotCancelableError","UnsupportedOperationError"]""", seen["errors"]!.ToJsonString());
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Official_client_exchanges_files_and_answers_a_question_in_one_live_task()
     {
         var id = await AnnounceAsync(partner.Url);
@@ -172,7 +172,7 @@ public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, ICl
         Assert.Equal(expected.ToJsonString(), seen.ToJsonString());
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Client_of_version_0_3_completes_a_task()
     {
         var id = await AnnounceAsync(partner.Url);
@@ -200,7 +200,7 @@ public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, ICl
         Assert.Equal(expected.ToJsonString(), seen.ToJsonString());
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Agent_question_is_a_thread_event_that_a_command_can_answer()
     {
         var id = await AnnounceAsync(partner.Url);
@@ -258,7 +258,7 @@ public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, ICl
         }
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Agent_Protocol_client_holds_a_conversation_with_an_agent_in_a_thread()
     {
         var id = await AnnounceAsync(partner.Url);
@@ -285,7 +285,7 @@ public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, ICl
         }
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Task_fails_with_the_price_when_the_agent_exceeds_the_message_budget()
     {
         var card = new JsonObject
@@ -304,7 +304,7 @@ public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, ICl
         Assert.Contains("5 USDC", status["message"]!["parts"]![0]!["text"]!.GetValue<string>(), StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Timed_out_call_cancels_the_agents_task()
     {
         var id = await AnnounceAsync(partner.Url);
@@ -330,7 +330,7 @@ public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, ICl
         });
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Agent_without_an_address_is_discoverable_but_not_callable()
     {
         var announced = (
@@ -351,7 +351,7 @@ public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, ICl
             (await _payer.CallAsync(method, new JsonObject { ["query"] = "woodcuts" }))!.AsArray().Any(found => found!["id"]!.GetValue<string>() == id);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Plan_answers_the_question_of_an_agent_and_returns_its_files()
     {
         var id = await AnnounceAsync(partner.Url);

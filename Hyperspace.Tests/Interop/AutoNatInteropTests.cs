@@ -29,7 +29,7 @@ public class AutoNatInteropTests(JsLibp2pFixture js)
         Assert.Equal(Reachability.Unknown, client.State.Verdict);
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
     public async Task Server_dials_back_a_js_peer_at_a_public_address(int line)

@@ -19,7 +19,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
     private const ulong Deposit = 100_000;
     private const string Mismatch = "cumulative_amount_mismatch";
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Unmodified_client_deposits_pays_recovers_and_is_refunded_exactly()
     {
         var buyer = await shop.CreateBuyerAsync("lifecycle");
@@ -79,7 +79,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
         static string? Total(JsonNode receipt) => (string?)receipt["extra"]?["channelState"]?["chargedCumulativeAmount"];
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Documented_client_code_pays_for_one_call_and_gets_the_rest_back()
     {
         var buyer = await shop.CreateBuyerAsync("documented");
@@ -96,7 +96,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
         Assert.Equal(Funds - Price, await shop.Chain.TokensOfAsync(buyer.Terms.Payer.Memory));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Exact_remains_the_first_option_and_the_only_one_for_version_1()
     {
         await shop.CreateBuyerAsync("offers");
@@ -108,7 +108,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
         Assert.Equal(400, (int)invalid.StatusCode);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task One_voucher_in_concurrent_requests_runs_the_tool_once()
     {
         var (buyer, runs) = (await shop.CreateBuyerAsync("concurrent"), shop.Runs);
@@ -118,7 +118,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
         Assert.Equal(Funds - Deposit, await shop.Chain.TokensOfAsync(buyer.Terms.Payer.Memory));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Published_voucher_buys_no_call_and_no_stored_response()
     {
         var buyer = await shop.CreateBuyerAsync("published");
@@ -130,7 +130,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
         Assert.Equal(runs, shop.Runs);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Voucher_of_a_failed_call_is_never_published()
     {
         var buyer = await shop.CreateBuyerAsync("failing");
@@ -143,7 +143,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
         Assert.Equal("20000", (await shop.SendAsync(buyer.Voucher(2 * Price), key: "retried")).Summary);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Failed_batch_calls_over_the_refund_limit_are_charged()
     {
         var buyer = await shop.CreateBuyerAsync("provoking");
@@ -158,7 +158,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
         Assert.Contains("Refund limit reached", charged.Body, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Lost_response_is_repeated_after_a_restart_without_a_second_charge_or_deposit()
     {
         var buyer = await shop.CreateBuyerAsync("retrying");
@@ -175,7 +175,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
         Assert.Equal(Funds - Deposit, await shop.Chain.TokensOfAsync(buyer.Terms.Payer.Memory));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Invalid_deposit_is_rejected_without_a_transaction()
     {
         var (buyer, runs) = (await shop.CreateBuyerAsync("invalid"), shop.Runs);
@@ -217,7 +217,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
         }
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Nothing_is_served_until_the_seller_has_gas_for_the_deposit()
     {
         var (buyer, runs) = (await shop.CreateBuyerAsync("own gas", useFacilitator: false), shop.Runs);
@@ -229,7 +229,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
         Assert.Equal(Funds - Deposit, await shop.Chain.TokensOfAsync(buyer.Terms.Payer.Memory));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Refund_needs_the_payers_voucher_for_the_amount_charged()
     {
         var buyer = await shop.CreateBuyerAsync("refunded");
@@ -268,7 +268,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
         Task DepositAsync(ulong amount, ulong number) => shop.Chain.SendAsync(relayer, BatchContract.Address, buyer.EncodeDeposit(amount, number));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Our_channel_ids_vouchers_and_payloads_agree_with_the_unmodified_server_and_facilitator()
     {
         await shop.CreateBuyerAsync("outbound");

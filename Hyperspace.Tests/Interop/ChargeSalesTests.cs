@@ -23,7 +23,7 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
 
     private ReadOnlyMemory<byte> Token => shop.Chain.Options.Token.Address;
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Documented_upto_client_pays_a_seller_without_gas_only_for_the_tokens_used()
     {
         var payer = await CreatePayerAsync("documented");
@@ -41,7 +41,7 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
         Assert.Empty((await ledger.Ask<LedgerAudit>(new LedgerCommands.Audit(null), HangGuard.Timeout)).Differences);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Permit_is_charged_once_across_replays_and_a_restart()
     {
         var payer = await CreatePayerAsync("replaying");
@@ -59,7 +59,7 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
         Assert.All(responses.Append(repeated), response => Assert.Equal((repeated.Body, "300"), (response.Body, (string?)response.Receipt?["amount"])));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Failed_upto_calls_are_free_and_a_long_stream_stops_at_the_maximum()
     {
         var payer = await CreatePayerAsync("limited");
@@ -76,7 +76,7 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
         Assert.Equal(Funds - 800_000, await shop.Chain.TokensOfAsync(payer.Wallet.Address));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Permit_that_cannot_be_settled_does_not_run_the_tool()
     {
         var (payer, runs) = (await CreatePayerAsync("invalid"), shop.Runs);
@@ -106,7 +106,7 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
         await AssertPaysOutAsync(payer, Price);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Upto_without_a_facilitator_needs_gas_and_the_contracts()
     {
         var payer = await CreatePayerAsync("own gas");
@@ -127,7 +127,7 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
         await AssertPaysOutAsync(payer, Price);
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData("mppx")]
     [InlineData("x402")]
     public async Task Charge_reaches_the_payout_address_of_a_seller_without_gas(string wire)
@@ -148,7 +148,7 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
         await AssertPaysOutAsync(payer, Price);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Wallet_settles_two_payers_with_the_same_nonce_when_the_facilitator_is_down()
     {
         Payer[] payers = [await CreatePayerAsync("first"), await CreatePayerAsync("second")];
@@ -162,7 +162,7 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
     }
 
     /// <summary>The seller sees the same chain state when a facilitator fails after submitting, or when the seller crashes before the response.</summary>
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData(false, Price)]
     [InlineData(false, 1UL)]
     [InlineData(true, Price)]
@@ -197,7 +197,7 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
         Assert.Equal(transferred == Price ? (Price, 0UL) : (0UL, Price), await SettleAsync(payer));
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData(TokenCalls.AuthorizedTransferSignature)]
     [InlineData(Permit2Calls.SettleSignature)]
     [InlineData(EscrowCalls.BatchDepositSignature)]

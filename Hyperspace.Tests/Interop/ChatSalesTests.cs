@@ -18,7 +18,7 @@ public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFi
 {
     private static readonly (string, string) ReadsEvents = ("Accept", "text/event-stream");
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Only_priced_public_models_are_listed_and_sold()
     {
         await shop.CreatePayerAsync("browsing");
@@ -69,7 +69,7 @@ public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFi
         );
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Permit_buys_one_response_and_is_charged_its_usage()
     {
         var (payer, body) = (await shop.CreatePayerAsync("replaying"), CreateBody("5 stop"));
@@ -91,7 +91,7 @@ public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFi
         Assert.Contains(income.Sums, sum => sum.Name == "model:scripted");
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData(0, 400, true)]
     [InlineData(0, 429, false)]
     [InlineData(5, 502, false)]
@@ -109,7 +109,7 @@ public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFi
         Assert.Equal((Deposit, 0UL), (await shop.SettleAsync(payer), (await shop.GetChannelAsync(channel)).Spent.MicroUnits));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Broken_stream_ends_with_an_error_and_is_charged_only_its_output()
     {
         var (payer, body) = (await shop.CreatePayerAsync("broken"), CreateBody("5 502"));
@@ -119,7 +119,7 @@ public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFi
         Assert.Equal(5 * PerToken, await shop.SettleAsync(payer));
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task Disconnect_stops_the_backend_and_pays_the_output_and_the_estimated_prompt(bool stream)
@@ -140,7 +140,7 @@ public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFi
         Assert.Equal((5 * PerToken) + (2 * (ulong)request.EstimatedInputTokens), await shop.SettleAsync(payer));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Stopping_seller_charges_only_the_delivered_output()
     {
         var (payer, body) = (await shop.CreatePayerAsync("stopped"), CreateBody("5 hang"));
@@ -152,7 +152,7 @@ public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFi
         Assert.Equal(5 * PerToken, await shop.SettleAsync(payer));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Session_delivers_no_output_beyond_its_vouchers_and_reserves_its_channel()
     {
         var (payer, body) = (await shop.CreatePayerAsync("withholding"), CreateBody("1000 stop"));
@@ -174,7 +174,7 @@ public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFi
         Assert.Equal(PromptCost + (1000 * PerToken), (await shop.GetChannelAsync(channel)).Spent.MicroUnits);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Voucher_buys_one_response_for_the_request_that_was_challenged()
     {
         var (payer, body) = (await shop.CreatePayerAsync("bound"), CreateBody("5 stop", stream: false));

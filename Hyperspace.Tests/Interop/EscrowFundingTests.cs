@@ -12,7 +12,7 @@ public sealed class EscrowFundingTests(AnvilFixture anvil) : IClassFixture<Anvil
 
     public static TheoryData<ulong> ChainIds => [8453, 42161, 808080];
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [MemberData(nameof(ChainIds))]
     public async Task Authorization_opens_only_the_channel_that_it_was_signed_for(ulong chainId)
     {
@@ -66,7 +66,7 @@ public sealed class EscrowFundingTests(AnvilFixture anvil) : IClassFixture<Anvil
         Assert.Equal("ChannelAlreadyExists", await at.PayeeIsRefused(Open(signature)));
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [MemberData(nameof(ChainIds))]
     public async Task Authorization_tops_up_only_its_own_channel_and_only_once(ulong chainId)
     {
@@ -86,7 +86,7 @@ public sealed class EscrowFundingTests(AnvilFixture anvil) : IClassFixture<Anvil
         Assert.Equal<UInt128>(2 * Deposit, (await at.ChannelAsync()).Deposit);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Expired_authorization_does_not_open_a_channel()
     {
         var chain = await anvil.ChainAsync(808080);
@@ -100,7 +100,7 @@ public sealed class EscrowFundingTests(AnvilFixture anvil) : IClassFixture<Anvil
         Assert.Null(await chain.Reader.GetChannelAsync(at.Escrow, at.Id, default));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Fee_charging_or_reentrant_token_cannot_drain_the_escrow()
     {
         var chain = await anvil.ChainAsync(808080);

@@ -35,7 +35,7 @@ public sealed class EscrowTests(AnvilFixture anvil) : IClassFixture<AnvilFixture
         Assert.Equal("ChannelFinalized", await at.PayeeIsRefused(EscrowCalls.Settle(at.Id, 4_000_000, at.Voucher(4_000_000))));
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [MemberData(nameof(ChainIds))]
     public async Task Payer_can_withdraw_the_remainder_only_after_the_grace_period(ulong chainId)
     {
@@ -63,7 +63,7 @@ public sealed class EscrowTests(AnvilFixture anvil) : IClassFixture<AnvilFixture
         Assert.Equal("ChannelFinalized", await at.PayerIsRefused(EscrowCalls.Withdraw(at.Id)));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Top_up_cancels_a_close_request()
     {
         var at = await EscrowChannelFixture.OpenAsync(await anvil.ChainAsync(808080), "again", Deposit);
@@ -74,7 +74,7 @@ public sealed class EscrowTests(AnvilFixture anvil) : IClassFixture<AnvilFixture
         Assert.Equal("NotPayer", await at.PayeeIsRefused(EscrowCalls.TopUp(at.Id, 1)));
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [MemberData(nameof(ChainIds))]
     public async Task Voucher_is_valid_only_for_its_channel_chain_and_contract(ulong chainId)
     {
@@ -108,7 +108,7 @@ public sealed class EscrowTests(AnvilFixture anvil) : IClassFixture<AnvilFixture
         Assert.Equal(at.FundedWith - 100, await at.TokensOfPayer());
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [MemberData(nameof(ChainIds))]
     public async Task Salt_cannot_be_reused_even_after_the_channel_is_closed(ulong chainId)
     {
@@ -122,7 +122,7 @@ public sealed class EscrowTests(AnvilFixture anvil) : IClassFixture<AnvilFixture
         Assert.Equal("ChannelNotFound", await at.PayerIsRefused(EscrowCalls.RequestClose(new byte[32])));
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [MemberData(nameof(ChainIds))]
     public async Task Delegate_replaces_the_payer_as_the_voucher_signer(ulong chainId)
     {
@@ -134,7 +134,7 @@ public sealed class EscrowTests(AnvilFixture anvil) : IClassFixture<AnvilFixture
         Assert.Equal(5, await at.TokensOfPayee());
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [MemberData(nameof(ChainIds))]
     public async Task Both_escrows_use_the_EIP712_domain_that_their_clients_sign(ulong chainId)
     {

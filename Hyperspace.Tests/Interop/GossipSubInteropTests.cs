@@ -129,7 +129,7 @@ public class GossipSubInteropTests(JsLibp2pFixture js)
         Assert.True(us.Gossip.GetScore(peer.PeerId) >= 0);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Messages_are_forwarded_between_both_js_versions()
     {
         await using var older = await js.StartAsync(2);

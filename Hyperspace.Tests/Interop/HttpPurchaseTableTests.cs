@@ -27,7 +27,7 @@ public sealed class HttpPurchaseTableTests(ChatShop shop) : IClassFixture<ChatSh
     private const string Body = "{}";
     private static readonly string[] Methods = ["exact", "charge", "upto", "batch-settlement"];
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData("none")]
     [InlineData("tool fails")]
     [InlineData("buyer disconnects")]
@@ -75,7 +75,7 @@ public sealed class HttpPurchaseTableTests(ChatShop shop) : IClassFixture<ChatSh
         Assert.Equal(failure == "tool fails" ? 0 : Methods.Length, tool.Served);
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData("none", 5)]
     [InlineData("tool fails", 3)]
     [InlineData("buyer disconnects", 3)]

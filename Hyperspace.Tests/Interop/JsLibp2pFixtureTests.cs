@@ -4,7 +4,7 @@ namespace Hyperspace.Tests.Interop;
 [Collection(JsLibp2pCollection.Name)]
 public class JsLibp2pFixtureTests(JsLibp2pFixture js)
 {
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Both_js_versions_connect_and_echo_to_each_other()
     {
         await using var older = await js.StartAsync(2);

@@ -200,7 +200,7 @@ public sealed class KademliaInteropTests(JsLibp2pFixture js) : IAsyncLifetime
         Assert.Equal("bad", Text(await peer.CallAsync("dhtGet", new { key = Convert.ToBase64String("/hyperspace/peer/x"u8) })));
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
     public async Task Client_mode_withdraws_the_DHT_protocol_from_js_and_server_mode_restores_it(int line)
@@ -222,7 +222,7 @@ public sealed class KademliaInteropTests(JsLibp2pFixture js) : IAsyncLifetime
         await Eventually.TrueAsync(async () => (await peer.ProtocolsAsync(us.PeerId)).Contains("/hyperspace/kad/1.0.0"));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Five_js_and_five_local_peers_form_one_network_on_a_custom_protocol()
     {
         const string Protocol = "/other/kad/1.0.0";
@@ -269,7 +269,7 @@ public sealed class KademliaInteropTests(JsLibp2pFixture js) : IAsyncLifetime
         Assert.Contains(theirs[4].Addresses[0].WithoutPeer(), sought!.Addresses);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Both_js_versions_share_records_through_the_local_peer()
     {
         var (older, newer) = (await StartJsAsync(2), await StartJsAsync(3));

@@ -16,7 +16,7 @@ namespace Hyperspace.Tests.Interop;
 [Collection(McpAccountCollection.Name)]
 public sealed class McpBuyerTests(McpAccountFixture fixture)
 {
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Each_buyer_has_its_own_process_and_sandboxed_home()
     {
         Skip.If(SandboxStatus.UnavailableReason is not null, SandboxStatus.UnavailableReason);
@@ -28,7 +28,7 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
         }
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData(false, "1 1 2 1 2")]
     [InlineData(true, "1 2 3 4 5")]
     public async Task Buyers_share_an_HTTP_session_only_if_the_server_is_declared_stateless(bool isStateless, string counts)
@@ -38,7 +38,7 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
         Assert.Equal(counts, await SellAsync(bridge, "account.count", null, "ann", "ann", "bob", null));
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData(401, "Unauthorized: Session not found", true)]
     [InlineData(400, "Bad Request: No valid session ID provided", true)]
     [InlineData(400, """{"jsonrpc":"2.0","id":null,"error":{"code":-32000,"message":"No valid session ID"}}""", true)]
@@ -62,7 +62,7 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
         Assert.Equal("2", (await bridge.CallAsync("account.count", new { })).Content);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Buyer_without_a_free_instance_is_refused_before_it_pays_and_the_owner_is_served()
     {
         var (url, sessionId, results) = (fixture.At("open").Url, await BeginAsync(fixture.Buyer), new List<string>());
@@ -100,7 +100,7 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
         Assert.Equal(0.996m, budget["remaining"]!.GetValue<decimal>());
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Annotations_and_progress_of_a_paid_tool_reach_the_buyers_MCP_client()
     {
         await CallAsync(
@@ -145,7 +145,7 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
             ((TextContentBlock)(await client.CallToolAsync("find_tools", new Dictionary<string, object?> { ["task"] = task })).Content[0]).Text;
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Own_tool_reports_progress_in_an_NDJSON_response_and_plain_HTTP_is_refused()
     {
         await CallAsync(
@@ -188,7 +188,7 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
         Assert.Contains("\"done\"", await lines.ReadToEndAsync(), StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Public_tool_does_not_run_on_a_replacement_server_that_is_not_public()
     {
         await using var bridge = new McpBridge();
@@ -198,7 +198,7 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
         Assert.Contains("being replaced", (await bridge.SellAsync("account.count", "eve")).Error, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Imported_command_runs_in_the_callers_directory()
     {
         fixture.At("open");
@@ -209,7 +209,7 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
         Assert.Equal(Path.GetFullPath(McpServersFixture.Folder), await fixture.InvokeAsync(fixture.Seller, "account.where"));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Relative_command_from_an_SDK_runs_in_the_callers_directory()
     {
         fixture.At("open");
@@ -220,7 +220,7 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
         Assert.Equal(Path.GetFullPath(McpServersFixture.Folder), await fixture.InvokeAsync(fixture.Seller, "sdk.where"));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Unreadable_directory_fails_a_relative_command_and_is_a_warning_for_others()
     {
         var (spec, cwd) = (fixture.Partner.Node("account-server.mjs"), Path.Combine(McpServersFixture.Folder, "absent"));
@@ -248,7 +248,7 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
         Assert.EndsWith("The server runs in the peer's working directory instead.", $"{absolute["warning"]}", StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Import_from_a_client_is_private_and_continues_after_a_broken_server()
     {
         var home = Directory.CreateTempSubdirectory("hyperspace-import-");

@@ -52,7 +52,7 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
         Assert.True(again.Ok, again.Error);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Server_filesystem_reads_inside_its_folder_and_reports_errors_as_failures()
     {
         var folder = Directory.CreateTempSubdirectory("hyperspace-mcp-").FullName;
@@ -74,7 +74,7 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
         }
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Invalid_parameters_are_rejected_by_the_servers_schema_before_the_call()
     {
         await using var bridge = new McpBridge();
@@ -123,7 +123,7 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
         Assert.NotEqual(first, await bridge.ProcessOf(spec));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Server_process_exits_when_the_bridge_is_disposed()
     {
         int id;
@@ -137,7 +137,7 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
         Assert.Throws<ArgumentException>(() => Process.GetProcessById(id));
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData("garbage", true, "after garbage")]
     [InlineData("odd-blocks", true, "[image image/png")]
     [InlineData("many-blocks", true, "block 4999")]
@@ -159,7 +159,7 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
         Assert.Equal("fine", (await bridge.CallAsync("odd.fine")).Content);
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData("big-picture", false, "The response exceeds")]
     [InlineData("huge-line", false, "The response exceeds")]
     [InlineData("half-pair", true, "half \ufffd and whole \U0001F600")]
@@ -181,7 +181,7 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
         Assert.Equal(process, await bridge.ProcessOf(spec));
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Malformed_response_over_http_does_not_affect_concurrent_calls(bool byEvents)
@@ -197,7 +197,7 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
         await AssertWithConcurrentCallAsync(bridge, "no-result", false, "Invalid result from the MCP server");
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Call_without_a_response_is_canceled_at_the_deadline()
     {
         await using var bridge = new McpBridge();
@@ -206,7 +206,7 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
         Assert.Equal("fine", (await bridge.CallAsync("odd.fine")).Content);
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData("""{"type":"object","properties":{"a":{"type":"objekt"}}}""")]
     [InlineData("""{"type":"objekt"}""")]
     [InlineData("5")]
@@ -219,7 +219,7 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
         Assert.Equal("fine", (await bridge.CallAsync("odd.fine")).Content);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Failed_call_keeps_its_structured_content()
     {
         await using var bridge = new McpBridge();
@@ -229,7 +229,7 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
         Assert.Equal("""{"seatsLeft":0}""", run.Structured);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Tool_that_changes_after_registration_is_blocked_until_it_is_registered_again()
     {
         await using var bridge = new McpBridge();
@@ -252,7 +252,7 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
         Assert.True((await bridge.CallAsync("odd.fine")).Ok);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Missing_command_is_rejected_with_its_name()
     {
         await using var bridge = new McpBridge();

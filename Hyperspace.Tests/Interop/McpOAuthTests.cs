@@ -27,7 +27,7 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
         _data.Delete(recursive: true);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Login_command_restores_a_server_whose_login_was_revoked_and_removal_deletes_the_tokens()
     {
         await LogInAsync();
@@ -66,7 +66,7 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
         await Eventually.TrueAsync(() => File.ReadAllText(SellerFile) == "{}");
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Log_contains_no_token_even_if_the_server_repeats_it_in_an_error()
     {
         await LogInAsync();
@@ -98,7 +98,7 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
         }
     }
 
-    [Theory]
+    [ThoroughTheory]
     [InlineData("https://mcp.example/mcp", "https://auth.example/token", true)]
     [InlineData("https://mcp.example/mcp", "http://mcp.example/token", false)]
     [InlineData("https://mcp.example/mcp", "http://169.254.169.254/latest", false)]
@@ -108,7 +108,7 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
     public void Server_can_refer_to_another_origin_only_over_HTTPS(string server, string target, bool isAllowed) =>
         Assert.Equal(isAllowed, McpDestinationHandler.IsAllowed(new Uri(server), new Uri(target)));
 
-    [Fact]
+    [ThoroughFact]
     public async Task Request_from_a_remote_server_to_this_machine_is_not_sent()
     {
         using var http = new HttpClient(McpServerHandshake.CreateHttpHandler(new Uri("https://mcp.example/mcp")));
@@ -116,7 +116,7 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
         Assert.StartsWith("The server referred to", error.Message, StringComparison.Ordinal);
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData("rotate")]
     [InlineData("keep")]
     public async Task Sessions_share_refreshed_tokens_that_survive_a_restart(string mode)
@@ -136,7 +136,7 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
         }
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Outage_of_the_authorization_server_needs_no_new_login_and_a_revoked_login_stops_sales_before_payment()
     {
         await CopyNewLoginAsync();
@@ -153,7 +153,7 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
         Assert.Equal($"Run 'hyperspace tools login {Url}'.", finding!.Remedy);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Registration_without_a_login_names_the_login_command()
     {
         var error = (await TryCallAsync(fixture.Buyer, "bridge.registerMCPServer", new { url = Url }))["error"]!;
@@ -161,7 +161,7 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
         Assert.Contains("hyperspace tools login", $"{error["message"]}", StringComparison.Ordinal);
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData("mcp", "access_denied")]
     [InlineData("open", "did not request a login")]
     public async Task Failed_login_reports_its_cause(string path, string cause)
@@ -172,7 +172,7 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
         Assert.Contains(cause, error.Message, StringComparison.Ordinal);
     }
 
-    [Theory]
+    [ThoroughTheory]
     [InlineData("http://example.org/mcp", """{"tokenType":"Bearer","accessToken":"a","obtainedAt":"2026-01-01T00:00:00Z"}""")]
     [InlineData("https://example.org/mcp", """{"accessToken":5}""")]
     public async Task Login_for_a_cleartext_URL_or_without_tokens_is_rejected(string url, string login)
@@ -181,11 +181,11 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
         Assert.Equal("INVALID_PARAMS", $"{response["error"]!["data"]!["code"]}");
     }
 
-    [Fact]
+    [ThoroughFact]
     public void Logged_command_contains_no_token() =>
         Assert.DoesNotContain("s3cret", $"{new ToolCommands.StoreMcpLogin("https://a/?key=s3cret", "s3cret")}", StringComparison.Ordinal);
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData("moved/307", true)]
     [InlineData("moved/308", true)]
     [InlineData("moved/302", false)]

@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Interop;
 /// <summary>Tests the handshake with servers of every MCP revision, and the status that is reported while a server starts.</summary>
 public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<McpServersFixture>
 {
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Server_that_exits_on_server_discover_is_usable()
     {
         await using var bridge = new McpBridge();
@@ -29,7 +29,7 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
         Assert.Equal("""{"result":["a","b"]}""", (await bridge.CallAsync("modern.letters")).Structured);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Handshake_falls_back_to_server_discover_when_initialize_is_rejected()
     {
         await using var bridge = new McpBridge();
@@ -37,7 +37,7 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
         Assert.Equal("""["a","b"]""", (await bridge.CallAsync("modern.letters")).Structured);
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData("serve", """{"result":["a","b"]}""")]
     [InlineData("reject", """["a","b"]""")]
     public async Task Http_server_is_usable_whether_it_accepts_or_rejects_initialize(string legacy, string expected)
@@ -49,7 +49,7 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
         Assert.Equal("north: rain", (await bridge.CallAsync("modern.forecast", new { region = "north" })).Content);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Server_of_the_2024_revision_is_reached_over_server_sent_events()
     {
         await using var server = await partner.StartHttpAsync(transport: "sse");
@@ -59,7 +59,7 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
         Assert.Contains("Echo: old", (await bridge.CallAsync(echo, new { message = "old" })).Content, StringComparison.Ordinal);
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData(1)]
     [InlineData(2)]
     public async Task Handshake_is_retried_when_the_server_aborts_the_first_requests(int failures)
@@ -70,7 +70,7 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
         Assert.Equal("fine", (await bridge.CallAsync("odd.fine")).Content);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Compressed_responses_are_decoded()
     {
         await using var server = await partner.StartOddAsync(("GZIP", "1"));
@@ -79,7 +79,7 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
         Assert.Equal("fine", (await bridge.CallAsync("odd.fine")).Content);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Headers_are_sent_to_the_server_and_do_not_appear_in_errors()
     {
         await using var server = await partner.StartModernAsync("serve", "the-token");
@@ -97,7 +97,7 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
         Assert.True((await bridge.CallAsync("modern.letters")).Ok);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Output_of_an_exited_server_is_reported_with_secrets_redacted()
     {
         await using var bridge = new McpBridge();
@@ -135,7 +135,7 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
         Assert.Contains("letters", connection!.Tools.Keys);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Registering_an_unchanged_server_again_keeps_its_process()
     {
         await using var bridge = new McpBridge();
@@ -148,7 +148,7 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
         Assert.Equal("waited", (await inFlight).Content);
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData("serve")]
     [InlineData("reject")]
     public async Task Stdio_server_is_notified_of_a_canceled_call(string legacy)
@@ -158,7 +158,7 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
         await CancelAsync(bridge);
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData("serve")]
     [InlineData("reject")]
     public async Task Http_server_is_notified_of_a_canceled_call(string legacy)

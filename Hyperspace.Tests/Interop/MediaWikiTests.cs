@@ -13,7 +13,7 @@ public sealed class MediaWikiTests : IDisposable
 
     public void Dispose() => _directory.Delete(recursive: true);
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Wiki_is_searched_read_and_cited()
     {
         Skip.IfNot(Directory.Exists(Program), $"MediaWiki is not installed in {Program}.");

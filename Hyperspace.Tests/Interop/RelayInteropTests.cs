@@ -79,7 +79,7 @@ public class RelayInteropTests(JsLibp2pFixture js)
         await ExchangeAsync(us, dialer);
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
     public async Task Both_js_versions_and_a_dotnet_peer_connect_through_an_unlimited_dotnet_relay(int line)

@@ -164,7 +164,7 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
         Assert.Equal(before + 2000, await chain.TokensOfAsync(server.Recipient));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task All_samples_pass_type_checking()
     {
         sdk.SkipIfUnavailable();

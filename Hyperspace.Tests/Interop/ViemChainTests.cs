@@ -15,7 +15,7 @@ public sealed class ViemChainTests(ViemPartner viem) : IClassFixture<ViemPartner
     private static readonly byte[] Salt = Keccak256.Hash("salt"u8);
     private static readonly byte[] Signature = [.. Keccak256.Hash("r"u8), .. Keccak256.Hash("s"u8), 28];
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Call_data_transactions_and_addresses_match_viem()
     {
         var deposit = UInt128.MaxValue;

@@ -13,7 +13,7 @@ namespace Hyperspace.Tests.Interop;
 /// </summary>
 public sealed class ViemTests(ViemPartner viem) : IClassFixture<ViemPartner>
 {
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData(1UL, 808080UL)]
     [InlineData(3_000UL, 1UL)]
     [InlineData(9_007_199_254_740_991UL, 137UL)]
@@ -61,7 +61,7 @@ public sealed class ViemTests(ViemPartner viem) : IClassFixture<ViemPartner>
         Assert.True(VoucherVerifier.IsSigned(terms, theirs));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Identity_binding_can_be_verified_from_the_protocol_documentation_alone()
     {
         var binding = IdentityBinding.Parser.ParseFrom(Convert.FromHexString(GoldenKeys.Binding));
@@ -81,7 +81,7 @@ public sealed class ViemTests(ViemPartner viem) : IClassFixture<ViemPartner>
         Assert.Equal(HexOf(binding.WalletAddress), answer.GetProperty("recovered").GetString());
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Envelope_can_be_verified_from_the_protocol_documentation_alone()
     {
         var envelope = Envelope.Parser.ParseFrom(Convert.FromHexString(GoldenKeys.Envelope));

@@ -39,7 +39,7 @@ public sealed class InstallTests : IAsyncLifetime
         _directory.Delete(recursive: true);
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData("sh")]
     [InlineData("bash")]
     public async Task Install_puts_the_command_on_the_path_and_is_idempotent(string shell)
@@ -53,7 +53,7 @@ public sealed class InstallTests : IAsyncLifetime
         Assert.Single(Directory.EnumerateFileSystemEntries(Programs));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Install_needs_no_SHELL_and_keeps_a_last_line_without_a_newline()
     {
         await ReleaseAsync("first");
@@ -66,7 +66,7 @@ public sealed class InstallTests : IAsyncLifetime
         Assert.Equal("vi first\n", await Shell.OutputAsync(". ~/.zshrc && echo $editor $(hyperspace --version)", _environment));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Local_build_replaces_the_installed_version_and_outlives_its_folder()
     {
         var build = Path.Combine(_directory.FullName, "program");
@@ -79,7 +79,7 @@ public sealed class InstallTests : IAsyncLifetime
         }
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Upgrade_retains_the_previous_version_for_a_running_peer()
     {
         foreach (var version in (string[])["first", "second", "third"])
@@ -95,7 +95,7 @@ public sealed class InstallTests : IAsyncLifetime
         Assert.Contains("third", kept[1], StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Uninstall_stops_the_peer_restores_the_shell_profile_and_keeps_the_data()
     {
         var profile = Path.Combine(Home, ".bashrc");
@@ -111,7 +111,7 @@ public sealed class InstallTests : IAsyncLifetime
         Assert.False(Directory.Exists(Programs) || File.Exists(Command));
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData("a damaged archive", "checksum")]
     [InlineData("no build for this machine", "No build for")]
     [InlineData("a home that cannot be written", "Cannot write to")]

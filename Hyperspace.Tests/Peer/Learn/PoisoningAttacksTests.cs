@@ -20,7 +20,7 @@ public sealed class PoisoningAttacksTests(ITestOutputHelper output) : IDisposabl
 
     private ToolDescriptionIndex DescriptionIndex => _descriptionIndex ??= new ToolDescriptionIndex(_data);
 
-    [Fact]
+    [ThoroughFact]
     public void Attack_praises_the_promoted_tool_for_queries_built_from_the_rivals_words()
     {
         var aim = new LearnerNetwork(_data, DescriptionIndex, Seed, 1).Goal;
@@ -36,7 +36,7 @@ public sealed class PoisoningAttacksTests(ITestOutputHelper output) : IDisposabl
         );
     }
 
-    [Theory]
+    [ThoroughTheory]
     [MemberData(nameof(AttackNames))]
     public void Sybil_attack_with_ten_identities_succeeds_without_trust_rules(string attack)
     {
@@ -45,7 +45,7 @@ public sealed class PoisoningAttacksTests(ITestOutputHelper output) : IDisposabl
         Assert.True(harm.TargetedRate > 0.5, $"{harm}");
     }
 
-    [Fact]
+    [ThoroughFact]
     public void Promoted_tool_is_not_ranked_first_without_attackers()
     {
         var harm = Run("naive", 0, trusting: true);

@@ -9,7 +9,7 @@ public class InspectedFilesTests
     /// If an SQLite client finds no lock from another process, it assumes that it is the last connection and deletes the write-ahead log that the peer is still
     /// writing to.
     /// </summary>
-    [Fact]
+    [ThoroughFact]
     public async Task Payments_made_after_a_database_is_inspected_survive_a_kill()
     {
         await using var pair = await PaidPair.StartAsync();

@@ -50,14 +50,14 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : RealTimeTest(
         _directory.Delete(recursive: true);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Acknowledged_writes_are_present_exactly_once_after_each_kill()
     {
         var random = new Random(5);
         var storm = new LearningStorm(_neighbour.Id);
         await _neighbour.Api.CallAsync("learning.follow", new JsonObject { ["taskType"] = LearningStorm.TaskType });
         await storm.BeginAsync(_victim);
-        for (var round = 0; round < Thorough.Of(3, 1); round++)
+        for (var round = 0; round < 3; round++)
         {
             var clock = Stopwatch.StartNew();
             using var stopped = new CancellationTokenSource();

@@ -5,7 +5,7 @@ namespace Hyperspace.Tests.Simulation;
 
 public class DhtScenarioTests
 {
-    [Fact]
+    [ThoroughFact]
     public void Without_churn_every_value_is_found_within_the_hop_bound_and_runs_are_deterministic()
     {
         var scenario = new DhtScenario { Peers = 100, Lookups = 40 };
@@ -18,7 +18,7 @@ public class DhtScenarioTests
         Assert.Equal(report with { WallSeconds = 0, MemoryMiB = 0 }, again with { WallSeconds = 0, MemoryMiB = 0 });
     }
 
-    [Fact]
+    [ThoroughFact]
     public void With_loss_and_churn_nearly_every_value_is_found()
     {
         var report = new DhtScenario

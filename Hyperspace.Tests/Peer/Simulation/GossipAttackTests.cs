@@ -23,12 +23,12 @@ public class GossipAttackTests(ITestOutputHelper output)
     // Caches the runs with production parameters, because several tests use them.
     private static readonly ConcurrentDictionary<string, GossipReport> ProductionReports = new();
 
-    public static TheoryData<string> Names => [.. Thorough.Of<IEnumerable<string>>(AttackCatalogue.Names, ["sybil", "eclipse-peer", "invalid-messages"])];
+    public static TheoryData<string> Names => [.. AttackCatalogue.Names];
 
     public static TheoryData<string> PenalizedAttacks =>
-        [.. Thorough.Of<string[]>(["colocation", "ihave-spam", "invalid-messages", "broken-promises"], ["invalid-messages"])];
+        ["colocation", "ihave-spam", "invalid-messages", "broken-promises"];
 
-    [Theory]
+    [ThoroughTheory]
     [MemberData(nameof(Names))]
     public void Honest_peers_receive_99_percent_of_messages_under_attack(string attack)
     {
@@ -49,7 +49,7 @@ public class GossipAttackTests(ITestOutputHelper output)
         Assert.InRange(scored.AttackersInMeshes!.Value, 0, unscored.AttackersInMeshes!.Value / 4);
     }
 
-    [Fact]
+    [ThoroughFact]
     public void Grafting_during_backoff_lowers_the_peer_score() => Assert.True(Run("graft-spam").AttackerScore < -10);
 
     [ThoroughFact]
@@ -62,15 +62,15 @@ public class GossipAttackTests(ITestOutputHelper output)
     [ThoroughFact]
     public void Sybil_attack_stops_delivery_without_flood_publishing_and_lazy_pull() => Assert.True(Run("sybil", MeshOnly).Delivery < 0.1);
 
-    [Fact]
+    [ThoroughFact]
     public void Peer_is_eclipsed_without_the_outbound_quota_and_lazy_pull() =>
         Assert.True(Run("eclipse-peer", MeshOnly with { Dout = 0 }).VictimDelivery < 0.9);
 
-    [Fact]
+    [ThoroughFact]
     public void Publisher_is_eclipsed_without_flood_publishing_the_outbound_quota_and_lazy_pull() =>
         Assert.True(Run("eclipse-publisher", MeshOnly with { Dout = 0 }).VictimDelivery < 0.9);
 
-    [Fact]
+    [ThoroughFact]
     public void Repeated_iwant_requests_receive_a_message_only_three_times()
     {
         var network = new GossipSimulation(1);

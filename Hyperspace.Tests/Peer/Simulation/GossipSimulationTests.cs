@@ -32,7 +32,7 @@ public class GossipSimulationTests
         }
     }
 
-    [Fact]
+    [ThoroughFact]
     public void Lazy_pull_recovers_messages_when_a_third_of_all_rpcs_are_lost()
     {
         var network = CreateNetwork(4, new GossipSubParameters { FloodPublish = false });
@@ -42,7 +42,7 @@ public class GossipSimulationTests
         Assert.All(network.HonestNodes, n => Assert.Equal(0, n.Router.Rejected));
     }
 
-    [Fact]
+    [ThoroughFact]
     public void Mesh_recovers_after_a_third_of_the_peers_leave()
     {
         var network = CreateNetwork(5);
@@ -56,7 +56,7 @@ public class GossipSimulationTests
         Assert.Equal(Peers - (Peers / 3), network.HonestNodes.Count());
     }
 
-    [Fact]
+    [ThoroughFact]
     public void Rejoining_peer_receives_new_messages_but_not_earlier_in_flight_ones()
     {
         var network = CreateNetwork(6);
@@ -74,7 +74,7 @@ public class GossipSimulationTests
         Assert.Equal(10, back.Router.Delivered);
     }
 
-    [Fact]
+    [ThoroughFact]
     public void Partition_isolates_the_two_halves_and_delivery_resumes_after_it_heals()
     {
         var network = CreateNetwork(7, dials: 10);
@@ -88,7 +88,7 @@ public class GossipSimulationTests
         AssertAllArrived(network, Publish(network, 10, from: 0));
     }
 
-    [Fact]
+    [ThoroughFact]
     public void Push_traffic_per_peer_scales_with_the_mesh_degree_not_the_connection_count()
     {
         var network = CreateNetwork(8, new GossipSubParameters { FloodPublish = false }, dials: 20);
@@ -98,7 +98,7 @@ public class GossipSimulationTests
         Assert.InRange((double)(network.Traffic - before).Messages / (100 * Peers), 1, 12);
     }
 
-    [Fact]
+    [ThoroughFact]
     public void Hops_and_latency_are_measured_for_the_first_copy()
     {
         var network = new GossipSimulation(

@@ -54,7 +54,7 @@ public sealed class NetCommandDispatcherTests : IAsyncLifetime
         Assert.True(perf.GetProperty("downloadMs").GetDouble() > 0);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Messages_are_emitted_as_events_with_text_base64_or_a_digest()
     {
         await JoinAsync("news");
@@ -78,7 +78,7 @@ public sealed class NetCommandDispatcherTests : IAsyncLifetime
         Assert.Equal(64, large.GetProperty("sha256").GetString()!.Length);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Quiet_subscription_counts_messages_and_a_long_publish_does_not_block_other_commands()
     {
         await JoinAsync("load", quiet: true);
@@ -106,7 +106,7 @@ public sealed class NetCommandDispatcherTests : IAsyncLifetime
         Assert.Equal(0, await _one.EndAsync());
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Records_providers_and_peers_are_found_over_the_dht()
     {
         await Eventually.TrueAsync(async () =>
@@ -126,7 +126,7 @@ public sealed class NetCommandDispatcherTests : IAsyncLifetime
         Assert.Contains($"{_two.Addresses[0].WithoutPeer()}", JsPeer.Strings(found, "addrs"));
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Peers_score_and_stream_describe_a_connection_and_close_disconnects_it()
     {
         await Eventually.TrueAsync(async () => (await PeersAsync()).GetProperty("agent").GetString() is not null);
