@@ -230,6 +230,18 @@ public partial class ArchitectureTests
     }
 
     [Fact]
+    public void Commands_print_through_Terminal_instead_of_Console()
+    {
+        string[] allowed = ["BackgroundPeer.cs", "CommandEnvironment.cs", "Platform.cs"];
+        string[] members = ["Console.Out", "Console.Error", "Console.Write", "Console.OpenStandard", "Console.Is"];
+        var users =
+            from file in Directory.EnumerateFiles(GetProjectFolder("Hyperspace.Host"), "*.cs", SearchOption.AllDirectories)
+            where members.Any(File.ReadAllText(file).Contains)
+            select Path.GetFileName(file);
+        Assert.Empty(users.Except(allowed));
+    }
+
+    [Fact]
     public void Asynchronous_replies_are_typed()
     {
         var untyped =
