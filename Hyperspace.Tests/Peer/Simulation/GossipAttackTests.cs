@@ -25,8 +25,7 @@ public class GossipAttackTests(ITestOutputHelper output)
 
     public static TheoryData<string> Names => [.. AttackCatalogue.Names];
 
-    public static TheoryData<string> PenalizedAttacks =>
-        ["colocation", "ihave-spam", "invalid-messages", "broken-promises"];
+    public static TheoryData<string> PenalizedAttacks => ["colocation", "ihave-spam", "invalid-messages", "broken-promises"];
 
     [ThoroughTheory]
     [MemberData(nameof(Names))]

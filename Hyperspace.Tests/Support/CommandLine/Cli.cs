@@ -1,6 +1,7 @@
 using System.Diagnostics;
-using Hyperspace.Actors.Chain;
 using Hyperspace.Host.Cli;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.CommandLine;
@@ -14,8 +15,8 @@ internal static class Cli
     // These commands run a peer, start programs that inherit their variables, or describe the executable.
     private static readonly string[] ProcessCommands = ["start", "restart", "setup", "uninstall", "mcp", "demo", "practice", "api-docs", "--version"];
 
-    // Libraries read these variables from the process. The same can be true of any variable without the prefix.
-    private static readonly string[] ProcessVariables = ["HYPERSPACE_DATA", "HYPERSPACE_SKILLS_HOME", KnownChains.UrlOverrideVariable];
+    // Any other variable may be read by a library, which sees only those of the process.
+    private static readonly string[] InjectableVariables = [WalletPassword.Variable, .. PeerSettings.All.Select(setting => setting.Variable)];
 
     public static Process Start(IReadOnlyDictionary<string, string>? environment, params IEnumerable<string> arguments) => StartIn("", environment, arguments);
 
@@ -51,7 +52,7 @@ internal static class Cli
     public static Task<CliResult> RunAsync(IReadOnlyDictionary<string, string>? environment, params IEnumerable<string> arguments)
     {
         string[] words = [.. arguments];
-        var needsProcess = ProcessCommands.Contains(words.FirstOrDefault()) || environment?.Keys.Any(IsReadFromProcess) == true;
+        var needsProcess = ProcessCommands.Contains(words.FirstOrDefault()) || environment?.Keys.Except(InjectableVariables).Any() == true;
         return needsProcess ? RunProcessAsync(environment, words) : RunInAsync(Environment.CurrentDirectory, environment, words);
     }
 
@@ -89,9 +90,6 @@ internal static class Cli
 
         return new CliResult(process.ExitCode, await output, await errors);
     }
-
-    private static bool IsReadFromProcess(string variable) =>
-        !variable.StartsWith(VariablePrefix, StringComparison.Ordinal) || ProcessVariables.Contains(variable);
 }
 
 /// <summary>The exit code, standard output and standard error of a CLI run.</summary>
