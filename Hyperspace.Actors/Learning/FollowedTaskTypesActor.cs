@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Akka.Persistence;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Exchange;
@@ -96,7 +97,7 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
         if (_followed.Contains(taskType))
         {
             _exchange.Follow(TaskTypeRecords.Kind, taskType);
-            _ = _exchange.WantAsync(TaskTypeRecords.Kind, taskType);
+            _exchange.WantAsync(TaskTypeRecords.Kind, taskType).LogFailure(Log, "fetch public runs");
         }
     }
 

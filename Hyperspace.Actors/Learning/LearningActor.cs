@@ -83,7 +83,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             followed.Tell(start);
 
             // An approval, the end of review or an edit on a linked device makes a report obsolete without a local command.
-            _ = _lessons.WaitAsync();
+            _lessons.WaitAsync().LogFailure(_log, "load the lessons");
             _lessons
                 .Read(state => state.Obsolete.Select(report => new PlaybookMessages.WithdrawObsolete(report.TaskType)).Distinct().ToList())
                 .ForEach(taskTypes.Tell);
@@ -93,7 +93,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         Receive<UnfinishedTaskTypesFound>(found =>
         {
             // Loaded now, so that the first search need not wait.
-            _ = services.RunEntries.UpdateAsync();
+            services.RunEntries.UpdateAsync().LogFailure(_log, "index the runs");
             foreach (var taskType in found.TaskTypes)
             {
                 taskTypes.Tell(new TaskTypeMessages.ResumeRuns(taskType));

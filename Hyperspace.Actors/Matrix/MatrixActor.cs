@@ -227,7 +227,9 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 
     // A key discloses its capability to index peers, so only public capabilities are read.
     private void Fetch(IEnumerable<string> capabilities) =>
-        _ = _services.Exchange.WantAsync(MatrixRecords.Kind, [.. capabilities.Where(capability => _state.Index.GetAudience(capability).IsPublic)]);
+        _services
+            .Exchange.WantAsync(MatrixRecords.Kind, [.. capabilities.Where(capability => _state.Index.GetAudience(capability).IsPublic)])
+            .LogFailure(_log, "fetch tool statistics");
 
     private void OnPublicSums(PublicSums received)
     {
@@ -278,7 +280,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         {
             _state.Index.Expire(_services.Time.GetUtcNow().ToUnixTimeMilliseconds());
             var missed = Sign(_state.Unsigned);
-            _commits.Schedule(missed.Count == 0 ? null : () => missed.ForEach(record => _ = PublishAsync([record])));
+            _commits.Schedule(missed.Count == 0 ? null : () => missed.ForEach(record => PublishAsync([record]).LogFailure(_log, "publish tool statistics")));
         }
         else
         {

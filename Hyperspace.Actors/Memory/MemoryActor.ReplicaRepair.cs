@@ -62,7 +62,7 @@ internal sealed partial class MemoryActor
             if (neighbor.IsNewConnection && placement.Ring.Members.Concat(placement.Trusted.Members).Contains(neighbor.Peer))
             {
                 _repairs.Request();
-                _ = CatchUpAsync([neighbor.Peer]);
+                CatchUpAsync([neighbor.Peer]).LogFailure(_log, "fetch missed notes");
             }
         });
         Receive<MaintenanceDue>(_ =>
@@ -111,7 +111,7 @@ internal sealed partial class MemoryActor
         {
             _repairs.Request(resetBackoff: placement.Trusted != _placement?.Trusted);
             _placement = placement;
-            _ = CatchUpAsync(placement.Trusted.Members);
+            CatchUpAsync(placement.Trusted.Members).LogFailure(_log, "fetch missed notes");
         }
 
         if (_notes.HasPlacedRecords && _repairs.TryBegin(now))

@@ -150,9 +150,11 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         // If this write is refused, a list that continues after one of these notes is refused too, and has to start again.
         if (new Contracts.Wire.MemoryCursors { Cursors = { _notes.GetCursors(changes.Removed) } } is { Cursors.Count: > 0 } removed)
         {
-            _ = _services.Records.PublishAsync(
-                _services.Records.Sign(EnvelopeTypes.MemoryCursors, removed.ToByteArray(), Audience.Private, "", MemoryLimits.CursorLifetime)
-            );
+            _services
+                .Records.PublishAsync(
+                    _services.Records.Sign(EnvelopeTypes.MemoryCursors, removed.ToByteArray(), Audience.Private, "", MemoryLimits.CursorLifetime)
+                )
+                .LogFailure(_log, "save the replication cursors");
         }
 
         _notes.Apply(changes);

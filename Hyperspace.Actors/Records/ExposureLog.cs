@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
@@ -107,7 +108,7 @@ public sealed class ExposureLog
             Entries.RemoveAll(entry => entry.Origin == origin && readers.Contains(entry.Reader));
             Entries.AddRange(added);
             Entries.RemoveRange(0, Math.Max(0, Entries.Count - MaxEntries));
-            _ = SaveAsync(new Exposures { Items = { Entries } });
+            SaveAsync(new Exposures { Items = { Entries } }).LogFailure(_log, "save that an agent has read outside text");
         }
     }
 

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Libp2p;
@@ -120,7 +121,7 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
             }
         }
 
-        probes.ForEach(subject => _ = ProbeAsync(subject));
+        probes.ForEach(subject => ProbeAsync(subject).LogFailure(network.Logger, "publish public records"));
     }
 
     // The read shows whether the subject is saturated. The publication then reuses its connections.

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Google.Protobuf;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
@@ -40,7 +41,7 @@ public sealed partial class OutcomeLog : IDisposable
         _records = records;
         _time = time;
         _logger = logger;
-        _timer = time.CreateTimer(state => _ = SaveAsync(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = time.CreateTimer(_ => SaveInBackground(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _feed = records.Subscribe([EnvelopeTypes.Outcomes], ApplyAsync);
     }
 
@@ -85,7 +86,8 @@ public sealed partial class OutcomeLog : IDisposable
     public Task<bool> WaitAsync() => _feed.WaitAsync();
 
     /// <summary>Counts outcomes immediately, and saves them within five seconds. To acknowledge them to a caller, use <see cref="SaveAsync"/>.</summary>
-    public void Record(params IEnumerable<Outcome> outcomes) => _ = UseStoreAsync(outcomes, () => Task.FromResult<Refusal?>(null));
+    public void Record(params IEnumerable<Outcome> outcomes) =>
+        UseStoreAsync(outcomes, () => Task.FromResult<Refusal?>(null)).LogFailure(_logger, "load the outcomes of lessons");
 
     /// <summary>Counts outcomes, and saves all counts. Returns null, or the reason why they were not saved.</summary>
     public Task<Refusal?> SaveAsync(params IEnumerable<Outcome> outcomes) => UseStoreAsync(outcomes, PublishAsync);
@@ -93,10 +95,12 @@ public sealed partial class OutcomeLog : IDisposable
     /// <summary>Saves the remaining counts to the local file.</summary>
     public void Dispose()
     {
-        _ = SaveAsync();
+        SaveInBackground();
         _timer.Dispose();
         _feed.Dispose();
     }
+
+    private void SaveInBackground() => SaveAsync().LogFailure(_logger, "save the outcomes of lessons");
 
     private async Task<Refusal?> UseStoreAsync(IEnumerable<Outcome> outcomes, Func<Task<Refusal?>> then)
     {

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
@@ -24,7 +25,7 @@ internal sealed partial class ReputationActor
         var self = Self;
         _storedRatings = _exchange.Records.Subscribe([EnvelopeTypes.Rating], self.DeliverAsync);
         _publicRatings = _exchange.Subscribe([EnvelopeTypes.Rating], (records, token) => self.DeliverAsync(new MergeRatings(records), token));
-        _currentTrust.PrefetchRequested = providers => _ = ReadAsync(providers, isRequested: false);
+        _currentTrust.PrefetchRequested = providers => ReadAsync(providers, isRequested: false).LogFailure(Log, "fetch ratings");
     }
 
     private void OnRecordsChanged(RecordChanges changes)

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Persistence;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -220,7 +221,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         _currentTrust.PrefetchRatings([call.PeerId]);
         if (call.Receipt is { } receipt && (_share != ShareMode.None || !receipt.Audience.IsPublic) && _autoRatingLimiter.TryTake(call.PeerId, call.At))
         {
-            _ = TryPublishAsync(receipt, call.Ok ? 1 : -1, _clock.Next(), RatingScope.Automatic);
+            TryPublishAsync(receipt, call.Ok ? 1 : -1, _clock.Next(), RatingScope.Automatic).LogFailure(Log, "publish a rating");
         }
     }
 

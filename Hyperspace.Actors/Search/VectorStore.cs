@@ -101,7 +101,7 @@ public sealed class VectorStore : IDisposable
                 item.Node = isFromStranger ? _pending.AddLast(item) : _pending.AddFirst(item);
                 if (!isFromStranger && !_isFailing && (_pending.Count > MaxAwaitedItems || _time.GetUtcNow() < _activeUntil))
                 {
-                    _ = EmbedPendingAsync();
+                    EmbedPendingAsync().LogFailure(_log, "compute embeddings");
                 }
             }
         }
@@ -292,7 +292,10 @@ public sealed class VectorStore : IDisposable
     {
         lock (_gate)
         {
-            _ = _isDisposed ? null : WriteAsync();
+            if (!_isDisposed)
+            {
+                WriteAsync().LogFailure(_log, "save embeddings");
+            }
         }
 
         async Task WriteAsync()

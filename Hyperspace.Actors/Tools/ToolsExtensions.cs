@@ -71,7 +71,10 @@ public static class ToolsExtensions
                         resolver.GetService<TimeProvider>(),
                         resolver.GetService<ITrust>(),
                         resolver.GetService<IPeerDirectory>()
-                    );
+                    )
+                    {
+                        Log = Logging.GetLogger(system, typeof(ToolsExtensions)),
+                    };
                     Start(system, registry, peer, resolver);
                 }
             )

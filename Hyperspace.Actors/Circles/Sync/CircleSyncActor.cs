@@ -4,6 +4,7 @@ using Akka.Event;
 using Google.Protobuf;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Circles.Membership;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Records;
@@ -121,7 +122,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
                 .Where(peer => _services.Directory.GetRelation(peer.ToString()) == PeerRelation.Blocked)
         )
         {
-            _ = network.DisconnectAsync(peer);
+            network.DisconnectAsync(peer).LogFailure(_log, "disconnect a peer");
         }
 
         var circles = state.Circles;
@@ -299,9 +300,11 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             if (!profile.Equals(_publishedProfiles.GetValueOrDefault(circle.Id)))
             {
                 _publishedProfiles[circle.Id] = profile;
-                _ = _services.Exchange.PublishAsync(
-                    _services.Exchange.Sign(EnvelopeTypes.MemberProfile, profile.ToByteArray(), Audience.ForCircle(circle.Id), MemberProfiles.Slot)
-                );
+                _services
+                    .Exchange.PublishAsync(
+                        _services.Exchange.Sign(EnvelopeTypes.MemberProfile, profile.ToByteArray(), Audience.ForCircle(circle.Id), MemberProfiles.Slot)
+                    )
+                    .LogFailure(_log, "publish the member profile");
             }
         }
     }

@@ -53,7 +53,7 @@ internal sealed class InboundCalls(TimeProvider time)
                 caller.Tell(new CallEvents.Completed(begin.CallId), ActorRefs.NoSender);
                 break;
             case CallCommands.Cancel cancel when _running.TryGetValue((caller, cancel.CallId), out var cancellation):
-                _ = cancellation.CancelAsync();
+                cancellation.CancelAsync().LogFailure(Log, "cancel a call");
                 break;
             case CallCommands.Cancel unknown:
                 caller.Tell(CallEvents.Failed.Lost(unknown.CallId), ActorRefs.NoSender);
@@ -66,7 +66,7 @@ internal sealed class InboundCalls(TimeProvider time)
     {
         foreach (var (_, stop) in _running.Where(call => call.Key.Caller.Path.Address == process))
         {
-            _ = stop.CancelAsync();
+            stop.CancelAsync().LogFailure(Log, "cancel a call");
         }
     }
 

@@ -8,6 +8,7 @@ using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Remote.Transport;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Libp2p;
 
@@ -63,7 +64,7 @@ internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
                 .OpenAsync($"{remoteAddress.Host}:{remoteAddress.Port}", _setup.Certificate, null, limit.Token)
                 .ConfigureAwait(false);
             var association = new ClusterAssociation(_self!, remoteAddress, tls);
-            _ = RunAsync(association, CancellationToken.None);
+            RunAsync(association, CancellationToken.None).LogFailure(System.Log, "serve a cluster connection");
             return association;
         }
         catch (Exception e) when (e is IOException or SocketException or AuthenticationException or OperationCanceledException)

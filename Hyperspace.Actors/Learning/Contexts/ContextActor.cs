@@ -175,7 +175,7 @@ internal sealed class ContextActor : JournaledActor
             return;
         }
 
-        _ = _services.Outcomes.SaveAsync(ContextState.GetOutcomes(recorded.Run, contexts));
+        _services.Outcomes.SaveAsync(ContextState.GetOutcomes(recorded.Run, contexts)).LogFailure(Log, "save the outcomes of lessons");
         Persist(new RunEnded { ContextIds = { contexts.Select(context => context.ContextId) } }, e =>
         {
             _state = _state.Apply(e);

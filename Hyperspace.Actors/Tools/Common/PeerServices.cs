@@ -1,3 +1,4 @@
+using Akka.Event;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
@@ -9,7 +10,11 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Common;
 
 /// <summary>The services required to serve a tool call. These services are available in every process of a peer.</summary>
-internal record ProviderServices(PeerIdentity Identity, PeerOptions Options, HybridClock Clock, TimeProvider Time, IPeerDirectory Directory);
+internal record ProviderServices(PeerIdentity Identity, PeerOptions Options, HybridClock Clock, TimeProvider Time, IPeerDirectory Directory)
+{
+    /// <summary>The log for failures of background work.</summary>
+    public ILoggingAdapter Log { get; init; } = NoLogger.Instance;
+}
 
 /// <summary>The peer services that the tool actors depend on.</summary>
 internal sealed record PeerServices(

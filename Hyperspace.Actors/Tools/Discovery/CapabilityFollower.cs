@@ -181,7 +181,7 @@ internal sealed class CapabilityFollower(PeerServices peer, CapabilityStore stor
         if (record is null && mode == FollowMode.InUse && !peer.Switch.ConnectedPeers.Contains(provider))
         {
             // The provider may have moved. Its new addresses are in the index.
-            _ = fetcher.ReadIndexAsync(provider);
+            fetcher.ReadIndexAsync(provider).LogFailure(peer.Log, "read a provider's tools");
         }
     }
 }

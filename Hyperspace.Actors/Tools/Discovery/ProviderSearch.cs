@@ -55,7 +55,7 @@ internal sealed class ProviderSearch(
             if (!_inFlight.ContainsKey(GetName(terms)) && _refreshes.Covers(1, now))
             {
                 _refreshes.Spend(1, now);
-                _ = LookUpAsync(terms);
+                LookUpAsync(terms).LogFailure(peer.Log, "look up providers");
             }
         }
     }

@@ -31,7 +31,7 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
         catalog.State = state;
         foreach (var removed in servers.Keys.Except(state.Servers.Keys))
         {
-            _ = servers.RemoveAsync(removed);
+            servers.RemoveAsync(removed).LogFailure(peer.Log, "stop an MCP server");
         }
     }
 
@@ -93,7 +93,7 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
         var server = servers.Find(McpToolConfiguration.Parse(configuration).Server);
         if (server is not { IsConnected: true })
         {
-            _ = server?.ConnectAsync(TimeSpan.Zero, ignoreBackoff: false, CancellationToken.None);
+            server?.ConnectAsync(TimeSpan.Zero, ignoreBackoff: false, CancellationToken.None).LogFailure(peer.Log, "start an MCP server");
             return null;
         }
 

@@ -38,7 +38,10 @@ internal static class MemberToolsExtensions
                     resolver.GetService<HybridClock>(),
                     resolver.GetService<TimeProvider>(),
                     resolver.GetService<IPeerDirectory>()
-                );
+                )
+                {
+                    Log = Logging.GetLogger(system, typeof(MemberToolsExtensions)),
+                };
                 var cluster = PeerCluster.For(system)!;
                 var http = new HttpRunner(new ToolRequestSigner(peer.Identity, peer.Time));
                 system.CloseAfterTermination(http.Dispose);

@@ -151,7 +151,7 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
         var reply = await AskAsync<ChargeEnded>(failed).ConfigureAwait(false);
         if (reply.IsRefused)
         {
-            _ = WaiveAsync(call.Outcome.Error);
+            WaiveAsync(call.Outcome.Error).LogFailure(shop.Log, "waive the charge for a failed call");
         }
 
         return reply.Value is { IsRefunded: false } ? charged : new ToolOutcome(call.Outcome) { Refund = ByteString.CopyFromUtf8(RequestId) };

@@ -14,6 +14,8 @@ using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Cli.Commands;
 
@@ -82,6 +84,7 @@ internal static class StartCommand
                 MarkNoticeShown(cli.Parsed, peerOptions);
                 await CircleCommand.JoinFromEnvironmentAsync(peerOptions.DataDirectory, stop.Token);
                 PrintReady(peer, cli.IsJson);
+                using var failures = new UnobservedTaskLogger(peer.Services.GetRequiredService<ILogger<UnobservedTaskLogger>>());
                 await peer.RunAsync(stop.Token);
                 if (!peer.HasLostLeadership)
                 {

@@ -132,7 +132,7 @@ internal sealed partial class WebhookNotifier : IDisposable
     {
         var stop = CancellationTokenSource.CreateLinkedTokenSource(_stopping);
         _hooks[(hook.TaskId, hook.Id)] = (hook, stop);
-        _ = Task.Run(() => DeliverUpdatesAsync(hook, stop.Token), CancellationToken.None);
+        Task.Run(() => DeliverUpdatesAsync(hook, stop.Token), CancellationToken.None).LogFailure(_log, "deliver task updates to a webhook");
     }
 
     private void Stop(string taskId, string id)
