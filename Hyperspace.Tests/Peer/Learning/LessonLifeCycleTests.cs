@@ -316,6 +316,34 @@ public sealed class LessonLifeCycleTests : IDisposable
         Assert.Equal((LessonStatus.Active, Circle), (_ada.Get(id).Status, _ada.Get(id).Audience));
     }
 
+    [Theory]
+    [InlineData(true, true, LessonStatus.Active, false)]
+    [InlineData(true, false, LessonStatus.Active, false)]
+    [InlineData(false, null, LessonStatus.Active, true)]
+    [InlineData(false, false, LessonStatus.Demoted, true)]
+    public async Task Votes_decide_the_status_on_every_member(bool helpedBob, bool? helpedAdmin, LessonStatus status, bool isDisputed)
+    {
+        var id = await _ada.AddAsync(Old);
+        await _bob.RateAsync(id, helpedBob);
+        if (helpedAdmin is { } helped)
+        {
+            await _admin.RateAsync(id, helped);
+        }
+
+        Assert.All(_members, member => Assert.Equal((status, isDisputed), (member.Get(id).Status, member.Get(id).IsDisputed)));
+    }
+
+    [Theory]
+    [InlineData(TextOrigin.Person, false)]
+    [InlineData(TextOrigin.Web, false)]
+    [InlineData(TextOrigin.Stranger, true)]
+    public void Lesson_for_the_circle_is_held_only_after_a_strangers_text(TextOrigin origin, bool isHeld)
+    {
+        var scope = new ProjectScope(Circle) { Origin = origin };
+        var write = Assert.Single(_ada.Edit(editor => editor.Decide(new LessonCommands.Add(Tag, Old)), scope).Value!.Written);
+        Assert.Equal(isHeld ? Audience.PrivateTo(Circle.Owner) : Circle, write.Audience);
+    }
+
     // Each member does what its curator would: it withdraws obsolete reports.
     private async Task SyncAsync()
     {
@@ -397,8 +425,8 @@ public sealed class LessonLifeCycleTests : IDisposable
                 )
             );
 
-        public T Edit<T>(Func<LessonEditor, T> decide) =>
-            View.Read(state => decide(new(Tag, state, _access, ProjectScope.Unrestricted, _team._time.GetUtcNow())));
+        public T Edit<T>(Func<LessonEditor, T> decide, ProjectScope? scope = null) =>
+            View.Read(state => decide(new(Tag, state, _access, scope ?? ProjectScope.Unrestricted, _team._time.GetUtcNow())));
 
         public string? Refuse(ILessonCommand command) => Edit(editor => editor.Decide(command)).Refusal?.Code;
 

@@ -23,6 +23,20 @@ public sealed partial class McpLessonTests : RealTimeTest
 
     private static readonly string[] Lessons = [Stale, Cents, Unrelated];
 
+    [Theory]
+    [InlineData("{}", "no tool was called", 0)]
+    [InlineData("""{"score":1,"lessons":[{"text":" "}]}""", "no tool was called", 0)]
+    [InlineData("""{"score":2,"lessons":[{"text":"Send cents."}]}""", "score", 0)]
+    [InlineData("""{"wrong":["0123abcd"]}""", "was not rated", 0)]
+    [InlineData("""{"wrong":["0123abcd"],"lessons":[{"text":"Send cents."}]}""", "was not rated", 1)]
+    public async Task Faulty_report_names_the_fault_and_records_only_valid_lessons(string report, string fault, int lessons)
+    {
+        var peer = await Network.StartAsync("ada");
+        await using var client = await ConnectAsync(peer);
+        Assert.Contains(fault, await CallAsync(client, "report_outcome", JsonElement.Parse(report)), StringComparison.Ordinal);
+        Assert.Equal(lessons, (await SendAsync(peer, new LessonsList())).Total);
+    }
+
     [Fact]
     public async Task Lesson_is_found_by_its_task_and_phrases_which_are_not_shown()
     {
