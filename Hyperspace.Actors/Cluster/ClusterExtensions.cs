@@ -92,7 +92,8 @@ internal static class ClusterExtensions
 
     private static void Start(ActorSystem system, IActorRegistry registry, PeerCluster cluster)
     {
-        var (akka, shutdown) = (Akka.Cluster.Cluster.Get(system), CoordinatedShutdown.Get(system));
+        var akka = Akka.Cluster.Cluster.Get(system);
+        var shutdown = CoordinatedShutdown.Get(system);
         var members = system.StartChild(Primitive.Cluster, ActorProps.Create(() => new ClusterMembershipActor(cluster)), ClusterMembershipActor.Name);
         cluster.Inbound.Log = Logging.GetLogger(system, typeof(InboundCalls));
         cluster.Outbound.Start(system, cluster.Inbound);

@@ -36,7 +36,8 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
     public FollowedTaskTypesActor(IReadOnlyActorRegistry registry, PublicExchange exchange, ShareMode share)
         : base("learning-followed", Journals.Default)
     {
-        (_registry, _exchange) = (registry, exchange);
+        _registry = registry;
+        _exchange = exchange;
         Recover<TaskTypeRemembered>(e => (e.IsPrivate ? _private : _followed).Add(e.TaskType));
         Recover<RecoveryCompleted>(_ => _followed.ToList().ForEach(taskType => exchange.Follow(TaskTypeRecords.Kind, taskType)));
         Command<TrajectoryCommands.Follow>(follow => Add(follow.TaskType, Sender, () =>

@@ -35,7 +35,10 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     public LearningActor(IActorRef taskTypes, IActorRef followed, IActorRef reflector, LearningServices services)
     {
         _followed = followed;
-        (_exchange, _store, _access, _lessons) = (services.Trajectories.Exchange, services.Trajectories.Store, services.Trajectories.Access, services.Lessons);
+        _exchange = services.Trajectories.Exchange;
+        _store = services.Trajectories.Store;
+        _access = services.Trajectories.Access;
+        _lessons = services.Lessons;
         Receive<ITaskTypeMessage>(message =>
         {
             if (!TrajectoryRules.IsTaskType(message.TaskType))
@@ -44,7 +47,8 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             }
             else if (message is TrajectoryCommands.Preview preview)
             {
-                var (self, now) = (services.Trajectories.Identity.PeerId.ToString(), services.Trajectories.Time.GetUtcNow());
+                var self = services.Trajectories.Identity.PeerId.ToString();
+                var now = services.Trajectories.Time.GetUtcNow();
                 Sender.Tell((object?)TrajectoryMapper.Preview(preview.Run, _access, self, now, out var refusal) ?? refusal!);
             }
             else if (message is TrajectoryCommands.Reflect lessons && TrajectoryReference.FindId(lessons.Execution) is { } runId)

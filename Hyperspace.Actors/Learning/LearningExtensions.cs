@@ -72,7 +72,8 @@ public static class LearningExtensions
                         SharedList = resolver.GetService<ISharedListEraser>(),
                         Vectors = resolver.GetService<VectorStore>(),
                     };
-                    var (catalog, log) = (resolver.GetService<LessonCatalog>(), resolver.GetService<ILogger<LessonView>>());
+                    var catalog = resolver.GetService<LessonCatalog>();
+                    var log = resolver.GetService<ILogger<LessonView>>();
                     var lessons = new LessonView(
                         identity.PeerId.ToString(),
                         resolver.GetService<RecordStore>(),

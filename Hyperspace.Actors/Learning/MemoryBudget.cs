@@ -52,11 +52,9 @@ internal sealed class MemoryBudget<TOwner>
     public (MemoryBudget<TOwner> State, IReadOnlyList<TOwner> Evict) Use(TOwner owner, long bytes)
     {
         var without = Free(owner);
-        var (allocations, lruOrder, total) = (
-            without._allocations.Add(owner, new Allocation(bytes, _nextSequence)),
-            without._lruOrder.Add(_nextSequence, owner),
-            without.Bytes + bytes
-        );
+        var allocations = without._allocations.Add(owner, new Allocation(bytes, _nextSequence));
+        var lruOrder = without._lruOrder.Add(_nextSequence, owner);
+        var total = without.Bytes + bytes;
         var evicted = new List<TOwner>();
         while (total > _limit && lruOrder.Count > 1)
         {

@@ -36,7 +36,9 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
 
     public TaskTypeActor(string taskType, LearningServices services, IReadOnlyActorRegistry registry)
     {
-        (_taskType, _services, _children) = (taskType, services, new TaskTypeChildren(Context, taskType, services, registry));
+        _taskType = taskType;
+        _services = services;
+        _children = new TaskTypeChildren(Context, taskType, services, registry);
         Context.SetReceiveTimeout(IdleTimeout);
         Receive<TaskTypeMessages.ResumeRuns>(_ => { });
         Receive<ITaskTypeMessage>(Route);

@@ -57,10 +57,12 @@ internal sealed class TaskTypeChildren
         }
 
         // The order follows the data flow: a run credits its context, and a context reads the playbook.
-        var next =
-            child.Equals(Runs) ? Contexts
-            : child.Equals(Contexts) ? Playbook
-            : null;
+        var next = child switch
+        {
+            _ when child.Equals(Runs) => Contexts,
+            _ when child.Equals(Contexts) => Playbook,
+            _ => null,
+        };
         next?.Tell(StopEntity.Instance);
         return --_running == 0;
     }

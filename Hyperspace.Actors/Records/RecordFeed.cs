@@ -68,7 +68,8 @@ internal sealed partial class RecordFeed(
     /// <summary>Delivers changes until the feed is disposed.</summary>
     public async Task RunAsync()
     {
-        var (backoff, retry) = (InitialBackoff, Task.CompletedTask);
+        var backoff = InitialBackoff;
+        var retry = Task.CompletedTask;
         do
         {
             var pass = Interlocked.Exchange(ref _nextPass, new(TaskCreationOptions.RunContinuationsAsynchronously));
@@ -126,12 +127,14 @@ internal sealed partial class RecordFeed(
         var stored = store.List(types);
         var different = stored.Where(row => known.GetValueOrDefault(row.Id) != row.Audience).Select(row => row.Id);
         known.Keys.Except(stored.Select(row => row.Id)).Concat(different).ToList().ForEach(_stale.Enqueue);
-        (_position, GetKnownAsync) = (stored.LastOrDefault()?.Position ?? 0, null);
+        _position = stored.LastOrDefault()?.Position ?? 0;
+        GetKnownAsync = null;
     }
 
     private async Task<bool> DeliverBatchAsync()
     {
-        var (start, stale) = (_position, new List<string>());
+        var start = _position;
+        var stale = new List<string>();
         var added = _stale.Count < BatchSize ? store.ReadAfter(types, ref _position, BatchSize) : [];
         while (stale.Count < BatchSize && _stale.TryDequeue(out var id))
         {
@@ -153,7 +156,15 @@ internal sealed partial class RecordFeed(
         foreach (var id in ids)
         {
             var error = await TryHandleAsync([id], []).ConfigureAwait(false);
-            _ = error is null ? _failed.Remove(id) : _failed.Add(id);
+            if (error is null)
+            {
+                _failed.Remove(id);
+            }
+            else
+            {
+                _failed.Add(id);
+            }
+
             last = error ?? last;
         }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Event;
@@ -169,6 +170,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         StopHeartbeats(attempt => !_execution.IsRunning(attempt.StepId, attempt.Attempt));
     }
 
+    [SuppressMessage("Maintainability", "CA1502", Justification = "A flat table with one case per effect.")]
     private void Execute(ITaskEffect effect, IActorRef? waiter)
     {
         var state = _execution.State!;

@@ -114,10 +114,12 @@ internal static class ApiAuthentication
 
     private static string GetRemedy(HttpContext context)
     {
-        var scope =
-            context.Request.Path.StartsWithSegments(ModelApiEndpoint.BasePath) ? "models"
-            : context.Request.Path == "/metrics" ? "metrics"
-            : "agent";
+        var scope = context.Request.Path switch
+        {
+            var path when path.StartsWithSegments(ModelApiEndpoint.BasePath) => "models",
+            var path when path == "/metrics" => "metrics",
+            _ => "agent",
+        };
         return $"Create a token with 'hyperspace token create NAME --scope {scope}', and send 'Authorization: Bearer TOKEN'.";
     }
 

@@ -47,7 +47,15 @@ public sealed partial class GossipSubService
         lock (_gate)
         {
             var defers = isTransient && _links.Count >= GossipSubLimits.MaxEagerPeers && !_links.ContainsKey(peer);
-            _ = defers ? _deferred.Add(peer) : _deferred.Remove(peer);
+            if (defers)
+            {
+                _deferred.Add(peer);
+            }
+            else
+            {
+                _deferred.Remove(peer);
+            }
+
             Wake();
             return defers;
         }

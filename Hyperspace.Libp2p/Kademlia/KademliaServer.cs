@@ -72,7 +72,14 @@ internal sealed class KademliaServer(
     public void SetProvided(ReadOnlySpan<byte> multihash, bool provided)
     {
         var key = DhtKey.From(multihash);
-        _ = provided ? _provided.Add(key) : _provided.Remove(key);
+        if (provided)
+        {
+            _provided.Add(key);
+        }
+        else
+        {
+            _provided.Remove(key);
+        }
     }
 
     /// <summary>Returns the known providers of a key, starting with this peer if it is a provider.</summary>

@@ -110,7 +110,10 @@ internal sealed class LivenessMonitor(Libp2pSwitch host, SwitchOptions options)
         }
         finally
         {
-            _ = isAnswered ? opening : AbandonAsync(opening);
+            if (!isAnswered)
+            {
+                _ = AbandonAsync(opening);
+            }
         }
     }
 

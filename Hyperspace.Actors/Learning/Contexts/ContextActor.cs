@@ -168,7 +168,8 @@ internal sealed class ContextActor : JournaledActor
     // Outcomes are saved before their contexts close. After a crash in between, the run is delivered again and replaces them.
     private void OnLocalRunRecorded(TrajectoryMessages.LocalRunRecorded recorded)
     {
-        var (contexts, done) = (_state.FindUsedBy(recorded.Run, recorded.Origin), new TrajectoryMessages.LocalRunCredited(recorded.Run.Id));
+        var contexts = _state.FindUsedBy(recorded.Run, recorded.Origin);
+        var done = new TrajectoryMessages.LocalRunCredited(recorded.Run.Id);
         if (contexts.IsEmpty)
         {
             _runs.Tell(done);

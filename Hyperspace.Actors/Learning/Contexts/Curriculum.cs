@@ -43,14 +43,20 @@ internal static class Curriculum
 
     private static CurriculumGoal? Evaluate(string goal, IReadOnlyList<StoredTrajectory> runs, Func<string, double> getWeight, IReadOnlySet<string> repaired)
     {
-        var (succeeded, tried, attempts, peers) = (0.0, 0.0, 0L, 0);
+        var succeeded = 0.0;
+        var tried = 0.0;
+        var attempts = 0L;
+        var peers = 0;
         foreach (var author in runs.GroupBy(run => run.Author, StringComparer.Ordinal).OrderBy(author => author.Key, StringComparer.Ordinal))
         {
             var counts = author.GroupBy(run => run.Goal, StringComparer.Ordinal).Select(same => CountAttempts([.. same])).ToList();
-            var (tries, successes) = (counts.Sum(count => count.Tries), counts.Sum(count => count.Successes));
+            var tries = counts.Sum(count => count.Tries);
+            var successes = counts.Sum(count => count.Successes);
             var weight = getWeight(author.Key) * Math.Min(1, MaxAttemptsPerAuthor / (double)tries);
-            (succeeded, tried) = (succeeded + (weight * successes), tried + (weight * tries));
-            (attempts, peers) = (attempts + tries, peers + 1);
+            succeeded += weight * successes;
+            tried += weight * tries;
+            attempts += tries;
+            peers += 1;
         }
 
         var rate = tried > 0 ? succeeded / tried : 0;

@@ -48,10 +48,20 @@ internal static class TaskTypeRecords
     public static IndexKey GetLessonsKey(string taskType) => new(GetRunsKey(taskType).Value ^ 1);
 
     // A retraction has the slot of its run, so index peers stop serving the run.
-    private static IndexPlacement? PlaceRun(SignedEnvelope record) =>
-        record.TryParse(Trajectory.Parser)?.TaskType is not { } taskType || StoredTrajectory.ReadRemote(record, taskType, out _) is not { } run ? null
-        : run.Retracts is { } id ? Place(record, taskType, GetRunsKey(taskType), id, RetractionBonus, Urgency.Immediate)
-        : Place(record, taskType, GetRunsKey(taskType), run.Id, (run.Reward * RewardBonus) + (run.IsOutline ? OutlineBonus : 0), Urgency.Optional);
+    private static IndexPlacement? PlaceRun(SignedEnvelope record)
+    {
+        if (record.TryParse(Trajectory.Parser)?.TaskType is not { } taskType || StoredTrajectory.ReadRemote(record, taskType, out _) is not { } run)
+        {
+            return null;
+        }
+
+        if (run.Retracts is { } id)
+        {
+            return Place(record, taskType, GetRunsKey(taskType), id, RetractionBonus, Urgency.Immediate);
+        }
+
+        return Place(record, taskType, GetRunsKey(taskType), run.Id, (run.Reward * RewardBonus) + (run.IsOutline ? OutlineBonus : 0), Urgency.Optional);
+    }
 
     private static IndexPlacement? PlaceLesson(SignedEnvelope record)
     {

@@ -163,7 +163,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
 
         // Only an explicit audience publishes the correction of a public lesson, because a model may have written it.
         var current = GetAudiences(old);
-        var (circles, isPublic) = (current.FindAll(audience => audience.CircleId is not null), current.Contains(Audience.Public));
+        var circles = current.FindAll(audience => audience.CircleId is not null);
+        var isPublic = current.Contains(Audience.Public);
         if (add.Audience is { IsPrivate: false } requested && !isPublic && !circles.Contains(requested))
         {
             return new Refusal(
@@ -173,13 +174,16 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             );
         }
 
-        List<Audience> audiences =
-            scope.IsUnrestricted && old.Audience.IsPrivate ? [old.Audience]
-            : add.Audience is { IsPublic: false } ? [add.Audience]
-            : add.Audience is not null ? [.. circles, add.Audience]
-            : isPublic && access.GetDefaultAudience(scope) is var fallback && (fallback.IsPublic || circles.Count == 0) ? [.. circles, fallback]
-            : circles.Count > 0 ? circles
-            : [scope.Private];
+        var fallback = access.GetDefaultAudience(scope);
+        List<Audience> audiences = add.Audience switch
+        {
+            _ when scope.IsUnrestricted && old.Audience.IsPrivate => [old.Audience],
+            { IsPublic: false } => [add.Audience],
+            { IsPublic: true } => [.. circles, add.Audience],
+            null when isPublic && (fallback.IsPublic || circles.Count == 0) => [.. circles, fallback],
+            null when circles.Count > 0 => circles,
+            null => [scope.Private],
+        };
 
         // The old lesson may be retracted, so the lessons that it replaced are listed again, unless no other peer has them.
         var inherited = GetReplaced(old.Id).Where(id => state.GetReports(id) is var known && (known.Count == 0 || known.Exists(r => !r.Audience.IsPrivate)));
@@ -357,9 +361,13 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             .OrderByDescending(vote => vote.Vote!.Revision)
             .ThenBy(vote => vote.Id, StringComparer.Ordinal)
             .FirstOrDefault();
-        return latest?.Audience == target && latest.Vote!.Verdict == verdict
-            ? []
-            : [ChangeVote(id, target, vote => (vote.Verdict, vote.Revision) = (verdict, (latest?.Vote!.Revision ?? 0) + 1))];
+        return latest?.Audience == target && latest.Vote!.Verdict == verdict ? [] : [ChangeVote(id, target, SetVerdict)];
+
+        void SetVerdict(LessonVote vote)
+        {
+            vote.Verdict = verdict;
+            vote.Revision = (latest?.Vote!.Revision ?? 0) + 1;
+        }
     }
 
     private LessonEdit Confirm(BulletView lesson)
@@ -456,12 +464,25 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         return new([], [.. reports.Select(report => report.Audience).Distinct()], [.. requests]) { Retracted = reports.FindAll(r => r.Author == state.Self) };
     }
 
-    private Reply<LessonEdit> Publish(BulletView lesson, Audience audience) =>
-        audience.IsPrivate ? new Refusal(ErrorCodes.InvalidParams, "Invalid audience 'private': expected 'public' or a circle's name.")
-        : lesson.ReplacedBy is { } replacement
-            ? new Refusal(ErrorCodes.Conflict, $"The lesson was replaced by {replacement}. Nothing was shared. Publish the replacement instead.")
-        : GetOwn(lesson.Id).MaxBy(report => report.Lesson!.Tools.Count) is { } own ? Report(CopyFor(audience, own), [audience])
-        : new Refusal(ErrorCodes.OperationDenied, "This peer did not write the lesson, so it cannot publish it. Call lessons.add to write your own.");
+    private Reply<LessonEdit> Publish(BulletView lesson, Audience audience)
+    {
+        if (audience.IsPrivate)
+        {
+            return new Refusal(ErrorCodes.InvalidParams, "Invalid audience 'private': expected 'public' or a circle's name.");
+        }
+
+        if (lesson.ReplacedBy is { } replacement)
+        {
+            return new Refusal(ErrorCodes.Conflict, $"The lesson was replaced by {replacement}. Nothing was shared. Publish the replacement instead.");
+        }
+
+        if (GetOwn(lesson.Id).MaxBy(report => report.Lesson!.Tools.Count) is { } own)
+        {
+            return Report(CopyFor(audience, own), [audience]);
+        }
+
+        return new Refusal(ErrorCodes.OperationDenied, "This peer did not write the lesson, so it cannot publish it. Call lessons.add to write your own.");
+    }
 
     // A phrase may be the task in which the lesson was learned, so it reaches neither the public nor another circle.
     private LessonRecord CopyFor(Audience audience, SignedLesson report)
@@ -490,20 +511,34 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     {
         var text = PlaybookRules.Sanitize(add.Text);
         var tools = add.Tools.DistinctBy(tool => tool.Id).Select(tool => new BulletTool { Id = tool.Id, DefinitionHash = tool.DefinitionHash }).ToList();
-        return Encoding.UTF8.GetByteCount(text) is > PlaybookRules.MaxTextBytes and var size
-                ? new Refusal(ErrorCodes.TooLarge, $"The lesson has {size} bytes, and the maximum is {PlaybookRules.MaxTextBytes}. Shorten it, or split it.")
-            : !PlaybookRules.IsValidText(text) ? new Refusal(ErrorCodes.InvalidParams, "The lesson has no text. Pass one or two sentences of advice.")
-            : tools.Count > PlaybookRules.MaxTools || !tools.TrueForAll(tool => PlaybookRules.IsValidToolId(tool.Id))
-                ? new Refusal(
-                    ErrorCodes.InvalidParams,
-                    $"Invalid tools: expected at most {PlaybookRules.MaxTools} tool IDs, each a single line of 1 to {PlaybookRules.MaxToolIdBytes} bytes."
-                )
-            : Redactor.Validate("tools", string.Join(' ', tools.Select(tool => tool.Id))) is { } disclosure ? disclosure
-            : new LessonRecord(CreateLesson(text, add.Project, tools))
-            {
-                AppliesWhen = { add.AppliesWhen },
-                Before = { (add.Before ?? []).Select(TriggerRules.ToWire) },
-            };
+        if (Encoding.UTF8.GetByteCount(text) is > PlaybookRules.MaxTextBytes and var size)
+        {
+            return new Refusal(ErrorCodes.TooLarge, $"The lesson has {size} bytes, and the maximum is {PlaybookRules.MaxTextBytes}. Shorten it, or split it.");
+        }
+
+        if (!PlaybookRules.IsValidText(text))
+        {
+            return new Refusal(ErrorCodes.InvalidParams, "The lesson has no text. Pass one or two sentences of advice.");
+        }
+
+        if (tools.Count > PlaybookRules.MaxTools || !tools.TrueForAll(tool => PlaybookRules.IsValidToolId(tool.Id)))
+        {
+            return new Refusal(
+                ErrorCodes.InvalidParams,
+                $"Invalid tools: expected at most {PlaybookRules.MaxTools} tool IDs, each a single line of 1 to {PlaybookRules.MaxToolIdBytes} bytes."
+            );
+        }
+
+        if (Redactor.Validate("tools", string.Join(' ', tools.Select(tool => tool.Id))) is { } disclosure)
+        {
+            return disclosure;
+        }
+
+        return new LessonRecord(CreateLesson(text, add.Project, tools))
+        {
+            AppliesWhen = { add.AppliesWhen },
+            Before = { (add.Before ?? []).Select(TriggerRules.ToWire) },
+        };
     }
 
     private LessonRecord CreateLesson(string text, string? project, List<BulletTool> tools) =>

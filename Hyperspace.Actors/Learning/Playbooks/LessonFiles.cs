@@ -20,10 +20,15 @@ internal static partial class LessonFiles
         var tracked = names.Count == 0 ? [] : GitRepository.Find(scope.Checkout)?.ListTracked(names.SelectMany(name => new[] { name, "*/" + name })) ?? [];
         return [.. names.Select(Resolve).OfType<string>().Where(IsValid).Distinct().Take(MaxFiles)];
 
-        string? Resolve(string name) =>
-            tracked.Any(path => (path + "/").StartsWith(name + "/", StringComparison.Ordinal)) ? name
-            : tracked.Where(path => path.EndsWith("/" + name, StringComparison.Ordinal)).ToList() is [var only] ? only
-            : null;
+        string? Resolve(string name)
+        {
+            if (tracked.Any(path => (path + "/").StartsWith(name + "/", StringComparison.Ordinal)))
+            {
+                return name;
+            }
+
+            return tracked.Where(path => path.EndsWith("/" + name, StringComparison.Ordinal)).ToList() is [var only] ? only : null;
+        }
     }
 
     /// <summary>Returns whether a lesson can list a path. The path must stay inside the working tree.</summary>

@@ -108,7 +108,8 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
                 removed.Add(id);
             }
 
-            Get(id).ForEach(record => _ = IsObsolete(record) ? _obsolete.Add(record) : _obsolete.Remove(record));
+            _obsolete.ExceptWith(Get(id));
+            _obsolete.UnionWith(Get(id).Where(IsObsolete));
         }
 
         _changed = [];

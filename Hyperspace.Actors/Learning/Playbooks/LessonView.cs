@@ -27,7 +27,12 @@ internal sealed class LessonView : IDisposable
 
     public LessonView(string self, RecordStore store, RecordExchange records, IPeerDirectory directory, LessonCatalog catalog, OutcomeLog outcomes, ILogger log)
     {
-        (_state, _store, _directory, _catalog, _outcomes, _log) = (new LessonState(self, directory), store, directory, catalog, outcomes, log);
+        _state = new LessonState(self, directory);
+        _store = store;
+        _directory = directory;
+        _catalog = catalog;
+        _outcomes = outcomes;
+        _log = log;
         _feed = records.Subscribe([EnvelopeTypes.Lesson, EnvelopeTypes.LessonVote, .. CirclePolicy.ControlTypes], ApplyAsync);
     }
 

@@ -30,7 +30,8 @@ internal sealed class PlaybookCuratorActor : HandlerActor
 
     public PlaybookCuratorActor(string taskType, LearningServices services)
     {
-        (_taskType, _services) = (taskType, services);
+        _taskType = taskType;
+        _services = services;
         ReceiveInTurn<ILessonCommand>(EditAsync);
         ReceiveInTurn<TrajectoryCommands.GetPlaybook>(async (get, sender) => sender.Tell(await GetPlaybookAsync(get.Scope).ConfigureAwait(false)));
         ReceiveInTurn<PlaybookMessages.WithdrawObsolete>((_, _) => WithdrawObsoleteAsync());

@@ -58,9 +58,17 @@ internal sealed record SignedLesson(string Id, string LessonId, string TaskType,
         }
 
         var record = Create(envelope.Slot, lesson.TaskType, lesson.CreatedMs);
-        return lesson.Text.Length == 0 && PlaybookRules.IsBulletId(envelope.Slot) ? record
-            : PlaybookRules.IsValid(lesson) && envelope.Slot == PlaybookRules.GetBulletId(lesson) ? record with { Lesson = lesson }
-            : null;
+        if (lesson.Text.Length == 0 && PlaybookRules.IsBulletId(envelope.Slot))
+        {
+            return record;
+        }
+
+        if (PlaybookRules.IsValid(lesson) && envelope.Slot == PlaybookRules.GetBulletId(lesson))
+        {
+            return record with { Lesson = lesson };
+        }
+
+        return null;
 
         SignedLesson Create(string id, string taskType, ulong createdMs) =>
             new(envelope.Id, id, taskType, AuthorIdCache.GetString(envelope.Author), envelope.Audience, createdMs > 0 ? createdMs : envelope.Time.WallMs);

@@ -24,7 +24,8 @@ internal sealed class BulletRanker(VectorStore? vectors = null)
             return bullets;
         }
 
-        var (query, cosines) = (new SearchQuery(input), vectors?.Compare(VectorKind.Lesson, input));
+        var query = new SearchQuery(input);
+        var cosines = vectors?.Compare(VectorKind.Lesson, input);
         var relevant = bullets
             .Zip(query.Match(bullets.Select(GetTerms)), (bullet, match) => (Bullet: bullet, Match: match.With(cosines, bullet.Id)))
             .Where(scored => RecallGate.GetSignificance(RecallMode.Recall, query, scored.Match, 0, bullets.Count) >= MinSignificance)

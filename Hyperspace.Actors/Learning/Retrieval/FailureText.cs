@@ -41,7 +41,8 @@ public static partial class FailureText
     /// <summary>Returns, for each lesson, how much of its best quote occurs in an output, from 0 to 1.</summary>
     internal static List<double> MatchQuotes(string output, List<string> lessons, Func<uint, double> getTermWeight)
     {
-        var (words, weights) = (GetWords(output).ToHashSet(), new Dictionary<string, double>());
+        var words = GetWords(output).ToHashSet();
+        var weights = new Dictionary<string, double>();
         var codes = GetCodes(output).ToHashSet();
         var named = lessons.SelectMany(lesson => GetCodes(lesson).Where(codes.Contains), (lesson, code) => (lesson, code)).ToLookup(x => x.code, x => x.lesson);
         var identified = named.Where(code => code.Count() <= MaxLessonsPerCode).SelectMany(code => code).ToHashSet();

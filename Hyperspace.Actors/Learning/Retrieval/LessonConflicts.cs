@@ -125,7 +125,8 @@ public sealed partial class LessonConflicts
     /// <summary>Returns whether two texts share most words without being duplicates, or one forbids a flag or command that the other advises.</summary>
     private static bool AreClose(string one, string other)
     {
-        var (a, b) = (new Wording(one), new Wording(other));
+        var a = new Wording(one);
+        var b = new Wording(other);
         return GetLiterals(one).Join(GetLiterals(other), uses => uses.Key, uses => uses.Key, (x, y) => x.Contains(true) != y.Contains(true)).Contains(true)
             || (a.Overlap(b) >= MinSharedTerms && !a.IsDuplicateOf(b));
     }

@@ -37,7 +37,9 @@ public sealed class RecallSearch
     /// <summary>Creates a search that stays up to date with the catalog.</summary>
     internal RecallSearch(LessonCatalog catalog, IPeerDirectory directory, TimeProvider time, VectorStore? vectors = null)
     {
-        (_directory, _time, _vectors) = (directory, time, vectors);
+        _directory = directory;
+        _time = time;
+        _vectors = vectors;
         catalog.Observe(OnChange);
     }
 
@@ -51,7 +53,8 @@ public sealed class RecallSearch
         Func<string, Task<IReadOnlyList<MemoryNote>>>? findNotes = null
     )
     {
-        var (isHook, isLong) = (options.Mode != RecallMode.Recall, text.Length > FailureText.MaxWholeLength);
+        var isHook = options.Mode != RecallMode.Recall;
+        var isLong = text.Length > FailureText.MaxWholeLength;
         var isFailure = options.Mode == RecallMode.Failure || (!isHook && FailureText.HasErrorWord(text));
         var summary = isFailure && (isHook || (isLong && text.AsSpan().Count('\n') >= MinLogLines)) ? FailureText.Summarize(options.Command, text) : text;
 
@@ -70,7 +73,9 @@ public sealed class RecallSearch
                 .Select(hit => hit with { Entry = hit.Entry!.In(options.Scope, _directory) })
                 .Where(hit => hit.Entry is not null)
                 .Concat(PreferNewer([.. ScoreNotes(request, notes)], request.Query));
-            var (lessonCount, runCount, noteCount) = (0, 0, 0);
+            var lessonCount = 0;
+            var runCount = 0;
+            var noteCount = 0;
             var ranked = RecallRanking.Rank(hits, options, _time.GetUtcNow());
             return ranked.FindAll(hit =>
                 hit.Entry switch
@@ -150,7 +155,8 @@ public sealed class RecallSearch
     /// <summary>Scores the notes. A replaced note is omitted, and its replacement gets the better of the two matches.</summary>
     private IEnumerable<RecallHit> ScoreNotes(Request request, IReadOnlyList<MemoryNote> notes)
     {
-        var (cosines, inherited) = (notes.Count > 0 ? _vectors?.Compare(VectorKind.Note, request.Summary) : null, new Dictionary<string, TextMatch>());
+        var cosines = notes.Count > 0 ? _vectors?.Compare(VectorKind.Note, request.Summary) : null;
+        var inherited = new Dictionary<string, TextMatch>();
         foreach (var (note, (passage, words)) in notes.Zip(Passages.FindBest(request.Query, notes.Select(note => note.Content))).Reverse())
         {
             var match = GetBetter(words.With(cosines, note.Id), note.Id);

@@ -64,15 +64,29 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
     /// <param name="requested">The requested audience, or null for the default.</param>
     /// <param name="scope">The caller's scope.</param>
     /// <param name="source">The audience of the run, or null if the request refers to no stored run.</param>
-    public Reply<Audience> GetLessonAudience(Audience? requested, ProjectScope scope, Audience? source) =>
-        source is null or { IsPublic: true } ? requested ?? GetDefaultAudience(scope)
-        : requested != source && !scope.Includes(source) ? ProjectScope.Outside(ErrorCodes.NotFound, "The run")
-        : requested is null || requested == source || requested.IsPrivate ? requested ?? source
-        : new Refusal(
+    public Reply<Audience> GetLessonAudience(Audience? requested, ProjectScope scope, Audience? source)
+    {
+        if (source is null or { IsPublic: true })
+        {
+            return requested ?? GetDefaultAudience(scope);
+        }
+
+        if (requested != source && !scope.Includes(source))
+        {
+            return ProjectScope.Outside(ErrorCodes.NotFound, "The run");
+        }
+
+        if (requested is null || requested == source || requested.IsPrivate)
+        {
+            return requested ?? source;
+        }
+
+        return new Refusal(
             ErrorCodes.InvalidParams,
             $"The run's audience is '{Directory.GetAudienceName(source)}', so its lessons cannot go to '{Directory.GetAudienceName(requested)}'. "
                 + "Nothing was shared. Omit the audience, or submit the lessons without a reference to the run."
         );
+    }
 
     /// <summary>Returns whether a record comes from this peer, from one of its circles or from a trusted peer.</summary>
     public bool IsTrusted(SignedEnvelope record) => Directory.IsTrusted(AuthorIdCache.GetString(record.Author), record.Audience);

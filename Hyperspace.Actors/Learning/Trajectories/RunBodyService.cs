@@ -50,7 +50,8 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, Tra
             );
         }
 
-        var (signed, own) = (run.Parse(), get.Full ? store.FindOwnBody(run.Id) : null);
+        var signed = run.Parse();
+        var own = get.Full ? store.FindOwnBody(run.Id) : null;
         if (run.BodyHash is null || !get.Full || (own is null && !run.Audience.IsPublic))
         {
             return new TrajectoryFound(TrajectoryMapper.ToView(run), Full: run.BodyHash is null);
@@ -131,15 +132,23 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, Tra
             && full.Repairs == signed.Repairs
             && full.Steps.Count >= signed.Steps.Count
             && full.BodyHash.IsEmpty;
-        return TrajectoryRules.Validate(full) is { } refusal ? (null, refusal)
-            : matchesRecord ? (full, null)
-            : (
-                null,
-                new Refusal(
-                    ErrorCodes.BadEnvelope,
-                    "The full version of the run does not match the truncated version that its author signed. Use the truncated version instead."
-                )
-            );
+        if (TrajectoryRules.Validate(full) is { } refusal)
+        {
+            return (null, refusal);
+        }
+
+        if (matchesRecord)
+        {
+            return (full, null);
+        }
+
+        return (
+            null,
+            new Refusal(
+                ErrorCodes.BadEnvelope,
+                "The full version of the run does not match the truncated version that its author signed. Use the truncated version instead."
+            )
+        );
     }
 
     private async Task<(Trajectory? Whole, Refusal? Refusal)> FetchAsync(PeerId author, Trajectory record, CancellationToken cancellationToken)

@@ -139,11 +139,14 @@ internal sealed class StoredTrajectory
 
     /// <summary>The pool that the run belongs to.</summary>
     public RunPool Pool =>
-        Retracts is not null ? RunPool.Retractions
-        : IsOutline ? RunPool.Outlines
-        : IsRepair ? RunPool.Repairs
-        : IsFailure ? RunPool.Failures
-        : RunPool.Runs;
+        this switch
+        {
+            { Retracts: not null } => RunPool.Retractions,
+            { IsOutline: true } => RunPool.Outlines,
+            { IsRepair: true } => RunPool.Repairs,
+            { IsFailure: true } => RunPool.Failures,
+            _ => RunPool.Runs,
+        };
 
     /// <summary>
     /// Whether the run is a corrected version of a failed run (SiriuS, arXiv:2502.04780). Such a run does not count as a separate success or failure at the
@@ -202,11 +205,14 @@ internal sealed class StoredTrajectory
         {
             // The output of a delegated task is its worker's result.
             run.Output = step.Output.Length > 0 && run.Output.Contains(step.Output, StringComparison.Ordinal) ? "" : run.Output;
-            (step.Output, step.Error) = ("", ErrorText.GetKnownCode(step.Error));
+            step.Output = "";
+            step.Error = ErrorText.GetKnownCode(step.Error);
         }
 
         var copy = (StoredTrajectory)MemberwiseClone();
-        (copy._payload, copy._excludedProviders, copy._filtered) = (run.ToByteArray(), excluded, null);
+        copy._payload = run.ToByteArray();
+        copy._excludedProviders = excluded;
+        copy._filtered = null;
         return _filtered = copy;
     }
 

@@ -40,7 +40,8 @@ internal sealed partial class TrajectoryActor
             }
 
             _trustVersion = _services.Access.Directory.Version;
-            var (wasFull, removals) = (_state.IsFull, _removals);
+            var wasFull = _state.IsFull;
+            var removals = _removals;
             Rerank(_state.BestFirst);
             if (wasFull || _state.IsFull)
             {

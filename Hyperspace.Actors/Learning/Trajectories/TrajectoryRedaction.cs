@@ -38,7 +38,8 @@ internal static class TrajectoryRedaction
     private static void RedactPrivateStep(TrajectoryStep step)
     {
         step.Name = step.Name[(step.Name.LastIndexOf('/') + 1)..];
-        (step.Input, step.Output) = ("", "");
+        step.Input = "";
+        step.Output = "";
         step.Error = ErrorText.GetCode(step.Error);
     }
 }

@@ -155,10 +155,15 @@ internal sealed class TrajectoryState
         return evicted;
     }
 
-    private AuthorTrust GetTrust(string author) =>
-        author == _self ? AuthorTrust.Local
-        : _isTrusted(author) ? AuthorTrust.Trusted
-        : AuthorTrust.Stranger;
+    private AuthorTrust GetTrust(string author)
+    {
+        if (author == _self)
+        {
+            return AuthorTrust.Local;
+        }
+
+        return _isTrusted(author) ? AuthorTrust.Trusted : AuthorTrust.Stranger;
+    }
 
     private int GetCapacity(Pool pool) =>
         pool.Kind switch

@@ -57,7 +57,11 @@ internal sealed class TrajectoryStore : IDisposable
 
     public TrajectoryStore(string dataDirectory, string self, RecordExchange records, ExperienceLimits limits, IPeerDirectory directory)
     {
-        (_self, _records, _limits, _directory, _retention) = (self, records, limits, directory, new RunRetention(limits, IsTrusted));
+        _self = self;
+        _records = records;
+        _limits = limits;
+        _directory = directory;
+        _retention = new RunRetention(limits, IsTrusted);
         _dataDirectory = dataDirectory;
         _database = new(Path.Combine(dataDirectory, ExperienceFile.FileName), ExperienceFile.Schema) { MaxIdleLogBytes = RunRetention.GetMaxLogBytes(limits) };
         _feed = records.Subscribe([EnvelopeTypes.Trajectory, EnvelopeTypes.PendingRun], ApplyAsync, GetKnownAsync);

@@ -74,7 +74,11 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
         if (refusal is not null)
         {
             // After a timeout, the session may still reserve the amount.
-            _ = refusal.Code == ErrorCodes.PaymentPending ? ReleaseAsync(refusal) : null;
+            if (refusal.Code == ErrorCodes.PaymentPending)
+            {
+                _ = ReleaseAsync(refusal);
+            }
+
             Unlist();
         }
 

@@ -169,9 +169,14 @@ internal sealed class StoreMirror : IDisposable
     public void SetPosition(StorePosition? position, long sent = long.MaxValue)
     {
         _file.Execute("DELETE FROM outbox WHERE number <= $0", sent);
-        _ = position is { } at
-            ? _file.Execute("INSERT OR REPLACE INTO replica VALUES (1, $0, $1, $2)", at.Writer.ToString(), at.Change, _columns)
-            : _file.Execute("DELETE FROM replica");
+        if (position is { } at)
+        {
+            _file.Execute("INSERT OR REPLACE INTO replica VALUES (1, $0, $1, $2)", at.Writer.ToString(), at.Change, _columns);
+        }
+        else
+        {
+            _file.Execute("DELETE FROM replica");
+        }
     }
 
     /// <summary>

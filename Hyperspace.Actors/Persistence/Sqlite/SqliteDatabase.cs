@@ -138,7 +138,11 @@ internal sealed class SqliteDatabase(string path, string schema, TimeProvider? t
         }
 
         // The writer creates the tables and loads their rows from PostgreSQL.
-        _ = _wasOpened ? null : Writer;
+        if (!_wasOpened)
+        {
+            _ = Writer;
+        }
+
         var reader = _readers.TryTake(out var free) ? free : Open();
         try
         {

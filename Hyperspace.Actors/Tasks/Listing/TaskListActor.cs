@@ -74,7 +74,17 @@ internal sealed class TaskListActor : JournaledActor
         );
         Command<TaskListMessages.Remove>(remove => Remove(remove.Id));
         Command<TaskListMessages.ReportEnded>(ended => _settling[ended.Id] = ended);
-        Command<TaskListMessages.ReportQuestions>(report => _ = report.HasQuestions ? _asking.Add(report.Id) : _asking.Remove(report.Id));
+        Command<TaskListMessages.ReportQuestions>(report =>
+        {
+            if (report.HasQuestions)
+            {
+                _asking.Add(report.Id);
+            }
+            else
+            {
+                _asking.Remove(report.Id);
+            }
+        });
         Command<TaskListMessages.CancelAll>(CancelAll);
         Command<TaskListMessages.ResumeAll>(_ => ResumeAll());
         Command<TaskCommands.List>(list => Sender.Tell(new TaskList([.. _state.GetPage(list).Select(WithReportedStatus)])));

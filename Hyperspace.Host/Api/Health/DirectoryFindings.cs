@@ -97,7 +97,11 @@ internal static class DirectoryFindings
 
         try
         {
-            _ = present.Count == 0 ? null : IdentityStore.LoadOrCreate(directory, RealTime.Clock);
+            if (present.Count > 0)
+            {
+                IdentityStore.LoadOrCreate(directory, RealTime.Clock);
+            }
+
             return null;
         }
         catch (Exception e) when (e is IdentityStoreException or InvalidDataException or IOException or UnauthorizedAccessException)

@@ -53,7 +53,8 @@ internal sealed class PeerDiagnosis(
         var circles = CheckCirclesAsync(cancellationToken);
         var chains = ChainFindings.CheckAsync(options with { Chains = chainSettings.All }, identity.Wallet.Address, cancellationToken);
         var channels = CheckChannelsAsync(cancellationToken);
-        var (clocks, state) = (network.GetClockSkews(), monitor.GetSnapshot());
+        var clocks = network.GetClockSkews();
+        var state = monitor.GetSnapshot();
         var failing = (await faults).Where(found => !SeparatelyChecked.Contains(found.Fault.Source)).ToList();
         var isStoreFailing = failing.Exists(found => found.Fault.IsStore);
         string[] alwaysChecked = ["parts", "disk", "permission", "mcp", "keys", Program];

@@ -32,7 +32,9 @@ internal sealed class ApiMethod
 
     private ApiMethod(Type request, Type result, Func<object, INotificationSink?, CancellationToken, Task<Response>> handler)
     {
-        (_request, Result, _handler) = (request, result, handler);
+        _request = request;
+        Result = result;
+        _handler = handler;
         Declaration = request.GetCustomAttribute<MethodAttribute>() ?? throw new ArgumentException($"{request.Name} has no [Method] attribute.");
     }
 

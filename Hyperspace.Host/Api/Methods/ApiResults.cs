@@ -48,10 +48,7 @@ internal static class ApiResults
     }
 
     /// <summary>Converts a free-form JSON parameter to text. A string is returned unchanged, and any other value as its JSON text.</summary>
-    public static string? ToText(this JsonElement? value) =>
-        value is not { } json ? null
-        : json.ValueKind == JsonValueKind.String ? json.GetString()
-        : json.GetRawText();
+    public static string? ToText(this JsonElement? value) => value is { ValueKind: JsonValueKind.String } text ? text.GetString() : value?.GetRawText();
 
     public static double ToMilliseconds(TimeSpan duration) => Math.Round(duration.TotalMilliseconds, 3);
 

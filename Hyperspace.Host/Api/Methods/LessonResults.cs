@@ -108,7 +108,13 @@ internal sealed class LessonResults(
     public static LessonTrigger FromApi(Dto.LessonTrigger trigger) => new(trigger.Command, trigger.Edit, trigger.Tool, trigger.Contains, trigger.Unless);
 
     /// <summary>Converts <see cref="BulletView.IsWaiting"/> to its API value.</summary>
-    public static string? ToDelivery(bool? isWaiting) => isWaiting is { } waits ? (waits ? "waiting" : "delivered") : null;
+    public static string? ToDelivery(bool? isWaiting) =>
+        isWaiting switch
+        {
+            true => "waiting",
+            false => "delivered",
+            null => null,
+        };
 
     private static string ToApi(LessonStatus status) => status.ToString().ToLowerInvariant();
 

@@ -147,9 +147,12 @@ internal static class MemoryMethods
             stored.PublicReplicaCount,
             stored.DuplicateAudience is { } existing ? directory.GetAudienceName(existing) : name,
             stored.Refusal,
-            stored.DuplicateAudience is not null ? DuplicateNotice
-                : audience.CircleId is not null && stored.ReplicaCount == 1 ? WaitingNotice
-                : notice,
+            stored switch
+            {
+                { DuplicateAudience: not null } => DuplicateNotice,
+                { ReplicaCount: 1 } when audience.CircleId is not null => WaitingNotice,
+                _ => notice,
+            },
             Redacted: stored.Redacted
         );
     }

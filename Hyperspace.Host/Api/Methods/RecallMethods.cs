@@ -50,7 +50,8 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
         };
         var hits = await selector.RecallAsync(request.Query, options, kinds.Contains(NoteKind) ? FindNotesAsync : null, cancellationToken);
 
-        var (items, remaining) = (new List<Dto.RecalledItem>(), request.TokenBudget);
+        var items = new List<Dto.RecalledItem>();
+        var remaining = request.TokenBudget;
         foreach (var hit in hits.TakeWhile(_ => remaining > HeaderTokens))
         {
             var run = hit.Entry is RunEntry entry ? await ReadRunAsync(entry, cancellationToken) : null;

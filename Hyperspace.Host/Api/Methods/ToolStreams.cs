@@ -34,7 +34,8 @@ internal static class ToolStreams
         {
             Scope = actors.Scope,
         };
-        var (text, total) = (new StringBuilder(), 0L);
+        var text = new StringBuilder();
+        var total = 0L;
         var ended = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
         var tools = await actors.GetAsync<ActorKeys.Tools>(cancellationToken);
         Func<StreamedTokens, bool> onTokens = OnTokens;
@@ -105,12 +106,14 @@ internal static class ToolStreams
             Traceparent = TraceContext.Current,
 
             // A default token count would only guess at the unit of the price.
-            MaxPrice =
-                request.MaxPrice is not { } maxPrice ? null
-                : request.PerTokens is { } tokens ? new ToolPrice(maxPrice.ToAmount(currency), tokens)
-                : throw JsonRpcException.BadParams(
+            MaxPrice = request.MaxPrice switch
+            {
+                null => null,
+                { } maxPrice when request.PerTokens is { } tokens => new ToolPrice(maxPrice.ToAmount(currency), tokens),
+                _ => throw JsonRpcException.BadParams(
                     "'perTokens' is required with 'maxPrice'. Pass the number of tokens that the price applies to, as returned by tool.discover."
                 ),
+            },
         };
     }
 }

@@ -83,7 +83,15 @@ internal static class ConfigCommand
             {
                 var wanted = cli.Get(name) is { } one ? [PeerSettings.Get(one)] : PeerSettings.All;
                 var values = await ReadAsync(cli.Data, wanted, cli.Token);
-                _ = wanted is [var only] ? only.Apply(new PeerOptions { DataDirectory = cli.Data }, values[0]) : new Settings(cli.Data).Read().Options;
+                if (wanted is [var only])
+                {
+                    only.Apply(new PeerOptions { DataDirectory = cli.Data }, values[0]);
+                }
+                else
+                {
+                    new Settings(cli.Data).Read();
+                }
+
                 var rows = wanted.Zip(values, Describe).ToList();
                 var table = new Table<Row>().Label("SETTING", row => row.Name).Label("VALUE", row => row.Value).Label("SOURCE", row => row.Source);
                 await (rows is [var single] ? cli.PrintAsync(single, row => Print.Verbatim(Print.EscapeLine(row.Value))) : cli.PrintAsync(rows, table.Print));

@@ -99,10 +99,13 @@ internal static class ImportCommand
 
             await cli.ReportAsync(
                 ImportPreview.ToJson(previews, found, instructions, isConfirmed),
-                isConfirmed
-                        ? $"Recorded {previews.Count} runs. Added {added} lessons from instruction files and removed {removed}. See 'hyperspace lessons list'."
-                    : found.Files + instructions.Count > 0 ? "Nothing was recorded."
-                    : $"No instruction files or transcripts found in {path ?? string.Join(", ", folders)}. Pass a file or folder.",
+                isConfirmed switch
+                {
+                    true =>
+                        $"Recorded {previews.Count} runs. Added {added} lessons from instruction files and removed {removed}. See 'hyperspace lessons list'.",
+                    false when found.Files + instructions.Count > 0 => "Nothing was recorded.",
+                    false => $"No instruction files or transcripts found in {path ?? string.Join(", ", folders)}. Pass a file or folder.",
+                },
                 isConfirmed && target == "private"
                     ? "The additions are private. To send them to your team, run 'hyperspace lessons import' with --share."
                     : null

@@ -52,7 +52,9 @@ internal static partial class LessonSkill
     /// <summary>Returns the files of a skill with ranked lessons, starting with <c>SKILL.md</c>.</summary>
     public static List<(string Path, string Text)> Render(string name, IReadOnlyList<Lesson> lessons)
     {
-        var (inline, overflow, tokens) = (new StringBuilder(), new List<string>(), 0);
+        var inline = new StringBuilder();
+        var overflow = new List<string>();
+        var tokens = 0;
         foreach (var lesson in lessons)
         {
             var line =

@@ -29,7 +29,8 @@ internal static class LessonsExportCommand
     private static async Task ExportAsync(CommandContext cli, LessonsList filter, DirectoryInfo? target, int limit)
     {
         target ??= new DirectoryInfo(Path.Combine(".agents", "skills", LessonSkill.GetDefaultName(filter.Project, filter.TaskType)));
-        var (name, active) = (LessonSkill.GetName(target), new List<Lesson>());
+        var name = LessonSkill.GetName(target);
+        var active = new List<Lesson>();
         while (await cli.CallAsync(filter with { ForExport = true, Limit = PageSize, Offset = active.Count }) is { Lessons.Count: > 0 } page)
         {
             active.AddRange(page.Lessons);
@@ -43,7 +44,8 @@ internal static class LessonsExportCommand
                 : throw new CommandException("No active lessons match. Nothing was exported. To see the lessons, run 'hyperspace lessons list'.");
         var files = await InstallAsync(cli.Api, target, LessonSkill.Render(name, lessons), cli.Token);
         var omitted = selected.Count - lessons.Count;
-        var (own, shared) = (lessons.Count(lesson => lesson.Audience == "private"), lessons.Count(lesson => lesson.Audience is not ("private" or "public")));
+        var own = lessons.Count(lesson => lesson.Audience == "private");
+        var shared = lessons.Count(lesson => lesson.Audience is not ("private" or "public"));
         await cli.ReportAsync(
             new Exported(name, target.FullName, files, lessons.Count, omitted, own, shared),
             $"Exported {Count(lessons.Count, "lesson")} to {Path.Combine(target.FullName, "SKILL.md")}.",
@@ -57,7 +59,8 @@ internal static class LessonsExportCommand
 
     private static async Task<List<string>> InstallAsync(ApiClient client, DirectoryInfo target, List<(string Path, string Text)> files, CancellationToken ct)
     {
-        var (source, paths) = (Directory.CreateTempSubdirectory("hyperspace-"), files.ConvertAll(file => file.Path));
+        var source = Directory.CreateTempSubdirectory("hyperspace-");
+        var paths = files.ConvertAll(file => file.Path);
         try
         {
             source.CreateSubdirectory(LessonSkill.ReferencesFolder);

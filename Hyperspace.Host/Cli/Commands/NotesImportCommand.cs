@@ -96,7 +96,15 @@ internal static class NotesImportCommand
             }
 
             // With an explicit audience, the only notice is that the note already exists.
-            _ = stored.Notice is null ? imported++ : existing++;
+            if (stored.Notice is null)
+            {
+                imported++;
+            }
+            else
+            {
+                existing++;
+            }
+
             if (note.Audience != "private" && stored.Audience == "private")
             {
                 madePrivate.Add(stored.Id);

@@ -26,7 +26,8 @@ internal static class ChildProgram
     /// <exception cref="System.ComponentModel.Win32Exception">The program cannot be started.</exception>
     public static async Task<ProgramResult> RunAsync(ProcessStartInfo start, string input, CancellationToken cancellationToken)
     {
-        (start.RedirectStandardInput, start.RedirectStandardOutput) = (true, true);
+        start.RedirectStandardInput = true;
+        start.RedirectStandardOutput = true;
         using var process = Programs.Start(start);
         using var killOnCancel = cancellationToken.UnsafeRegister(_ => process.Kill(entireProcessTree: true), null);
         using var stdout = process.StandardOutput;
@@ -52,7 +53,8 @@ internal static class ChildProgram
     private static async Task<byte[]?> ReadOutputAsync(System.Diagnostics.Process process)
     {
         using var bytes = new MemoryStream();
-        var (buffer, deadline) = (new byte[64 * 1024], WaitForGracePeriodAsync());
+        var buffer = new byte[64 * 1024];
+        var deadline = WaitForGracePeriodAsync();
         while (true)
         {
             // WhenAny prefers its first task, so output that is already in the pipe is read even after the deadline.

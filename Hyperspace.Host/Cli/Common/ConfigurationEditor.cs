@@ -148,10 +148,13 @@ internal abstract class ConfigurationEditor
     /// <summary>Removes a child and one comma from a container in brackets.</summary>
     protected virtual void Delete(ConfigurationNode parent, ConfigurationNode node)
     {
-        var (start, end, kept) = (Source.AsSpan(0, node.Start).TrimEnd(" \t").Length, node.End, "");
+        var start = Source.AsSpan(0, node.Start).TrimEnd(" \t").Length;
+        var end = node.End;
+        var kept = "";
         if (FindComma(node) is { } comma)
         {
-            (end, kept) = (comma + 1, Source[node.End..comma].TrimEnd(' '));
+            end = comma + 1;
+            kept = Source[node.End..comma].TrimEnd(' ');
         }
 
         if (GetIndent(node.Start) is not null)
@@ -163,7 +166,8 @@ internal abstract class ConfigurationEditor
 
         if (FindComma(node) is null && parent.Children is [.., var previous, _] && FindComma(previous) is { } separator)
         {
-            (start, kept) = (separator, Source[(separator + 1)..start]);
+            kept = Source[(separator + 1)..start];
+            start = separator;
         }
 
         Splice(start..end, kept);
@@ -191,10 +195,20 @@ internal abstract class ConfigurationEditor
 
     private int? FindComma(ConfigurationNode node) => SkipTrivia(node.End) is var next && Source[next] == ',' ? next : null;
 
-    private JsonNode? Read(ConfigurationNode node) =>
-        node.HasItems ? new JsonArray([.. node.Children.Select(Read)])
-        : node.HasProperties ? new JsonObject(node.Children.GroupBy(c => c.Name!).Select(same => KeyValuePair.Create(same.Key, Read(same.Last()))))
-        : ReadScalar(node);
+    private JsonNode? Read(ConfigurationNode node)
+    {
+        if (node.HasItems)
+        {
+            return new JsonArray([.. node.Children.Select(Read)]);
+        }
+
+        if (node.HasProperties)
+        {
+            return new JsonObject(node.Children.GroupBy(c => c.Name!).Select(same => KeyValuePair.Create(same.Key, Read(same.Last()))));
+        }
+
+        return ReadScalar(node);
+    }
 
     /// <summary>Updates an array item by item, which preserves the comments between the items.</summary>
     private void SetItems(string[] path, JsonArray items)

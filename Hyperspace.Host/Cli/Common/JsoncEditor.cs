@@ -100,7 +100,8 @@ internal sealed class JsoncEditor(string file, string text) : ConfigurationEdito
         }
 
         var outer = string.Concat(Source[GetLineStart(parent.Start)..parent.Start].TakeWhile(char.IsWhiteSpace));
-        var (inner, close) = (outer + IndentUnit, parent.End - 1);
+        var inner = outer + IndentUnit;
+        var close = parent.End - 1;
         Splice(Source.AsSpan(0, close).TrimEnd().Length..close, $"{NewLine}{inner}{Format(name, value, inner)}{NewLine}{outer}");
     }
 
@@ -111,7 +112,8 @@ internal sealed class JsoncEditor(string file, string text) : ConfigurationEdito
         var document = new ConfigurationNode(null, ConfigurationNodeKind.Array);
         var open = new Stack<ConfigurationNode>([document]);
         (string Name, int Start)? property = null;
-        var (bytes, start) = (0, 0);
+        var bytes = 0;
+        var start = 0;
         while (reader.Read())
         {
             start += Encoding.UTF8.GetCharCount(utf8.AsSpan(bytes..(int)reader.TokenStartIndex));

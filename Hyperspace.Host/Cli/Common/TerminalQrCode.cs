@@ -20,8 +20,17 @@ internal static class TerminalQrCode
             lines.Append(useColors ? WhiteOnBlack : "");
             for (var x = 0; x < dark.Count; x++)
             {
-                var (top, bottom) = (dark[y][x], y + 1 < dark.Count && dark[y + 1][x]);
-                lines.Append(top ? (bottom ? ' ' : '▄') : (bottom ? '▀' : '█'));
+                var top = dark[y][x];
+                var bottom = y + 1 < dark.Count && dark[y + 1][x];
+                lines.Append(
+                    (top, bottom) switch
+                    {
+                        (true, true) => ' ',
+                        (true, false) => '▄',
+                        (false, true) => '▀',
+                        (false, false) => '█',
+                    }
+                );
             }
 
             lines.AppendLine(useColors ? Reset : "");

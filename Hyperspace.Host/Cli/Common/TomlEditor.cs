@@ -36,7 +36,8 @@ internal sealed class TomlEditor(string file, string text) : ConfigurationEditor
             }
 
             // The blank line that precedes a header belongs to the section.
-            var (start, end) = (GetLineStart(section.OpenBracket!.Span.Offset), GetLineEnd(section.OpenBracket.Span.Offset));
+            var start = GetLineStart(section.OpenBracket!.Span.Offset);
+            var end = GetLineEnd(section.OpenBracket.Span.Offset);
             table.Lines = (start > 0 && GetIndent(start - 1) is not null ? GetLineStart(start - 1) : start)..end;
             table.NextKey = (end, "");
             AddLines(table, section.Items);
@@ -85,7 +86,8 @@ internal sealed class TomlEditor(string file, string text) : ConfigurationEditor
             string[] path = [.. parentPath, name];
             while (table.Count == 1 && table.First() is { Value: JsonObject inner } only)
             {
-                (path, table) = ([.. path, only.Key], inner);
+                path = [.. path, only.Key];
+                table = inner;
             }
 
             AppendSection($"[{FormatKey(path)}]", table);
@@ -162,8 +164,15 @@ internal sealed class TomlEditor(string file, string text) : ConfigurationEditor
         string.Join('.', names.Select(name => name.Length > 0 && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-') ? name : Quote(name)));
 
     // JSON's escapes cannot be reused, because TOML rejects escaped surrogate pairs.
-    private static string Quote(string value) =>
-        $"\"{string.Concat(value.Select(c => c is '"' or '\\' ? $"\\{c}" : char.IsControl(c) ? $"\\u{(int)c:X4}" : c.ToString()))}\"";
+    private static string Quote(string value) => $"\"{string.Concat(value.Select(Escape))}\"";
+
+    private static string Escape(char c) =>
+        c switch
+        {
+            '"' or '\\' => $"\\{c}",
+            _ when char.IsControl(c) => $"\\u{(int)c:X4}",
+            _ => c.ToString(),
+        };
 
     private void AddLines(ConfigurationNode section, IEnumerable<KeyValueSyntax> pairs)
     {
@@ -171,7 +180,8 @@ internal sealed class TomlEditor(string file, string text) : ConfigurationEditor
         {
             var names = GetNames(pair.Key!);
             var node = ToNode(names[^1], pair.Key!, pair.Value!);
-            var (table, end) = (section, GetLineEnd(node.End));
+            var table = section;
+            var end = GetLineEnd(node.End);
             node.Lines = GetLineStart(node.Start)..end;
             table.NextKey = (end, "");
             for (var depth = 1; depth < names.Length; depth++)

@@ -48,9 +48,17 @@ internal static class WalletPassword
     public static async Task<string> GetNewAsync(string? file, CancellationToken cancellationToken)
     {
         var password = await GetAsync(file, "New password: ", cancellationToken);
-        return password.Length < MinLength ? throw CommandException.Usage($"The password must have at least {MinLength} characters. Nothing was changed.")
-            : Inherited is not null || file is not null || password == await PromptAsync("Repeat the password: ", cancellationToken) ? password
-            : throw new CommandException("The passwords do not match. Nothing was changed.");
+        if (password.Length < MinLength)
+        {
+            throw CommandException.Usage($"The password must have at least {MinLength} characters. Nothing was changed.");
+        }
+
+        if (Inherited is not null || file is not null || password == await PromptAsync("Repeat the password: ", cancellationToken))
+        {
+            return password;
+        }
+
+        throw new CommandException("The passwords do not match. Nothing was changed.");
     }
 
     private static bool HasTerminal => !Terminal.IsInputRedirected && !Terminal.IsErrorRedirected;

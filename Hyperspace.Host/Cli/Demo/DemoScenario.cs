@@ -53,7 +53,8 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         await DeriveLessonAsync(a, c);
 
         await OfferAsync(b);
-        var (agentA, agentC) = (await DiscoverAsync(a), await DiscoverAsync(c));
+        var agentA = await DiscoverAsync(a);
+        var agentC = await DiscoverAsync(c);
         Report("discover", "A and C find B's tool by searching for 'search documents'");
         var before = await agentC.SolveAsync(Questions[2..5], maxAttempts: 1);
         Report("fail alone", $"C tries {before.Count} questions with one paid call each: {before.Count(run => run.Solved)} answered", GetSuccess(before) < 1);
@@ -63,7 +64,9 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         var after = await agentC.SolveAsync(Questions[2..], maxAttempts: 1);
         Report("learned", $"C imitates A on its questions and 2 new ones: {after.Count(run => run.Solved)} of {after.Count} answered", GetSuccess(after) == 1);
 
-        var (byA, byC, sold) = (await GetBalanceAsync(a), await GetBalanceAsync(c), await GetBalanceAsync(b));
+        var byA = await GetBalanceAsync(a);
+        var byC = await GetBalanceAsync(c);
+        var sold = await GetBalanceAsync(b);
         var isBalanced = sold > 0 && sold == byA + byC && byA == runs.Sum(run => run.Spent) && byC == before.Concat(after).Sum(run => run.Spent);
         Report("ledger", $"balances match: A owes {byA}, C owes {byC}, B is owed {sold} USDC", isBalanced);
         var lessons = (await CallAsync(c, new LessonsList(Author: a.Host.PeerId))).Lessons;
@@ -115,7 +118,8 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
     {
         var handbook = Directory.CreateDirectory(Path.Combine(directory, "handbook")).FullName;
         await Task.WhenAll(Questions.Select((question, i) => File.WriteAllTextAsync(Path.Combine(handbook, $"{i}.md"), question.Answer, cancellationToken)));
-        var (provider, schema) = (new ToolProvider("builtin", Tool: "docs-search", Folder: handbook), JsonSerializer.Deserialize<JsonElement>(Schema));
+        var provider = new ToolProvider("builtin", Tool: "docs-search", Folder: handbook);
+        var schema = JsonSerializer.Deserialize<JsonElement>(Schema);
         await CallAsync(b, new ToolRegister("docs-search", "Search the documents of a handbook.", schema, provider, ["docs"], Price, Audience: "public"));
         Report("offer", $"B offers docs-search over a handbook for {Price} USDC per call");
     }

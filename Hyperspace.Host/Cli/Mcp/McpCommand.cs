@@ -65,10 +65,20 @@ internal static class McpCommand
 
     /// <summary>Parses the value of <c>--budget</c>. Returns null if the option is absent.</summary>
     /// <exception cref="CommandException">The value is not an amount.</exception>
-    public static decimal? ParseBudget(string? text) =>
-        text is null ? null
-        : decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var amount) ? amount
-        : throw CommandException.Usage($"--budget: invalid amount '{text}'. Specify an amount in USDC, such as 2.5.");
+    public static decimal? ParseBudget(string? text)
+    {
+        if (text is null)
+        {
+            return null;
+        }
+
+        if (decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var amount))
+        {
+            return amount;
+        }
+
+        throw CommandException.Usage($"--budget: invalid amount '{text}'. Specify an amount in USDC, such as 2.5.");
+    }
 
     /// <summary>Creates the <c>--pin</c> option, which exposes network tools as separate MCP tools.</summary>
     public static Option<string[]> CreatePinOption() =>

@@ -27,7 +27,9 @@ internal sealed class HeldOutScore(IReadOnlyList<bool> results)
     public bool Beats(HeldOutScore other)
     {
         var changed = _results.Where((passed, i) => passed != other._results[i]).ToList();
-        var (losses, chance, logTerm) = (changed.Count(passed => !passed), 0.0, -(double)changed.Count);
+        var losses = changed.Count(passed => !passed);
+        var chance = 0.0;
+        var logTerm = -(double)changed.Count;
         for (var k = 0; k <= losses; k++)
         {
             chance += Math.Pow(2, logTerm);

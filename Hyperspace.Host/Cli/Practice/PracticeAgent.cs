@@ -63,16 +63,27 @@ internal sealed record PracticeAgent(string Agent, string Check, string Folder, 
 
             cancellationToken.ThrowIfCancellationRequested();
             var feedback = string.Concat((check?.Text ?? "").EnumerateRunes().TakeLast(MaxFeedbackLength));
-            return timeout.IsCancellationRequested ? new AgentResult("", false, $"The run exceeded its time limit of {Timeout.TotalSeconds} seconds.")
-                : agent.ExitCode != 0
-                    ? throw new CommandException($"The --agent command exited with code {agent.ExitCode}. {Truncation.ToLength(agent.Text, 400)}")
-                // The shell's codes for "not executable", "not found" and Ctrl-C.
-                : check?.ExitCode is 126 or 127 or 130 or 9009 ? throw new CommandException($"The --check command could not run. {feedback}")
-                : new AgentResult(
-                    Truncation.ToLength(agent.Text, MaxAnswerLength),
-                    check is null or { ExitCode: CannotJudge } ? null : check.ExitCode == 0,
-                    feedback
-                );
+            if (timeout.IsCancellationRequested)
+            {
+                return new AgentResult("", false, $"The run exceeded its time limit of {Timeout.TotalSeconds} seconds.");
+            }
+
+            if (agent.ExitCode != 0)
+            {
+                throw new CommandException($"The --agent command exited with code {agent.ExitCode}. {Truncation.ToLength(agent.Text, 400)}");
+            }
+
+            // The shell's codes for "not executable", "not found" and Ctrl-C.
+            if (check?.ExitCode is 126 or 127 or 130 or 9009)
+            {
+                throw new CommandException($"The --check command could not run. {feedback}");
+            }
+
+            return new AgentResult(
+                Truncation.ToLength(agent.Text, MaxAnswerLength),
+                check is null or { ExitCode: CannotJudge } ? null : check.ExitCode == 0,
+                feedback
+            );
         }
         finally
         {
@@ -122,7 +133,14 @@ internal sealed record PracticeAgent(string Agent, string Check, string Folder, 
             if (entry.LinkTarget is { } link)
             {
                 var linked = Map(Path.GetFullPath(link, source.FullName));
-                _ = entry is DirectoryInfo ? Directory.CreateSymbolicLink(target, linked) : File.CreateSymbolicLink(target, linked);
+                if (entry is DirectoryInfo)
+                {
+                    Directory.CreateSymbolicLink(target, linked);
+                }
+                else
+                {
+                    File.CreateSymbolicLink(target, linked);
+                }
             }
             else if (entry is DirectoryInfo folder)
             {
@@ -132,7 +150,12 @@ internal sealed record PracticeAgent(string Agent, string Check, string Folder, 
             else if (entry is FileInfo { Length: > 0 } file)
             {
                 bytes += file.Length;
-                _ = bytes <= MaxCopyBytes ? file.CopyTo(target) : throw new CommandException($"{Root} exceeds 2 GiB. Practice in a smaller folder.");
+                if (bytes > MaxCopyBytes)
+                {
+                    throw new CommandException($"{Root} exceeds 2 GiB. Practice in a smaller folder.");
+                }
+
+                file.CopyTo(target);
             }
             else
             {

@@ -75,7 +75,8 @@ internal sealed class PracticeCommand
     private async Task RunAsync(CommandContext cli, string? lessonId)
     {
         var data = Path.TrimEndingDirectorySeparator(cli.Data);
-        var (tasksPath, exportPath) = (cli.Get(_tasks)?.FullName, cli.Get(_export)?.FullName);
+        var tasksPath = cli.Get(_tasks)?.FullName;
+        var exportPath = cli.Get(_export)?.FullName;
         var folder = new HyperspaceClientOptions().Folder
             ?? throw CommandException.Usage("This folder contains all of your files. Run the command in a project.");
         if (exportPath is not null && exportPath == tasksPath)
@@ -83,7 +84,8 @@ internal sealed class PracticeCommand
             throw CommandException.Usage("--export would overwrite the --tasks file. Choose another file.");
         }
 
-        var (tasks, tag) = (tasksPath is null ? [] : PracticeTask.ReadFile(tasksPath), cli.Get(_tag) ?? Path.GetFileName(folder));
+        var tasks = tasksPath is null ? [] : PracticeTask.ReadFile(tasksPath);
+        var tag = cli.Get(_tag) ?? Path.GetFileName(folder);
         var timeout = TimeSpan.FromSeconds(cli.Get(_timeout));
         var agent = new PracticeAgent(cli.Get(_agent)!, cli.Get(_check)!, folder, [data, tasksPath, exportPath], timeout);
 

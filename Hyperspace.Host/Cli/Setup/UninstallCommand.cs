@@ -17,7 +17,8 @@ internal static class UninstallCommand
             async (parsed, cancellationToken) =>
             {
                 var given = parsed.GetValue(CommonOptions.Data)!.FullName;
-                var (data, code) = (parsed.GetResult(CommonOptions.Data) is { Implicit: false } ? given : UserService.DataDirectory ?? given, 0);
+                var data = parsed.GetResult(CommonOptions.Data) is { Implicit: false } ? given : UserService.DataDirectory ?? given;
+                var code = 0;
                 var steps = Plan(data, cancellationToken).ToList();
                 steps.ForEach(step => Terminal.Out.WriteLine($"  - {step.Description}"));
                 if (steps.Count > 0 && !parsed.GetValue(yes))

@@ -41,9 +41,12 @@ internal static class HookEndpoint
         var input = new HookInput(context.Request.Path.ToString().Trim('/'), document?.RootElement ?? default);
         var mode = Enum.TryParse<HookMode>(context.Request.Headers[HookCommand.ModeHeader], ignoreCase: true, out var chosen) ? chosen : HookMode.Deny;
         context.Response.StatusCode = (int)(
-            body is null ? status
-            : document is null ? HttpStatusCode.BadRequest
-            : HttpStatusCode.NoContent
+            (body, document) switch
+            {
+                (null, _) => status,
+                (_, null) => HttpStatusCode.BadRequest,
+                _ => HttpStatusCode.NoContent,
+            }
         );
 
         // The wait outlasts the hook, so that the session's next event delivers the lessons for a prompt that arrived during startup.
@@ -56,7 +59,8 @@ internal static class HookEndpoint
         )
         {
             // The default encoder writes ASCII, which survives the code page of any shell between curl and the client.
-            (context.Response.StatusCode, context.Response.ContentType) = (StatusCodes.Status200OK, "application/json");
+            context.Response.StatusCode = StatusCodes.Status200OK;
+            context.Response.ContentType = "application/json";
             await context.Response.WriteAsync(Encode(input, text, isDenial: observed is HookEvent.ToolRequested).ToJsonString(), context.RequestAborted);
         }
     }

@@ -61,7 +61,8 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     public void OnRecall(string query)
     {
         BeginTask();
-        (Task, _isTaskKnown) = (_isTaskKnown ? Task : query, true);
+        Task = _isTaskKnown ? Task : query;
+        _isTaskKnown = true;
     }
 
     /// <summary>Records a tool search and its results. The query becomes the task description if there is none yet.</summary>
@@ -116,7 +117,8 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
         {
             if (_sessionId is null || time.GetElapsedTime(_sessionCheckedAt) > SessionCheckInterval)
             {
-                (_sessionId, _sessionCheckedAt) = (await FindOrBeginSessionAsync(cancellationToken), time.GetTimestamp());
+                _sessionId = await FindOrBeginSessionAsync(cancellationToken);
+                _sessionCheckedAt = time.GetTimestamp();
             }
 
             return _sessionId;
@@ -136,7 +138,10 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
             if (_sessionId is { } ended)
             {
                 await api.CallAsync(new StateEnd(ended), cancellationToken);
-                (_sessionId, Task, _isTaskKnown, _hasTaskBegun) = (null, null, false, false);
+                _sessionId = null;
+                Task = null;
+                _isTaskKnown = false;
+                _hasTaskBegun = false;
             }
         }
         finally
@@ -222,7 +227,9 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
         {
             if (await FindSessionAsync(_sessionNumber + step, cancellationToken) is { } found)
             {
-                (last, _sessionNumber, step) = (found, _sessionNumber + step, step * 2);
+                last = found;
+                _sessionNumber += step;
+                step *= 2;
             }
             else
             {

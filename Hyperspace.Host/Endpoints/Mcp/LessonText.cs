@@ -110,7 +110,8 @@ internal static class LessonText
     private static IEnumerable<string> GetDetails(RecalledItem item)
     {
         var ratings = item.Lesson?.Ratings ?? [];
-        var (helpful, wrong) = (ratings.Sum(rating => (decimal)rating.Helpful), ratings.Sum(rating => (decimal)rating.Wrong));
+        var helpful = ratings.Sum(rating => (decimal)rating.Helpful);
+        var wrong = ratings.Sum(rating => (decimal)rating.Wrong);
         string?[] details =
         [
             $"by {ToLabel(item.AuthorName ?? item.Author)}",

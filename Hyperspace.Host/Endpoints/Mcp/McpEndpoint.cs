@@ -116,10 +116,8 @@ internal static class McpEndpoint
             options.ToolCollection.TryAdd(tool);
         }
 
-        var (playbooks, traces) = (
-            services.GetRequiredService<PlaybookPrompts>(),
-            new SessionTraceResources(caller, services.GetRequiredService<IHyperspaceApi>(), services.GetRequiredService<OutsideText>())
-        );
+        var playbooks = services.GetRequiredService<PlaybookPrompts>();
+        var traces = new SessionTraceResources(caller, services.GetRequiredService<IHyperspaceApi>(), services.GetRequiredService<OutsideText>());
         options.Handlers = new McpServerHandlers
         {
             ListPromptsHandler = (_, ct) => playbooks.ListAsync(ct),

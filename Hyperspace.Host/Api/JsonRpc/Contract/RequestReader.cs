@@ -52,12 +52,14 @@ internal static class RequestReader
         for (var i = 0; i < values.Length; i++)
         {
             var member = record.Members[i];
-            values[i] =
-                given[i] is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } value
-                    ? ReadValue(member, member.Type, value, prefix + member.Name)
-                : member.IsRequired
-                    ? throw JsonRpcException.BadParams($"Missing required parameter '{prefix}{member.Name}': expected {DescribeExpected(member, member.Type)}.")
-                : member.Default;
+            values[i] = given[i] switch
+            {
+                { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } value => ReadValue(member, member.Type, value, prefix + member.Name),
+                _ when member.IsRequired => throw JsonRpcException.BadParams(
+                    $"Missing required parameter '{prefix}{member.Name}': expected {DescribeExpected(member, member.Type)}."
+                ),
+                _ => member.Default,
+            };
         }
 
         return record.Create(values);
@@ -164,7 +166,8 @@ internal static class RequestReader
     /// <summary>Parses an amount from a JSON number or a decimal string. The validation rules are the same for every currency.</summary>
     private static object ReadAmount(ApiMember member, JsonElement value, string path)
     {
-        var (amount, error) = (default(Amount), "");
+        var amount = default(Amount);
+        var error = "";
         var isAmount = value.ValueKind switch
         {
             JsonValueKind.Number => Amount.TryParseJsonNumber(value.GetRawText(), Currency.Usdc, out amount, out error),

@@ -56,7 +56,8 @@ internal sealed class ClientInstaller(McpClientConfiguration client, string data
     public void Install(ServerCommand server)
     {
         var changes = PlanInstall(server);
-        var (alreadyInstalled, uninstalled) = (RemoveFeatures(null).Changed, RemoveFeatures(changes));
+        var alreadyInstalled = RemoveFeatures(null).Changed;
+        var uninstalled = RemoveFeatures(changes);
         foreach (var (path, before, _) in changes.Changed.Where(change => alreadyInstalled.All(other => other.Path != change.Path)))
         {
             if (before is not null && uninstalled.Read(path) != before)

@@ -19,7 +19,8 @@ internal sealed record RestorePatch(string Hash, int Prefix, int Suffix, byte[] 
     /// <summary>Stores a patch that converts a file's text after an uninstall back to its original text.</summary>
     public static void Save(string dataDirectory, string file, string uninstalled, string original)
     {
-        var (from, to) = (Encoding.UTF8.GetBytes(uninstalled), Encoding.UTF8.GetBytes(original));
+        var from = Encoding.UTF8.GetBytes(uninstalled);
+        var to = Encoding.UTF8.GetBytes(original);
         var prefix = from.AsSpan().CommonPrefixLength(to);
         var suffix = from.Skip(prefix).Reverse().Zip(to.Skip(prefix).Reverse()).TakeWhile(pair => pair.First == pair.Second).Count();
         var patch = new RestorePatch(ComputeHash(uninstalled), prefix, suffix, to[prefix..^suffix]);

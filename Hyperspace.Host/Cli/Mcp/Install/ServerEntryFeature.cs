@@ -37,10 +37,12 @@ internal static class ServerEntryFeature
     /// <summary>Adds or updates the entry.</summary>
     public static void Install(McpClientConfiguration client, ServerCommand server, FileChanges changes)
     {
-        var (file, path) = (FindFile(client, changes), GetPath(client));
+        var file = FindFile(client, changes);
+        var path = GetPath(client);
         var state = changes.Read(file) is null ? "new" : "existing";
         var editor = changes.Edit(file);
-        var (current, before) = (editor.Get(path) as JsonObject, editor.Text);
+        var current = editor.Get(path) as JsonObject;
+        var before = editor.Text;
         if (IsHttp(current))
         {
             throw new CommandException(
