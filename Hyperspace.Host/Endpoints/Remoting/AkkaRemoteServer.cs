@@ -172,7 +172,8 @@ internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProv
             throw CreateListenError(endpoint, e);
         }
 
-        var api = services.GetRequiredService<JsonRpcDispatcher>();
+        // The port opens before the peer's actors start, and the dispatcher needs them.
+        var api = new Lazy<JsonRpcDispatcher>(services.GetRequiredService<JsonRpcDispatcher>);
         var health = services.GetRequiredService<PeerHealth>();
         var peer = _system.ActorOf(ActorProps.Create(() => new RemoteApiActor(api, health, _logger)), RemoteApiActor.Name);
         var addresses = _system.ActorOf(ActorProps.Create(() => new RemoteAddressActor(peer, _logger)));

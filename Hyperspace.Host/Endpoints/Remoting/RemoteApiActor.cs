@@ -24,18 +24,21 @@ internal sealed partial class RemoteApiActor : HandlerActor
     /// <summary>The maximum number of concurrent requests.</summary>
     public const int MaxConcurrentRequests = 1024;
 
-    private readonly Dictionary<MessageDescriptor, (ApiMethod Method, MessageDescriptor Answer)> _methods;
+    private readonly Lazy<Dictionary<MessageDescriptor, (ApiMethod Method, MessageDescriptor Answer)>> _methods;
     private readonly CancellationTokenSource _stopped = new();
     private readonly PeerHealth _health;
     private readonly ILogger _logger;
     private int _running;
 
-    public RemoteApiActor(JsonRpcDispatcher api, PeerHealth health, ILogger logger)
+    public RemoteApiActor(Lazy<JsonRpcDispatcher> api, PeerHealth health, ILogger logger)
     {
         _health = health;
         _logger = logger;
-        var methods = api.Methods.ToDictionary(method => method.Name);
-        _methods = RemoteMessages.All.ToDictionary(message => message.Request, message => (methods[message.Method], message.Answer));
+        _methods = new(() =>
+        {
+            var methods = api.Value.Methods.ToDictionary(method => method.Name);
+            return RemoteMessages.All.ToDictionary(message => message.Request, message => (methods[message.Method], message.Answer));
+        });
         Receive<IMessage>(Serve);
         Receive<RequestCompleted>(completed =>
         {
@@ -84,7 +87,7 @@ internal sealed partial class RemoteApiActor : HandlerActor
 
     private async Task<IMessage> ExecuteAsync(IMessage request, CancellationToken cancellationToken)
     {
-        var (method, response) = _methods[request.Descriptor];
+        var (method, response) = _methods.Value[request.Descriptor];
         try
         {
             var parameters = JsonSerializer.SerializeToElement(RemoteMessages.ToJson(request));

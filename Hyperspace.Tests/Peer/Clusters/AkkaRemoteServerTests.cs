@@ -171,7 +171,7 @@ public sealed class AkkaRemoteServerTests : IAsyncLifetime
     {
         var (api, starting) = (_peer.Services.GetRequiredService<JsonRpcDispatcher>(), new PeerHealth(_peer.Services, TimeProvider.System));
         using var system = ActorSystem.Create("starting");
-        var actor = system.ActorOf(Props.Create(() => new RemoteApiActor(api, starting, NullLogger.Instance)));
+        var actor = system.ActorOf(Props.Create(() => new RemoteApiActor(new Lazy<JsonRpcDispatcher>(api), starting, NullLogger.Instance)));
         var refused = await actor.Ask<RequestRefused>(new GetSession { SessionId = "ses_none" }, HangGuard.Timeout);
         Assert.Equal((ErrorCodes.PeerUnreachable, "The peer is still starting. Try again shortly."), (refused.Code, refused.Message));
         Assert.True(refused.IsStarting);
