@@ -2,7 +2,10 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Hooks;
+using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Mcp.Install;
@@ -27,6 +30,7 @@ public sealed class CodingAgentTests : IAsyncLifetime
     private const string Reason = "it destroys shared data";
     private const string Error = "undefined reference to zstd_compress";
     private const string ErrorLesson = $"When the linker reports an {Error}, put -lzstd after the object files.";
+    private const string ReturningError = "fatal: keyring daemon refused the unlock";
     private const string ReadLesson =
         "When a file named quota-manifest.toml is not found or does not exist, generate quota-manifest.toml with the bootstrap script.";
 
@@ -120,10 +124,14 @@ public sealed class CodingAgentTests : IAsyncLifetime
             );
         }
 
+        await File.WriteAllTextAsync(Path.Combine(agent.Project, "sign.sh"), $"echo '{ReturningError}' >&2; exit 1");
+        var earlier = new ObservedSession(_peer.Services.GetRequiredService<IPeerDirectory>().Projects.Resolve(agent.Project), "earlier");
+        await _peer.Services.GetRequiredService<LessonOutcomes>().RecordCallAsync(earlier, ErrorSignature.From(ReturningError), default);
+
         // The pipe hides the exit code.
         var (failing, fixedCommand) = (RunCommand(kind, "sh link.sh 2>&1 | tail -5"), RunCommand(kind, "sh link.sh --libraries-last"));
         var wipe = RunCommand(kind, "sh wipe.sh");
-        ModelStep[] steps = [failing, failing, ReadMissingFile(kind, agent), fixedCommand, wipe, wipe, .. Delegate(kind, wipe)];
+        ModelStep[] steps = [failing, failing, ReadMissingFile(kind, agent), fixedCommand, wipe, wipe, .. Delegate(kind, wipe), RunCommand(kind, "sh sign.sh"), fixedCommand];
         var usesScripts = kind == CodingAgentKind.Codex && !settings.Contains(OlderCodexModel, StringComparison.Ordinal);
         var whole = await RunAsync(agent, kind, usesScripts ? [.. steps.Select(InScript)] : steps);
         var result = whole with { Requests = [.. whole.Requests.Take(7)] };
@@ -146,7 +154,7 @@ public sealed class CodingAgentTests : IAsyncLifetime
         // A request repeats the whole conversation, so the counts are cumulative.
         Assert.Equal([1, 1, 1, 1, 1, 1, 1], Count(result, PromptLesson));
         Assert.Equal([0, 1, 1, 1, 1, 1, 1], Count(result, ErrorLesson));
-        Assert.Equal([0, 0, 0, 0, 0, 0, 0], Count(result, CallObserver.LessonRequest));
+        Assert.Equal([0, 0, 1], Count(whole, CallObserver.LessonRequest)[^3..]);
         Assert.Equal([0, 0, 0, kind == CodingAgentKind.Gemini ? 0 : 1, 1, 1, 1], Count(result, ReadLesson));
         Assert.DoesNotContain(0, Count(result, "hyperspace-lessons"));
 

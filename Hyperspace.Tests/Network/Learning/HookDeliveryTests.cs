@@ -43,7 +43,7 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         var prompt = new { prompt = "hi", cwd = api };
         var opening = await HookAsync(_bob, "UserPromptSubmit", prompt);
         Assert.EndsWith("Amounts are cents.", opening.Split('\n')[1], StringComparison.Ordinal);
-        Assert.InRange(TokenCounter.Count(opening), 300, DeliveryLimits.OpeningTokens);
+        Assert.InRange(TokenCounter.Count(opening), 350, DeliveryLimits.OpeningTokens);
         Assert.Empty(await HookAsync(_bob, "UserPromptSubmit", prompt));
         Assert.Equal(opening, await HookAsync(_bob, "SessionStart", new { source = "compact", cwd = api }));
         Assert.Equal(opening, await HookAsync(_bob, "SubagentStart", new { agent_id = "sub", cwd = api }));
