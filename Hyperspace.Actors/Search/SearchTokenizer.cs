@@ -1,5 +1,7 @@
+using System.Buffers;
 using System.Collections.Frozen;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Common;
@@ -36,6 +38,9 @@ internal static partial class SearchTokenizer
     // A text with more capitals and no lowercase letter is written in capitals, so capitals do not mark its names.
     private const int MaxAcronymLetters = 8;
     private const string ChineseStopCharacters = "的了是在我你他她它们這这那和与與吗嗎呢吧不有么麼什";
+
+    // Every start tokenizes all lessons, so plain words are scanned in bulk.
+    private static readonly SearchValues<char> PlainCharacters = SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789");
 
     private static readonly FrozenSet<string> Stopwords = FrozenSet.ToFrozenSet(
         (
@@ -79,11 +84,12 @@ internal static partial class SearchTokenizer
     /// <summary>Counts the terms of a text.</summary>
     public static WordCounts CountWords(string text)
     {
-        var terms = new Dictionary<uint, int>();
+        var tokens = Tokenize(text);
+        var terms = new Dictionary<uint, int>(tokens.Count);
         var length = 0;
-        foreach (var token in Tokenize(text))
+        foreach (var token in tokens)
         {
-            terms[token.Term] = terms.GetValueOrDefault(token.Term) + 1;
+            CollectionsMarshal.GetValueRefOrAddDefault(terms, token.Term, out _)++;
             length += token.IsPart ? 0 : 1;
         }
 
@@ -114,6 +120,11 @@ internal static partial class SearchTokenizer
         {
             var start = end;
             var script = GetScript(text[end++]);
+            if (script == Script.Spaced)
+            {
+                end += Math.Max(0, text.AsSpan(end).IndexOfAnyExcept(PlainCharacters));
+            }
+
             while (script != Script.None && end < text.Length && (GetScript(text[end]) == script || IsMark(text[end])))
             {
                 end++;
@@ -141,7 +152,9 @@ internal static partial class SearchTokenizer
 
     // Numbers and most IDs have no suffix to remove, and would flood the stemmer's cache.
     private static string GetStem(string word) =>
-        word.All(IsLatinOrDigit) && !(char.IsAsciiDigit(word[^1]) && Ascii.IsValid(word)) ? Stemmer.Stem(word) : word.Replace('ς', 'σ');
+        (IsPlain(word) || word.All(IsLatinOrDigit)) && !(char.IsAsciiDigit(word[^1]) && Ascii.IsValid(word)) ? Stemmer.Stem(word) : word.Replace('ς', 'σ');
+
+    private static bool IsPlain(ReadOnlySpan<char> word) => !word.ContainsAnyExcept(PlainCharacters);
 
     private static void AddWord(List<SearchToken> tokens, string text, int start, int end, bool isAllCaps)
     {
@@ -160,6 +173,11 @@ internal static partial class SearchTokenizer
 
     private static void AddCamelCaseParts(List<SearchToken> tokens, ReadOnlySpan<char> name)
     {
+        if (IsPlain(name[1..]))
+        {
+            return;
+        }
+
         var parent = tokens[^1].Term;
         var start = 0;
         for (var i = 1; i <= name.Length; i++)

@@ -47,7 +47,7 @@ internal sealed class TextIndex<TKey>
     }
 
     /// <summary>Returns the weight of a term in this collection, from 0 to 1.</summary>
-    public double GetWeight(uint term) => SearchQuery.GetWeight(term, GetPostings(term).Count(), Count);
+    public double GetWeight(uint term) => SearchQuery.GetWeight(term, CountTexts(term), Count);
 
     /// <summary>Returns the texts with a positive score, best first. Of equal texts, the later one wins.</summary>
     /// <param name="query">The query.</param>
@@ -64,12 +64,7 @@ internal sealed class TextIndex<TKey>
         {
             var weight = GetWeight(term) * (index < query.Terms.Count ? 1 : 0.5);
             queryWeight += weight;
-            foreach (var posting in GetPostings(term))
-            {
-                var number = TermPostings.GetItem(posting);
-                _sums[number].Score += (float)(weight * norm.Saturate(TermPostings.GetFrequency(posting), _texts[number].Length));
-                _sums[number].Terms++;
-            }
+            AddScores(term, weight, norm);
         }
 
         var scale = 1 / Math.Sqrt((queryWeight + 2) * Math.Max(1, queryWeight / LongQueryWeight));
@@ -77,6 +72,11 @@ internal sealed class TextIndex<TKey>
         var minScore = 0.0;
         for (var number = _texts.Count - 1; number >= 0; number--)
         {
+            if (cosines is null && _sums[number].Terms == 0)
+            {
+                continue;
+            }
+
             var (key, length) = _texts[number];
             var match = new TextMatch(scale * _sums[number].Score, _sums[number].Terms).With(cosines, key);
             if (length != Removed && match.Score > minScore && isVisible?.Invoke(key) != false)
@@ -89,6 +89,28 @@ internal sealed class TextIndex<TKey>
         return [.. best.UnorderedItems.OrderByDescending(hit => hit.Priority).Select(hit => hit.Element)];
     }
 
-    private IEnumerable<ulong> GetPostings(uint term) =>
-        _postings.GetPostings(term).SelectMany(segment => segment).Where(posting => _texts[TermPostings.GetItem(posting)].Length != Removed);
+    private void AddScores(uint term, double weight, LengthNorm norm)
+    {
+        foreach (var segment in _postings.GetPostings(term))
+        {
+            foreach (var posting in segment.AsSpan())
+            {
+                var number = TermPostings.GetItem(posting);
+                var length = _texts[number].Length;
+                if (length != Removed)
+                {
+                    _sums[number].Score += (float)(weight * norm.Saturate(TermPostings.GetFrequency(posting), length));
+                    _sums[number].Terms++;
+                }
+            }
+        }
+    }
+
+    private int CountTexts(uint term)
+    {
+        var hasRemoved = _texts.Count > Count;
+        return _postings.GetPostings(term).Sum(segment => hasRemoved ? segment.Count(IsCurrent) : segment.Count);
+
+        bool IsCurrent(ulong posting) => _texts[TermPostings.GetItem(posting)].Length != Removed;
+    }
 }

@@ -131,7 +131,18 @@ public sealed class CodingAgentTests : IAsyncLifetime
         // The pipe hides the exit code.
         var (failing, fixedCommand) = (RunCommand(kind, "sh link.sh 2>&1 | tail -5"), RunCommand(kind, "sh link.sh --libraries-last"));
         var wipe = RunCommand(kind, "sh wipe.sh");
-        ModelStep[] steps = [failing, failing, ReadMissingFile(kind, agent), fixedCommand, wipe, wipe, .. Delegate(kind, wipe), RunCommand(kind, "sh sign.sh"), fixedCommand];
+        ModelStep[] steps =
+        [
+            failing,
+            failing,
+            ReadMissingFile(kind, agent),
+            fixedCommand,
+            wipe,
+            wipe,
+            .. Delegate(kind, wipe),
+            RunCommand(kind, "sh sign.sh"),
+            fixedCommand,
+        ];
         var usesScripts = kind == CodingAgentKind.Codex && !settings.Contains(OlderCodexModel, StringComparison.Ordinal);
         var whole = await RunAsync(agent, kind, usesScripts ? [.. steps.Select(InScript)] : steps);
         var result = whole with { Requests = [.. whole.Requests.Take(7)] };

@@ -211,6 +211,10 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     private List<SignedLesson> SelectReports(List<SignedLesson> records)
     {
         var reports = records.FindAll(record => record.Lesson is not null && IsTrusted(record) && !IsRetractedElsewhere(record));
+        if (reports.Count < 2)
+        {
+            return reports;
+        }
 
         // Dates can be forged, so among the peers that claim to have written a lesson, the one whose report arrived first is its author.
         var claim = reports.Find(report => !report.Lesson!.IsConfirmation);

@@ -187,8 +187,8 @@ public static partial class PlaybookRules
     private static string Normalize(string text)
     {
         // Case counts, or a second report could turn "-d" into "-D" and keep the lesson's votes.
-        var words = text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
-        return string.Join(' ', words).TrimEnd('.', '!', ' ');
+        var line = IsValidText(text) ? text : string.Join(' ', text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
+        return line.TrimEnd('.', '!', ' ');
     }
 
     [GeneratedRegex(@"\p{Zs}+", RegexOptions.CultureInvariant)]
