@@ -58,7 +58,9 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
             Assert.Equal(["Done after 1 calls.", "Done after 1 calls."], learned.Answers);
             var instructions = _model.Requests.Select(request => Assert.Single(SupportModel.GetTexts(request, "system")));
             Assert.All(instructions, text => Assert.StartsWith("You are a support agent.\n\nLessons", text));
-            Assert.DoesNotContain(peer.Wiretap.Read(), stream => stream.Content.Contains("Quillfeather") || stream.Content.Contains("order 4711"));
+            Assert.DoesNotContain(instructions, text => text.Contains("Quillfeather") || text.Contains("4711"));
+            var runs = await peer.CallAsync(new SelfImprovingQuery(Limit: 100));
+            Assert.Equal([$"{ownTool} order 4711"], runs.Select(run => $"{run.Input}").Where(task => task.Contains("4711")));
         }
     }
 
