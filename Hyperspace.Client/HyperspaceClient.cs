@@ -84,7 +84,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
 
         if (request is SelfImprovingRecordTrajectory or SelfImprovingPreview)
         {
-            RunRequest.Fit(parameters);
+            RunRequestTruncator.Fit(parameters);
         }
 
         var key = GetIdempotencyKeyName(type);

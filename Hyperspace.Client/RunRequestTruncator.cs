@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 namespace Hyperspace.Client;
 
 /// <summary>Fits a run into the size limit of a request. The peer shortens it further, and returns the warning.</summary>
-internal static class RunRequest
+internal static class RunRequestTruncator
 {
     private const int MaxBytes = 4_000_000;
     private const int MaxTextLength = 65_536;
