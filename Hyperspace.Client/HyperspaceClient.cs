@@ -15,6 +15,9 @@ public sealed record HyperspaceClientOptions
     /// <summary>The HTTP header that carries the caller's project folder, URL-encoded. The project selects the circle of every call.</summary>
     public const string ProjectHeader = "Hyperspace-Project";
 
+    /// <summary>The HTTP header that carries a random ID of one client, so that a stranger's text affects only the client that read it.</summary>
+    public const string ClientHeader = "Hyperspace-Client";
+
     /// <summary>The peer's data directory. Defaults to the HYPERSPACE_DATA environment variable, or to .hyperspace in the home directory.</summary>
     public string? DataDirectory { get; init; }
 
@@ -57,6 +60,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
     private static readonly JsonSerializerOptions RequestJsonOptions = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
+    private readonly string _id = Guid.NewGuid().ToString("N");
     private readonly HyperspaceClientOptions _options;
     private readonly string _dataDirectory;
     private readonly HttpClient _http;
@@ -223,6 +227,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     {
         using var message = new HttpRequestMessage(HttpMethod.Post, new Uri(peer.Url, "rpc"));
         message.Headers.Authorization = new AuthenticationHeaderValue("Bearer", peer.Token);
+        message.Headers.Add(HyperspaceClientOptions.ClientHeader, _id);
         message.Headers.Add(HyperspaceClientOptions.ProjectHeader, Uri.EscapeDataString(Path.GetFullPath(_options.Folder ?? ".")));
         var call = new JsonObject
         {

@@ -33,6 +33,9 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for a <c>ReflectionUsage</c> payload.</summary>
     public const string ReflectionUsage = "hyperspace.reflection-usage";
 
+    /// <summary>The envelope type for a <c>RepositoryEntries</c> payload.</summary>
+    public const string Repositories = "hyperspace.repositories";
+
     /// <summary>The envelope type for a <c>MatrixDelta</c> payload.</summary>
     public const string MatrixDelta = "hyperspace.matrix-delta";
 

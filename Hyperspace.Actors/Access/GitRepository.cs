@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Common;
@@ -13,6 +14,9 @@ public sealed partial class GitRepository
 {
     /// <summary>The maximum length of <see cref="Name"/>.</summary>
     public const int MaxNameLength = 64;
+
+    /// <summary>The prefix of an <see cref="Address"/> that is not a hosted remote.</summary>
+    public const string LocalPrefix = "local:";
 
     private const int MaxLines = 10_000;
     private const int MaxCachedCommits = 1_024;
@@ -55,6 +59,32 @@ public sealed partial class GitRepository
     /// <summary>The remote <c>origin</c>, or else the first remote, or else an empty string.</summary>
     public string Remote => _remotes.GetValueOrDefault("origin") ?? Remotes.FirstOrDefault("");
 
+    /// <summary>An ID that this clone and its worktrees keep when a remote changes. A new clone in the same folder has another ID.</summary>
+    public string CheckoutId
+    {
+        get
+        {
+            if (field is not null)
+            {
+                return field;
+            }
+
+            // Git writes this file once, when it creates the repository.
+            var description = new FileInfo(Path.Combine(_gitFolder, "description"));
+            field = Hash(description.Exists ? $"{MainRoot} {description.LastWriteTimeUtc.Ticks}" : $"{MainRoot} {Remote}");
+            return field;
+        }
+    }
+
+    /// <summary>The key under which a circle lists the repository: its hosted <see cref="Remote"/>, or else a hash that reveals no local path.</summary>
+    public string Address =>
+        Remote switch
+        {
+            "" => LocalPrefix + CheckoutId,
+            var path when Path.IsPathRooted(path) => LocalPrefix + Hash($"{path} {RootCommit}"),
+            var hosted => hosted,
+        };
+
     /// <inheritdoc cref="RepositoryIdentity.RootCommit"/>
     public string RootCommit => field ??= ReadRootCommit();
 
@@ -78,7 +108,7 @@ public sealed partial class GitRepository
                 name += RootCommit.Length > 0 ? "@" + RootCommit[..7] : "";
             }
 
-            name = string.Concat(name.ToLowerInvariant().Where(c => char.IsLetterOrDigit(c) || c is '.' or '_' or '-' or '/' or '@').TakeLast(MaxNameLength));
+            name = string.Concat(name.ToLowerInvariant().Where(IsNameCharacter).TakeLast(MaxNameLength));
             return name.Any(char.IsLetterOrDigit) ? name : null;
         }
     }
@@ -101,9 +131,8 @@ public sealed partial class GitRepository
         return null;
     }
 
-    /// <summary>Returns whether a name can refer to a project. A bare name such as <c>shop</c> matches <c>team/shop</c> and <c>shop@0b5bf91</c>.</summary>
-    public static bool Matches(string? project, string name) =>
-        name.Equals(project, StringComparison.OrdinalIgnoreCase) || name.Equals(project?.Split('/')[^1].Split('@')[0], StringComparison.OrdinalIgnoreCase);
+    /// <summary>Returns whether a character can occur in a <see cref="Name"/>.</summary>
+    public static bool IsNameCharacter(char c) => char.IsLetterOrDigit(c) || c is '.' or '_' or '-' or '/' or '@';
 
     /// <summary>Returns the path in another working tree that corresponds to a path in this one.</summary>
     public string Map(string path, string otherRoot) => Path.GetFullPath(Path.GetRelativePath(Root, path), otherRoot);
@@ -141,6 +170,8 @@ public sealed partial class GitRepository
     }
 
     private static string? Resolve(string path, string folder) => ProjectFolders.Normalize(Path.Combine(folder, path.Trim()));
+
+    private static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 12);
 
     private static string TrimGitSuffix(string name) => name.EndsWith(".git", StringComparison.Ordinal) ? name[..^4] : name;
 

@@ -98,7 +98,7 @@ public static class PeerDirectoryExtensions
 
     /// <summary>Returns the audience of a run, lesson or vote that names none. Public sharing never overrides the audience of a project.</summary>
     public static Audience GetSharingAudience(this IPeerDirectory directory, ProjectScope scope, ShareMode share) =>
-        share == ShareMode.Public && scope.Kind is ScopeKind.Default or ScopeKind.Peer ? Audience.Public : directory.In(scope).DefaultAudience;
+        share == ShareMode.Public && scope.Kind is ScopeKind.Default or ScopeKind.Peer ? scope.Confine(Audience.Public) : directory.In(scope).DefaultAudience;
 
     /// <summary>Returns whether a peer belongs to an audience.</summary>
     public static bool IsInAudience(this IPeerDirectory directory, string peerId, Audience audience) =>
@@ -163,7 +163,7 @@ public static class PeerDirectoryExtensions
 
         public IReadOnlyCollection<string> TrustedPeers => all.TrustedPeers;
 
-        public Audience DefaultAudience => scope.Audience;
+        public Audience DefaultAudience => scope.Confine(scope.Audience);
 
         public string GetPerson(string peerId, Audience audience) => all.GetPerson(peerId, audience);
 

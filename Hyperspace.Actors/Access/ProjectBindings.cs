@@ -31,6 +31,12 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
     /// <summary>Whether paths that differ only in case name the same folder.</summary>
     public bool IgnoresCase { get; init; } = OperatingSystem.IsWindows() || OperatingSystem.IsMacOS();
 
+    /// <summary>Returns the circles' repositories and the known checkouts, which change independently of the bindings.</summary>
+    public Func<ProjectCatalog> GetCatalog { get; init; } = () => ProjectCatalog.Empty;
+
+    /// <summary>The circles whose lists of repositories apply.</summary>
+    public IReadOnlyList<Audience> Circles { get; init; } = [];
+
     /// <summary>Whether the user has made any folder private.</summary>
     public bool HasPrivateProjects => bindings.Any(binding => binding.Audience.IsPrivate);
 
@@ -50,17 +56,52 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
 
         // A folder that this peer cannot see, such as one in a container, could be a clone of a bound project.
         var repository = GitRepository.Find(path);
-        var scope = bindings.Count == 0 ? fallback : Find(path, 0);
-        scope ??= repository is not null || (Directory.Exists(path) && !MayBeRenamed(path)) ? fallback : Unbound;
+        var scope = bindings.Count == 0 ? null : Find(path, 0);
+        scope ??= FindByListing(repository);
+        scope ??= bindings.Count == 0 || repository is not null || (Directory.Exists(path) && !MayBeRenamed(path)) ? fallback : Unbound;
         string[] ids = repository is { Remote.Length: > 0 } ? [GetId(repository.Remote), GetId(repository.MainRoot)] : [GetId(repository?.MainRoot ?? path)];
+        var identity = repository is null ? null : GetCatalog().Identify(repository, scope.Audience);
         return scope with
         {
             Audience = scope.Kind == ScopeKind.Unbound ? Audience.PrivateTo(ids[0]) : scope.Audience,
             Checkout = repository?.Root,
-            Project = repository?.Name,
+            Project = identity?.Name,
+            ProjectAliases = identity?.Aliases ?? [],
+            RelatedProject = identity?.Related,
+            IsListed = identity?.IsListed == true,
             Location = repository is null || path == repository.Root ? "" : Path.GetRelativePath(repository.Root, path).Replace('\\', '/'),
             ProjectIds = [.. ids, .. scope.ProjectIds],
         };
+    }
+
+    /// <summary>Returns a coding agent's scope. It is confined unless the circle lists, or the user has bound, every place in which the agent worked.</summary>
+    /// <param name="scope">The scope that any other caller would have.</param>
+    /// <param name="folder">The agent's working directory, or null if it is unknown.</param>
+    /// <param name="checkouts">The working trees that the agent has used.</param>
+    public ProjectScope ConfineAgent(ProjectScope scope, string? folder, IReadOnlyList<string> checkouts)
+    {
+        if (scope.Audience.IsPrivate)
+        {
+            return scope;
+        }
+
+        // A folder that this peer cannot see, such as one in a container, could be any repository.
+        ProjectScope Locate(string? path) => path is null || Directory.Exists(path) ? Resolve(path) : Resolve(path) with { Checkout = path };
+
+        // An agent that starts above its repositories is judged by those that it enters.
+        var start = Locate(folder);
+        var places = checkouts.Where(checkout => checkout != start.Checkout).Select(Locate).ToList();
+        if (places.Count == 0 || start.Checkout is not null || start.Kind != ScopeKind.Default)
+        {
+            places.Insert(0, start);
+        }
+
+        if (places.Find(place => place.Audience != scope.Audience || !(place.IsListed || place.Kind == ScopeKind.Bound)) is { } unlisted)
+        {
+            return scope with { IsConfined = true, UnlistedCheckout = unlisted.Checkout, RelatedProject = unlisted.RelatedProject };
+        }
+
+        return places is [var only] ? scope with { Project = only.Project, ProjectAliases = only.ProjectAliases, Checkout = only.Checkout } : scope;
     }
 
     /// <summary>Returns whether a folder, or a bound folder or repository inside it, belongs to a project outside a scope.</summary>
@@ -111,6 +152,18 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
             [var only] => only,
             var several => several.Find(scope => scope.IsPrivateProject) ?? Unbound,
         };
+
+    // The user's choice to keep the whole peer private takes precedence over a teammate's listing.
+    private ProjectScope? FindByListing(GitRepository? repository)
+    {
+        if (repository is null || fallback.Kind == ScopeKind.Bound)
+        {
+            return null;
+        }
+
+        var circles = Circles.Where(circle => GetCatalog().Find(repository, circle) is not null);
+        return Combine(circles.Select(circle => circle == fallback.Audience ? fallback : new ProjectScope(circle)));
+    }
 
     // Outside Git, nothing identifies a renamed folder, so any neighbor of a missing private folder could be that folder.
     private bool MayBeRenamed(string path) =>

@@ -14,6 +14,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Circles;
 
@@ -35,6 +36,12 @@ public static class CirclesExtensions
             .AddSingleton<JoinRpc>()
             .AddSingleton<CircleHealth>()
             .AddSingleton<CircleRecords>()
+            .AddSingleton(s => new RepositoryLists(
+                s.GetRequiredService<PeerIdentity>().PeerId.ToString(),
+                s.GetRequiredService<RecordExchange>(),
+                s.GetRequiredService<PeerDirectory>(),
+                s.GetRequiredService<ILogger<RepositoryLists>>()
+            ))
             .AddSingleton(s => ActivatorUtilities.CreateInstance<CircleServices>(s, Random.Shared));
 
     /// <summary>
@@ -59,6 +66,7 @@ public static class CirclesExtensions
 
                     services.Exchange.Subscribe([EnvelopeTypes.MemberProfile], (changes, _) => UpdateProfiles(services.Circles, changes.Added));
                     services.Exchange.Subscribe([EnvelopeTypes.Ruling], (_, ct) => Task.Run(() => services.Circles.UpdateTakedowns(services.Store), ct));
+                    await resolver.GetService<RepositoryLists>().StartAsync().ConfigureAwait(false);
                     services.Exchange.SendToCircleAsync = services.Records.SendAsync;
                     services.Membership.Serve();
                     services.Joins.Serve();

@@ -68,7 +68,13 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
             return new MemoryDecision([], refusal);
         }
 
-        var audience = command.Audience ?? command.Scope.Private;
+        var wanted = command.Audience ?? command.Scope.Private;
+        if (command.Scope.Validate(wanted, GetOrigin(command)) is { } denied)
+        {
+            return new MemoryDecision([], denied);
+        }
+
+        var audience = command.Scope.Confine(wanted);
         var redactor = new Redactor(audience);
 
         // A private note is encrypted and cannot be shared later, so it may hold a credential.

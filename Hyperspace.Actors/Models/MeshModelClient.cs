@@ -28,7 +28,7 @@ internal sealed class MeshModelClient(string model, Func<IInference> getInferenc
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
-        var routing = new InferenceOptions { Audience = (options as AudienceChatOptions)?.Audience ?? Audience.Public };
+        var routing = new InferenceOptions { Audience = (options as AudienceChatOptions)?.Audience ?? Audience.Public, Scope = ProjectScope.Unrestricted };
         var length = 0;
         await foreach (var next in getInference().ChatAsync(CreateRequest(messages, options), routing, cancellationToken).ConfigureAwait(false))
         {
@@ -53,7 +53,9 @@ internal sealed class MeshModelClient(string model, Func<IInference> getInferenc
         CancellationToken cancellationToken = default
     )
     {
-        var routing = options is AudienceEmbeddingOptions limits ? new InferenceOptions { Audience = limits.Audience, Scope = limits.Scope } : new();
+        var routing = options is AudienceEmbeddingOptions limits
+            ? new InferenceOptions { Audience = limits.Audience, Scope = limits.Scope }
+            : new() { Scope = ProjectScope.Unrestricted };
         var result = await getInference().EmbedAsync(new EmbeddingRequest(model, [.. values]), routing, cancellationToken).ConfigureAwait(false);
         return result is EmbeddingResult.Completed completed
             ? [.. completed.Vectors.Select(vector => new Embedding<float>(vector))]

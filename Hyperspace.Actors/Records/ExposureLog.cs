@@ -8,18 +8,13 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Records;
 
 /// <summary>
-/// Tracks the local agents that have read outside text. A reader is an MCP run, a coding agent's session, a token, or the empty string for all other callers.
+/// Tracks the outside text that each local reader has received, and the repositories in which each coding agent's session has worked (ADR-0071).
 /// The log is a private record, because an agent's context outlives a restart of the peer. This type is thread-safe.
 /// </summary>
 public sealed class ExposureLog
 {
-    /// <summary>The prefix of a reader that is an MCP run.</summary>
-    public const string Run = "run/";
-
-    private const string Session = "session/";
     private const string Slot = "exposures";
     private const int MaxEntries = 256;
-    private const int MaxReaderLength = 96;
 
     // The end of an unnamed agent's context is unknown, so a working day is assumed.
     private const int UnnamedHours = 12;
@@ -28,7 +23,7 @@ public sealed class ExposureLog
     private readonly RecordExchange _records;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
-    private List<(string Reader, long Hour, bool IsCalling)> _sessions = [];
+    private readonly List<Session> _sessions = [];
 
     internal ExposureLog(RecordExchange records, TimeProvider time, ILogger<ExposureLog> log)
     {
@@ -42,74 +37,136 @@ public sealed class ExposureLog
     private List<Exposure> Entries =>
         field ??= [.. _records.FindBySlot(Slot).FirstOrDefault(record => record.Audience.IsPrivate)?.TryParse(Exposures.Parser)?.Items ?? []];
 
-    /// <summary>Records a hook's event. A call does not name its session, so it is attributed to the latest session and to those that call the peer.</summary>
-    /// <param name="id">The session's ID.</param>
+    /// <summary>Records a hook's event. A call to the peer does not name its session, so it is attributed to the sessions that are calling.</summary>
+    /// <param name="session">The session.</param>
     /// <param name="isCalling">Whether a call to this peer starts (true) or has ended (false). Null for any other event.</param>
     /// <param name="hasReadWeb">Whether the session reads a web page.</param>
-    public void OnSession(string id, bool? isCalling, bool hasReadWeb)
+    /// <param name="checkouts">The working trees of the session's folder and then of the event's folders. Null means no repository.</param>
+    public void OnSession(LocalReader session, bool? isCalling, bool hasReadWeb, IReadOnlyList<string?> checkouts)
     {
         lock (_gate)
         {
-            var reader = Shorten(Session + id);
-            var own = (reader, Hour, isCalling ?? _sessions.Exists(session => session.Reader == reader && session.IsCalling));
-            _sessions = [.. _sessions.Where(other => other.IsCalling && other.Reader != reader && other.Hour >= Hour - 1).TakeLast(MaxEntries), own];
-            Add(hasReadWeb ? [reader] : [], TextOrigin.Web);
+            var known = _sessions.Find(other => other.Reader.Id == session.Id) ?? new Session(session, checkouts[0], Hour, IsCalling: false);
+            _sessions.Remove(known);
+            _sessions.Add(known with { Hour = Hour, IsCalling = isCalling ?? known.IsCalling });
+            _sessions.RemoveRange(0, Math.Max(0, _sessions.Count - MaxEntries));
+            Add(hasReadWeb ? [CreateEntry(session.Id, TextOrigin.Web)] : []);
+
+            // Most sessions never leave their repository, and their hooks must not wait for the disk.
+            if (checkouts.Any(checkout => checkout is not null && checkout != known.Checkout))
+            {
+                Add([.. checkouts.Append(known.Checkout).OfType<string>().Select(checkout => CreateEntry(session.Id, TextOrigin.Agent, checkout))]);
+            }
         }
     }
 
     /// <summary>Records that a reader receives outside text.</summary>
-    public void Record(string reader, TextOrigin origin)
+    public void Record(LocalReader reader, TextOrigin origin)
     {
         lock (_gate)
         {
-            Add([Shorten(reader), .. _sessions.Where(session => session.IsCalling).Select(session => session.Reader)], origin);
+            var sessions = FindCalling(reader);
+            var own = CreateEntry(reader.Id, origin, reader.Folder);
+            own.HasSession = reader.Folder.Length > 0 && sessions.Exists(session => reader.IsNear(session.Reader.Folder));
+            Add([own, .. sessions.Select(session => CreateEntry(session.Reader.Id, origin))]);
         }
     }
 
-    /// <summary>Returns the origin of an agent's text. An unnamed caller could be the shell of any agent, so it shares its readings with all of them.</summary>
-    public TextOrigin GetOrigin(string reader)
+    /// <summary>Returns the origin of a reader's text.</summary>
+    public TextOrigin GetOrigin(LocalReader reader) => FindOrigin(reader, includesOwn: true);
+
+    /// <summary>Returns the origin that a reader has only because it may belong to a coding agent.</summary>
+    public TextOrigin GetInheritedOrigin(LocalReader reader) => FindOrigin(reader, includesOwn: false);
+
+    /// <summary>Returns the working trees of the sessions to which a reader may belong.</summary>
+    public IReadOnlyList<string> GetCheckouts(LocalReader reader)
     {
         lock (_gate)
         {
-            reader = Shorten(reader);
-            return Entries.Where(Applies).Select(entry => entry.Origin).DefaultIfEmpty(TextOrigin.Agent).Max();
+            var sessions = FindSessions(reader);
+            var entered = sessions.SelectMany(id => Entries.Where(entry => IsCheckout(entry) && entry.Reader == id)).Select(entry => entry.Folder);
+            var started = _sessions.Where(session => sessions.Contains(session.Reader.Id)).Select(session => session.Checkout);
+            return [.. started.OfType<string>().Union(entered)];
         }
-
-        bool Applies(Exposure entry)
-        {
-            if (entry.Reader.StartsWith(Session, StringComparison.Ordinal))
-            {
-                return _sessions.Exists(session => session.Reader == entry.Reader && IsRecent(session.Hour));
-            }
-
-            if (entry.Reader == reader)
-            {
-                return reader.StartsWith(Run, StringComparison.Ordinal) || IsRecent(entry.Hour);
-            }
-
-            return (entry.Reader.Length == 0 || reader.Length == 0) && IsRecent(entry.Hour);
-        }
-
-        bool IsRecent(long hour) => hour >= Hour - UnnamedHours;
     }
 
-    private static string Shorten(string reader) => Common.Truncation.ToBytes(reader, MaxReaderLength);
+    private static bool IsCheckout(Exposure entry) => entry.Origin == TextOrigin.Agent;
 
-    private void Add(List<string> readers, TextOrigin origin)
+    private static bool IsRun(Exposure entry) => entry.Reader.StartsWith(LocalReader.RunPrefix, StringComparison.Ordinal);
+
+    private static bool IsClient(Exposure entry) => entry.Reader.StartsWith(LocalReader.ClientPrefix, StringComparison.Ordinal);
+
+    private TextOrigin FindOrigin(LocalReader reader, bool includesOwn)
     {
-        var added = readers.ConvertAll(reader => new Exposure
+        lock (_gate)
+        {
+            var sessions = FindSessions(reader);
+            var readings = Entries.Where(entry => sessions.Contains(entry.Reader) || MayBeSameAgent(entry, reader) || (includesOwn && IsOwn(entry, reader)));
+            return readings.Select(entry => entry.Origin).DefaultIfEmpty(TextOrigin.Agent).Max();
+        }
+    }
+
+    // All agents' shells have the same ID, so only a session or a folder tells them apart.
+    private bool IsOwn(Exposure entry, LocalReader reader) =>
+        entry.Reader == reader.Id
+        && reader.Id != LocalReader.ShellId
+        && (IsRun(entry) || IsClient(entry) || (IsRecent(entry.Hour) && reader.IsNear(entry.Folder)));
+
+    // Without hooks, only the folder links an agent's shell to its MCP run.
+    private bool MayBeSameAgent(Exposure entry, LocalReader reader)
+    {
+        if (reader.IsIsolated || entry.HasSession || !IsRecent(entry.Hour) || !reader.IsNear(entry.Folder))
+        {
+            return false;
+        }
+
+        return entry.Reader == LocalReader.ShellId || (IsRun(entry) && reader.Id is LocalReader.ShellId or LocalReader.ScriptId);
+    }
+
+    private bool IsRecent(long hour) => hour >= Hour - UnnamedHours;
+
+    // A shell can leave its session's folder, so a distant session counts if no near one is calling.
+    private List<Session> FindCalling(LocalReader reader)
+    {
+        var calling = _sessions.FindAll(session => !reader.IsIsolated && session.IsCalling && session.Hour >= Hour - 1);
+        var near = calling.FindAll(session => reader.IsNear(session.Reader.Folder));
+        return near.Count == 0 && reader.Id == LocalReader.ShellId ? calling : near;
+    }
+
+    // A hook can miss a call, such as one inside a script, so a coding agent may also be the latest session in its folder.
+    private List<string> FindSessions(LocalReader reader)
+    {
+        var sessions = FindCalling(reader);
+        if (!reader.IsIsolated && reader.Id != LocalReader.ScriptId)
+        {
+            sessions.AddRange(_sessions.Where(session => IsRecent(session.Hour) && reader.IsNear(session.Reader.Folder)).TakeLast(1));
+        }
+
+        return sessions.ConvertAll(session => session.Reader.Id);
+    }
+
+    private Exposure CreateEntry(string reader, TextOrigin origin, string folder = "") =>
+        new()
         {
             Reader = reader,
             Origin = origin,
+            Folder = folder,
             Hour = Hour,
-        });
-        if (added.Exists(entry => !Entries.Contains(entry)))
+        };
+
+    private void Add(List<Exposure> added)
+    {
+        if (added.TrueForAll(entry => Entries.Contains(entry)))
         {
-            Entries.RemoveAll(entry => entry.Origin == origin && readers.Contains(entry.Reader));
-            Entries.AddRange(added);
-            Entries.RemoveRange(0, Math.Max(0, Entries.Count - MaxEntries));
-            SaveAsync(new Exposures { Items = { Entries } }).LogFailure(_log, "save that an agent has read outside text");
+            return;
         }
+
+        // Each group has its own limit, so that many short-lived clients or sessions cannot erase an agent's reading.
+        var newestFirst = Entries.Concat(added).Reverse().DistinctBy(entry => (entry.Reader, entry.Origin, entry.Folder, entry.HasSession));
+        var kept = newestFirst.GroupBy(entry => (IsClient(entry), IsCheckout(entry))).SelectMany(group => group.Take(MaxEntries)).Reverse().ToList();
+        Entries.Clear();
+        Entries.AddRange(kept);
+        SaveAsync(new Exposures { Items = { Entries } }).LogFailure(_log, "save that an agent has read outside text");
     }
 
     // The text may have been paid for, so a full disk must not withhold it.
@@ -121,4 +178,6 @@ public sealed class ExposureLog
             _log.LogWarning("Failed to save that an agent has read outside text. Restart the agent if you restart the peer. {Reason}", refusal.Message);
         }
     }
+
+    private sealed record Session(LocalReader Reader, string? Checkout, long Hour, bool IsCalling);
 }

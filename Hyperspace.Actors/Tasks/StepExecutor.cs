@@ -7,6 +7,7 @@ using Hyperspace.Actors.Tasks.Execution;
 using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Actors.Tasks.Routing;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Reputation;
@@ -87,7 +88,9 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     public async Task<Reply<StepRouted>> RouteReplacementAsync(TaskState state, TaskEffects.RouteReplacement search)
     {
         // The price of a lost worker counts against the budget until that worker refunds it.
-        var session = await services.AskSessionAsync<SessionView>(new SessionCommands.Get(TaskServices.GetSessionId(state.Begun.Id))).ConfigureAwait(false);
+        var session = await services
+            .AskSessionAsync<SessionView>(new SessionCommands.Get(TaskServices.GetSessionId(state.Begun.Id)) { Scope = ProjectScope.Unrestricted })
+            .ConfigureAwait(false);
         return session.IsRefused
             ? session.Refusal
             : await RouteToLiveWorkerAsync(state, search.Step, search.Excluded, session.Value.Budget.Remaining).ConfigureAwait(false);
@@ -170,6 +173,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         {
             IdempotencyKey = GetIdempotencyKey(step.Step.Id, step.Attempt),
             CancelsEarlierCall = true,
+            Scope = ProjectScope.Unrestricted,
             Traceparent = state.Begun.Request.Traceparent,
         };
         while (true)

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Actors.Tasks.Execution;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
@@ -32,7 +33,7 @@ internal sealed class TaskBudget(TaskServices services)
             return request with { Budget = request.Budget ?? Amount.Zero(Currency.Usdc) };
         }
 
-        var reply = await services.AskSessionAsync<SessionView>(new SessionCommands.Get(payer)).ConfigureAwait(false);
+        var reply = await services.AskSessionAsync<SessionView>(new SessionCommands.Get(payer) { Scope = ProjectScope.Unrestricted }).ConfigureAwait(false);
         if (reply.IsRefused)
         {
             return reply.Refusal;
@@ -47,6 +48,9 @@ internal sealed class TaskBudget(TaskServices services)
     public static SessionCommands.Reserve? CreateReserveCommand(TaskEvents.Begun begun) =>
         begun.Request.SessionId is { } payer
             ? new SessionCommands.Reserve(payer, begun.Id.Value, begun.Budget, GetOperationName(begun.Request), TaskCommands.ChannelPrefix + begun.Id)
+            {
+                Scope = ProjectScope.Unrestricted,
+            }
             : null;
 
     /// <summary>
@@ -127,7 +131,9 @@ internal sealed class TaskBudget(TaskServices services)
     /// <summary>Returns the amount that a task's session has spent.</summary>
     public async Task<Reply<TaskSettlement>> ReadCostAsync(TaskId task)
     {
-        var session = await services.AskSessionAsync<SessionView>(new SessionCommands.Get(TaskServices.GetSessionId(task))).ConfigureAwait(false);
+        var session = await services
+            .AskSessionAsync<SessionView>(new SessionCommands.Get(TaskServices.GetSessionId(task)) { Scope = ProjectScope.Unrestricted })
+            .ConfigureAwait(false);
         return session.IsRefused ? session.Refusal : ToSettlement(session.Value);
     }
 
@@ -150,7 +156,7 @@ internal sealed class TaskBudget(TaskServices services)
     {
         var session = TaskServices.GetSessionId(task.Id);
         var ended = await PollUntilAsync(
-                new SessionCommands.End(session, null),
+                new SessionCommands.End(session, null) { Scope = ProjectScope.Unrestricted },
                 reply => reply.Refusal is null or { Code: ErrorCodes.SessionNotFound },
                 onDelayed,
                 stopping
@@ -161,7 +167,10 @@ internal sealed class TaskBudget(TaskServices services)
             return new TaskSettlement(Amount.Zero(task.Budget.Currency), false);
         }
 
-        var settled = IsSettled(ended) ? ended : await PollUntilAsync(new SessionCommands.Get(session), IsSettled, onDelayed, stopping).ConfigureAwait(false);
+        var settled = IsSettled(ended)
+            ? ended
+            : await PollUntilAsync(new SessionCommands.Get(session) { Scope = ProjectScope.Unrestricted }, IsSettled, onDelayed, stopping)
+                .ConfigureAwait(false);
         return ToSettlement(settled.Value!);
 
         static bool IsSettled(Reply<SessionView> reply) => reply.Value is { Budget.Reserved.IsZero: true };

@@ -35,6 +35,27 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>The name of the request's repository, or null if there is none.</summary>
     public string? Project { get; init; }
 
+    /// <summary>The other names under which the project's lessons were recorded, such as those of its earlier remotes and its forks.</summary>
+    public IReadOnlyList<string> ProjectAliases { get; init; } = [];
+
+    /// <summary>The name of a listed project that resembles this unlisted repository, or null. A person must confirm that they are the same.</summary>
+    public string? RelatedProject { get; init; }
+
+    /// <summary>Whether the scope's circle lists the repository.</summary>
+    public bool IsListed { get; init; }
+
+    /// <summary>Whether the request's text stays private, because it comes from a coding agent that worked outside the circle's repositories.</summary>
+    public bool IsConfined { get; init; }
+
+    /// <summary>The unlisted working tree that causes <see cref="IsConfined"/>, or null if the agent worked in no repository.</summary>
+    public string? UnlistedCheckout { get; init; }
+
+    /// <summary>Whether the caller named the audience of its text. The request is then refused instead of getting another audience.</summary>
+    public bool IsAudienceExplicit { get; init; }
+
+    /// <summary>Whether a program's code named the audience, so that a stranger's text cannot have chosen it. The text keeps its origin.</summary>
+    public bool IsAudienceFinal { get; init; }
+
     /// <summary>The path of the request's working tree, or null if there is none.</summary>
     public string? Checkout { get; init; }
 
@@ -82,13 +103,50 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
         // A record from before the first circle, or from a circle that the user has left, stays available wherever it cannot reach the wrong circle.
         return !IsProject(owner)
             && OtherCircles?.Contains(owner) == false
-            && (Audience.IsPrivate || (project is not null && project == Project) || (owner.Length == 0 && IsOnlyScope));
+            && (Audience.IsPrivate || (project is not null && (project == Project || ProjectAliases.Contains(project))) || (owner.Length == 0 && IsOnlyScope));
+    }
+
+    /// <summary>Returns whether a name refers to a project. A bare name such as <c>shop</c> matches <c>team/shop</c> and <c>shop@0b5bf91</c>.</summary>
+    public static bool Matches(string? project, string name) =>
+        name.Equals(project, StringComparison.OrdinalIgnoreCase) || name.Equals(project?.Split('/')[^1].Split('@')[0], StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Returns whether a record's project is the request's project, under any of its names.</summary>
+    public bool IsInProject(string name) => Matches(Project, name) || ProjectAliases.Contains(name);
+
+    /// <summary>Returns the audience of text from the place in which the caller works. See <see cref="IsConfined"/>.</summary>
+    public Audience Confine(Audience wanted) => IsConfined && !wanted.IsPrivate ? Private : wanted;
+
+    /// <summary>Returns the refusal of an explicit audience that <see cref="Limit"/> would change, or null.</summary>
+    public Refusal? Validate(Audience wanted, TextOrigin origin)
+    {
+        if (!IsAudienceExplicit || Limit(wanted, origin) == wanted)
+        {
+            return null;
+        }
+
+        const string AfterStranger =
+            "The text was written after reading a stranger's text, so only a person can share it. Omit the audience to hold it for approval, or ask the user.";
+        return new(ErrorCodes.OperationDenied, $"Nothing was saved or shared. {(IsConfined ? ExplainConfinement() : AfterStranger)}");
+    }
+
+    /// <summary>Explains why the scope is confined, and names the commands that share its text.</summary>
+    public string ExplainConfinement()
+    {
+        const string ShareOne = "To share one lesson, the user can run 'hyperspace lessons publish ID --audience CIRCLE'.";
+        if (UnlistedCheckout is null)
+        {
+            return $"Agents share only their work in the circle's repositories. {ShareOne}";
+        }
+
+        var link = RelatedProject is null ? "" : $" It resembles the circle's project {RelatedProject}, but only a person can confirm that link.";
+        return $"The circle does not list the repository {UnlistedCheckout}.{link} To list it, the user can run 'hyperspace circle add-repo' there. {ShareOne}";
     }
 
     /// <summary>Returns the audience that a lesson or note gets now. After a stranger's text, it is private until a person approves it.</summary>
     public Audience Limit(Audience wanted, TextOrigin origin)
     {
-        if (origin < TextOrigin.Stranger)
+        wanted = Confine(wanted);
+        if (origin < TextOrigin.Stranger || (IsAudienceFinal && origin == Origin))
         {
             return wanted;
         }
@@ -137,6 +195,6 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
 /// <summary>A command whose effect depends on the caller's scope. The local API sets the scope of every such command.</summary>
 public abstract record ScopedCommand
 {
-    /// <summary>The caller's scope. The default suits the peer's own components.</summary>
+    /// <summary>The caller's scope. Product code must set it, which a test enforces.</summary>
     public ProjectScope Scope { get; init; } = ProjectScope.Unrestricted;
 }

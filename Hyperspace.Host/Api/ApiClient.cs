@@ -18,6 +18,9 @@ namespace Hyperspace.Host.Api;
 /// <summary>A JSON-RPC client for the local API of a running peer.</summary>
 internal sealed class ApiClient : IDisposable
 {
+    /// <summary>The variable with which a person lets a script act for them, by setting it to 1. It has no effect in a coding agent's shell.</summary>
+    public const string GrantVariable = "HYPERSPACE_APPROVE";
+
     /// <summary>The variables that coding agents set in their shells.</summary>
     public static readonly string[] AgentVariables =
         "AI_AGENT CLAUDECODE CODEX_THREAD_ID CODEX_SANDBOX GEMINI_CLI OPENCODE COPILOT_CLI CURSOR_AGENT QWEN_CODE".Split(' ');
@@ -56,20 +59,41 @@ internal sealed class ApiClient : IDisposable
     public (Uri Url, string Token) Address => (_http.BaseAddress!, _http.DefaultRequestHeaders.Authorization!.Parameter!);
 
     /// <summary>Makes all calls of this process use the scope of its working directory, or of a named circle.</summary>
-    public static void UseProject(string? circle, bool? isAgent = null)
+    /// <param name="circle">The circle's name, or null for the project's.</param>
+    /// <param name="user">The kind of caller to report, or null for <see cref="User"/>.</param>
+    public static void UseProject(string? circle, CallerKind? user = null)
     {
+        var name = (user ?? User) switch
+        {
+            CallerKind.Person => "person",
+            CallerKind.Program => "program",
+            _ => "agent",
+        };
+
         // A deleted working directory has no path. The peer treats a relative path as an unknown project.
         var folder = Directory.Exists(".") ? Terminal.Folder : ".";
         ScopeHeaders =
         [
             (HyperspaceClientOptions.ProjectHeader, Uri.EscapeDataString(folder)),
             (RequestScope.CircleHeader, Uri.EscapeDataString(circle ?? "")),
-            (RequestScope.UserHeader, isAgent ?? IsAgentShell ? "agent" : "person"),
+            (RequestScope.UserHeader, name),
         ];
     }
 
-    /// <summary>Whether a coding agent started this process.</summary>
-    public static bool IsAgentShell => AgentVariables.Any(name => Terminal.GetVariable(name) is { Length: > 0 });
+    /// <summary>The kind of caller that runs the command. Without a terminal or a grant, it is not a person.</summary>
+    public static CallerKind User
+    {
+        get
+        {
+            if (AgentVariables.Any(name => Terminal.GetVariable(name) is { Length: > 0 }))
+            {
+                return CallerKind.CodingAgent;
+            }
+
+            var hasTerminal = !Terminal.IsInputRedirected && !Terminal.IsErrorRedirected;
+            return hasTerminal || Terminal.GetVariable(GrantVariable) == "1" ? CallerKind.Person : CallerKind.Program;
+        }
+    }
 
     /// <summary>Makes this client's calls use the scope of another folder. Returns the client.</summary>
     public ApiClient InProject(string folder)

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Help;
 using Hyperspace.Host.Common;
@@ -39,7 +40,7 @@ internal static class CommandRunner
             return CommonOptions.ReportFailure(parsed, DescribeErrors(parsed), isJson);
         }
 
-        ApiClient.UseProject(parsed.GetValue(CommonOptions.Circle), isAgent: parsed.CommandResult.Command.Name == "demo" ? true : null);
+        ApiClient.UseProject(parsed.GetValue(CommonOptions.Circle), parsed.CommandResult.Command.Name == "demo" ? CallerKind.Program : null);
         return await parsed.InvokeAsync(invocation, cancellationToken);
     }
 

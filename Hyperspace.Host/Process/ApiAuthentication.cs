@@ -51,11 +51,7 @@ internal static class ApiAuthentication
             return;
         }
 
-        if (isOwner)
-        {
-            ApiCaller.Current = ApiCaller.Owner;
-        }
-
+        RequestScope.Begin(isOwner ? ApiCaller.Owner : ApiCaller.Anonymous);
         await (isOwner || isAnonymous ? next(context) : ServeScopedAsync(context, next, scopedSecret!));
     }
 
@@ -85,8 +81,8 @@ internal static class ApiAuthentication
             return;
         }
 
-        ApiCaller.Current = new(token.Scope, token.Audience, token.Id);
-        if (!ApiCaller.Current.MayOpen(context.Request.Path))
+        RequestScope.Begin(new ApiCaller(token.Scope, token.Audience, token.Id));
+        if (!RequestScope.Caller.MayOpen(context.Request.Path))
         {
             await ApiServer.WriteErrorAsync(context, HttpStatusCode.Forbidden, $"The token's scope does not allow this endpoint. {GetRemedy(context)}");
             return;

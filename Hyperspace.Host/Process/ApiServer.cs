@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Tokens;
 using Hyperspace.Client;
 using Hyperspace.Contracts.Inference;
@@ -42,7 +43,8 @@ internal static class ApiServer
         var dispatcher = ResolveLazily<JsonRpcDispatcher>(app);
         var stopping = app.Lifetime.ApplicationStopping;
         app.Use((context, next) => ApiAuthentication.AuthorizeAsync(context, next, token, peer.Value, startupTimeout));
-        app.Use(ServeInScopeAsync);
+        var exposures = ResolveLazily<ExposureLog>(app);
+        app.Use((context, next) => ServeInScopeAsync(context, next, exposures));
         app.MapMethods("/healthz", ReadMethods, async (PeerHealth health) =>
         {
             var report = await health.CheckAsync();
@@ -62,9 +64,10 @@ internal static class ApiServer
         app.Map($"{ModelApiEndpoint.BasePath}/{{**path}}", context => models.Value.ServeAsync(context));
     }
 
-    private static async Task ServeInScopeAsync(HttpContext context, RequestDelegate next)
+    private static async Task ServeInScopeAsync(HttpContext context, RequestDelegate next, Lazy<ExposureLog> exposures)
     {
-        RequestScope.Begin(context.Request);
+        var caller = RequestScope.Caller.Identify(context.Request);
+        RequestScope.Begin(caller.IsCodingAgent ? caller with { Checkouts = exposures.Value.GetCheckouts(caller.Reader) } : caller);
         try
         {
             await next(context);

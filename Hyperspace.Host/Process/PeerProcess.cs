@@ -355,6 +355,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             services.AddHyperspacePeer(options, new LearningModule(), () => PeerStores.All).AddPeerHealth(options)
         );
         builder.Services.AddSingleton<InterruptedCalls>();
+        builder.Services.AddSingleton<SharingFindings>();
         builder.Services.AddSingleton<PeerActors>().AddSingleton<OutsideText>().AddSingleton<LessonResults>().AddSingleton<UnapprovedText>();
         builder.Services.AddSingleton<NetworkMonitor>();
         builder.Services.AddSingleton<StorageReport>();

@@ -194,6 +194,7 @@ public sealed class CodingAgentTests : IAsyncLifetime
         await network.CreateCircleAsync([ada, bob]);
         using var teacher = await ConnectAgentAsync(kind, name, settings, ada.DataDirectory);
         using var learner = await ConnectAgentAsync(kind, name, settings, bob.DataDirectory);
+        await ada.CallAsPersonAsync(new CircleAddRepository(teacher.Project));
 
         ModelStep[] records =
         [

@@ -29,6 +29,7 @@ public sealed class SkillClientTests : RealTimeTest
 
         using var http = member.CreateHttpClient();
         http.DefaultRequestHeaders.Authorization = new("Bearer", member.Api.Address.Token);
+        http.DefaultRequestHeaders.Add("Hyperspace-Circle", TestNetwork.CircleName);
         await using var mcp = await McpClient.CreateAsync(new HttpClientTransport(new() { Endpoint = new(http.BaseAddress!, "mcp") }, http));
         async Task<string> CallAsync(string tool, Dictionary<string, object?> arguments) =>
             string.Concat((await mcp.CallToolAsync(tool, arguments)).Content.OfType<TextContentBlock>().Select(block => block.Text));
@@ -48,7 +49,7 @@ public sealed class SkillClientTests : RealTimeTest
             var modules = Path.Combine(NpmFolder.PathOf(CodingAgent.Folder), "node_modules");
             agent.Variables["PATH"] += $":{modules}/@openai/codex-linux-x64/vendor/x86_64-unknown-linux-musl/codex-path";
             var parents = SkillFolders.Under(agent.Home).Installed;
-            await member.CallAsync(new SkillsInstall(Name, skill.Version, parents));
+            await member.CallAsPersonAsync(new SkillsInstall(Name, skill.Version, parents));
             await File.WriteAllTextAsync(
                 Path.Combine(Directory.CreateDirectory(Path.Combine(agent.Home, ".gemini")).FullName, "settings.json"),
                 """{ "security": { "auth": { "selectedType": "gemini-api-key" } }, "privacy": { "usageStatisticsEnabled": false } }"""

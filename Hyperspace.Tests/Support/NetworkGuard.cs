@@ -13,6 +13,9 @@ internal static class NetworkGuard
         {
             ["HYPERSPACE_NETWORK"] = "off",
 
+            // The tests' commands stand for a person's, although they have no terminal.
+            [Hyperspace.Host.Api.ApiClient.GrantVariable] = "1",
+
             // Hundreds of test peers would each load the model, and rank differently until their backlog is embedded.
             ["HYPERSPACE_EMBEDDER"] = "none",
             ["HYPERSPACE_SKILLS_HOME"] = "off",

@@ -36,7 +36,8 @@ internal sealed record DirectoryCopy(CircleList Circles, IReadOnlyList<ProjectBi
 /// <param name="displayName">This peer's display name.</param>
 internal sealed class PeerDirectory(string self, string displayName) : IPeerDirectory
 {
-    private volatile Snapshot _current = new(new DirectoryCopy(new CircleList([], [], []), []), 0, self);
+    private volatile Snapshot _current = new(new DirectoryCopy(new CircleList([], [], []), []), 0, self, () => ProjectCatalog.Empty);
+    private volatile ProjectCatalog _catalog = ProjectCatalog.Empty;
 
     /// <inheritdoc/>
     public event Action? Changed;
@@ -77,13 +78,16 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
     /// <summary>Replaces the content. Calls must not overlap.</summary>
     public void Update(DirectoryCopy copy)
     {
-        _current = new Snapshot(copy, _current.Version + 1, self);
+        _current = new Snapshot(copy, _current.Version + 1, self, () => _catalog);
         Changed?.Invoke();
     }
 
+    /// <summary>Replaces the circles' repositories and the known checkouts.</summary>
+    public void SetCatalog(ProjectCatalog catalog) => _catalog = catalog;
+
     private sealed class Snapshot
     {
-        public Snapshot(DirectoryCopy copy, long version, string self)
+        public Snapshot(DirectoryCopy copy, long version, string self, Func<ProjectCatalog> getCatalog)
         {
             Copy = copy;
             Version = version;
@@ -127,7 +131,11 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
                 null when copy.Bindings.Any(b => b.Folder.Length == 0) => new ProjectScope(Audience.Private, ScopeKind.Bound),
                 null => new ProjectScope(Audience.Private, circles.Count == 0 ? ScopeKind.Default : ScopeKind.Unbound),
             };
-            Projects = new ProjectBindings([.. copy.Bindings.Where(binding => binding.Folder.Length > 0)], fallback);
+            Projects = new ProjectBindings([.. copy.Bindings.Where(binding => binding.Folder.Length > 0)], fallback)
+            {
+                GetCatalog = getCatalog,
+                Circles = [.. Circles.Select(circle => circle.Audience)],
+            };
         }
 
         public DirectoryCopy Copy { get; }

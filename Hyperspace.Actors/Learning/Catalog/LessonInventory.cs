@@ -25,6 +25,9 @@ public sealed class LessonInventory
         return SelectLessons(_catalog.GetAll(taskType), scope);
     }
 
+    /// <summary>Returns the lessons of all scopes without waiting for the latest writes, so that a failing store cannot block a diagnosis.</summary>
+    public IEnumerable<LessonEntry> ListLoaded() => _catalog.GetAll().OfType<LessonEntry>();
+
     /// <summary>Returns the lessons whose ID starts with a lowercase prefix.</summary>
     public async Task<List<LessonEntry>> FindAsync(ProjectScope scope, string idPrefix, CancellationToken cancellationToken)
     {

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
 using static Hyperspace.Actors.Learning.Delivery.Caveats;
@@ -61,8 +61,8 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
             _ => throw new ArgumentOutOfRangeException(nameof(occasion)),
         };
 
-    /// <summary>Returns the caveats of a lesson for a reader in a project.</summary>
-    public static Caveats GetCaveats(BulletView lesson, string? project)
+    /// <summary>Returns the caveats of a lesson for a reader in a scope, or in the lesson's own project if the scope is null.</summary>
+    public static Caveats GetCaveats(BulletView lesson, ProjectScope? scope)
     {
         var isVouchedFor = lesson.Origin == TextOrigin.Person || lesson.IsConfirmedByPerson;
         return When(lesson is { Origin: >= TextOrigin.Stranger } or { HeldFor: not null, Audience.IsPrivate: true }, Held)
@@ -70,7 +70,7 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
             | When(lesson.Status == LessonStatus.Pending, Unreviewed)
             | When(lesson.IsDisputed, Disputed)
             | When(lesson.IsGenerated, Generated)
-            | When(lesson.Project is not null && !GitRepository.Matches(project, lesson.Project), OtherProject)
+            | When(lesson.Project is not null && scope?.IsInProject(lesson.Project) == false, OtherProject)
             | When(lesson.Observed.IsOverridden && !isVouchedFor, Overridden);
 
         static Caveats When(bool applies, Caveats caveat) => applies ? caveat : None;
@@ -79,6 +79,6 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
     /// <summary>Returns whether a reader may receive a lesson that is in its scope.</summary>
     public bool Admits(BulletView lesson, LessonReader reader) =>
         lesson.IsDelivered
-        && (GetCaveats(lesson, reader.Scope.Project) & ~Accepted) == None
+        && (GetCaveats(lesson, reader.Scope) & ~Accepted) == None
         && (reader.AnswersTo.IsPrivate || lesson.Audience.IsPublic || lesson.Audience == reader.AnswersTo);
 }

@@ -21,7 +21,7 @@ public static class LessonLabels
     public static string DescribeStops(BulletView lesson)
     {
         var actions = string.Join(", or ", lesson.Before.Select(TriggerRules.Describe));
-        var caveats = DeliveryRule.GetCaveats(lesson, lesson.Project);
+        var caveats = DeliveryRule.GetCaveats(lesson, scope: null);
         return lesson switch
         {
             { Before.Count: 0 } => "It stops nothing, because it has no trigger.",

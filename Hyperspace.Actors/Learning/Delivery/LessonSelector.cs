@@ -190,7 +190,7 @@ public sealed class LessonSelector
         var related = task is null ? [] : await FindAsync(task, new(), reader, rule).ConfigureAwait(false);
         var ranking = new OpeningRanking(reader.Scope, related.Select(entry => entry.Id).ToHashSet());
         var stored = GetAll()
-            .Where(entry => entry.Lesson.Project is { } project && (entry.Lesson.Origins.Count > 0 || GitRepository.Matches(reader.Scope.Project, project)))
+            .Where(entry => entry.Lesson.Project is { } project && (entry.Lesson.Origins.Count > 0 || reader.Scope.IsInProject(project)))
             .ToList();
         var allFit = Admit(stored, reader, rule).Take(rule.MaxTokens / HeaderTokens).Sum(CountTokens) <= rule.MaxTokens;
         return Admit(ranking.Order(stored), reader, rule).Where(entry => allFit || ranking.DeservesPlace(entry.Lesson));

@@ -128,7 +128,7 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
         }
 
         var place = Locate(action.FindFolder(context.Folder) ?? _sessions.Find(context.Id)?.WorkFolder);
-        return context.Scope with { Project = place.Project, Checkout = place.Checkout };
+        return context.Scope with { Project = place.Project, ProjectAliases = place.ProjectAliases, Checkout = place.Checkout };
     }
 
     private async Task AdviseAsync(HookContext context, HookSession before, HookText text, CancellationToken cancellationToken)

@@ -88,6 +88,11 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             );
         }
 
+        if (scope.Validate(audience, scope.Origin) is { } denied)
+        {
+            return denied;
+        }
+
         var runId = TrajectoryReference.FindId(command.Execution);
         var lessons = insights.Select(text => CreateLesson(text, command.Project, [])).DistinctBy(PlaybookRules.GetBulletId).ToList();
         var edit = new LessonEdit(lessons.ConvertAll(PlaybookRules.GetBulletId), [scope.Limit(audience, scope.Origin)], [], redactor.Report);
@@ -210,6 +215,16 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
 
     private Reply<LessonEdit> Report(LessonRecord lesson, List<Audience> audiences, string? runId = null)
     {
+        if (scope.Validate(audiences[^1], lesson.Origin) is { } denied)
+        {
+            return denied;
+        }
+
+        if (scope.IsAudienceExplicit && lesson.HeldReason.Length > 0)
+        {
+            return new Refusal(ErrorCodes.OperationDenied, "Nothing was shared: the lesson is held. Ask the user to run 'hyperspace lessons pending'.");
+        }
+
         // A lesson has one text and one id, so the widest audience decides. Publishing passes here too.
         var redactor = new Redactor(audiences.Find(audience => audience.IsPublic) ?? audiences[0]);
         lesson.Text = redactor.Redact("text", lesson.Text);
@@ -256,6 +271,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     {
         var id = PlaybookRules.GetBulletId(lesson);
         var reports = state.GetReports(id);
+        wanted = scope.Confine(wanted);
         var audience = Limit(wanted, lesson);
         var heldFor = audience == wanted && lesson.HeldReason.Length == 0 ? null : wanted;
         var known = reports.Find(report => report.Author == state.Self && report.Audience == audience);

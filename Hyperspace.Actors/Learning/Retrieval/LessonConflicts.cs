@@ -135,7 +135,7 @@ public sealed partial class LessonConflicts
         (other.CreatedAt, other.Id).CompareTo((entry.CreatedAt, entry.Id)) < 0
         && other.Lesson is { IsGenerated: false, Origin: not Contracts.Wire.TextOrigin.Stranger }
         && (other.Audience.CircleId is null || entry.Audience.CircleId is null || other.Audience == entry.Audience)
-        && (other.Lesson.Project is not { } project || GitRepository.Matches(entry.Lesson.Project ?? project, project));
+        && (other.Lesson.Project is not { } project || ProjectScope.Matches(entry.Lesson.Project ?? project, project));
 
     // For each flag or quoted command, whether each of its mentions is negated.
     private static ILookup<string, bool> GetLiterals(string text) =>

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 
 namespace Hyperspace.Actors.Learning.Retrieval;
@@ -33,5 +33,6 @@ public sealed record RecallHit(CatalogEntry? Entry, MemoryNote? Note, string Tex
     internal double Significance { get; init; }
 
     /// <summary>Returns whether the item is known to come from a repository other than the given one.</summary>
-    public bool IsFromOtherProject(string? project) => project is not null && Project is not null && !GitRepository.Matches(project, Project);
+    public bool IsFromOtherProject(RecallOptions options) =>
+        options.Project is not null && Project is not null && !ProjectScope.Matches(options.Project, Project) && !options.Scope.IsInProject(Project);
 }

@@ -56,7 +56,7 @@ internal static class RecallRanking
         var evidence = (support + (2 * score)) / (support + 2);
         var recency = Math.Pow(0.5, Math.Max(0, (now - hit.CreatedAt) / RecencyHalfLife));
         return (1 + (EvidenceWeight * (evidence - 0.5)) + (RecencyWeight * recency))
-            * (hit.IsFromOtherProject(options.Project) ? OtherProjectFactor : 1 + options.Scope.GetNearness(lesson?.Location ?? ""))
+            * (hit.IsFromOtherProject(options) ? OtherProjectFactor : 1 + options.Scope.GetNearness(lesson?.Location ?? ""))
             * (lesson is { IsGenerated: true } ? GeneratedFactor : 1);
     }
 

@@ -8,6 +8,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Reflection;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 
@@ -177,7 +178,9 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
 
         try
         {
-            return await sessions.AskAsync<object>(new SessionCommands.Get(sessionId), SessionTimeout).ConfigureAwait(false) as Refusal;
+            return await sessions
+                    .AskAsync<object>(new SessionCommands.Get(sessionId) { Scope = ProjectScope.Unrestricted }, SessionTimeout)
+                    .ConfigureAwait(false) as Refusal;
         }
         catch (AskTimeoutException)
         {

@@ -55,6 +55,32 @@ public sealed record AgentAction(string Tool, string Arguments)
             _ => null,
         };
 
+    /// <summary>Returns every folder in which the action edits a file or runs a command, apart from the working directory.</summary>
+    public IEnumerable<string> ListFolders(string? workingDirectory)
+    {
+        var current = workingDirectory ?? "";
+        foreach (var edit in Edits)
+        {
+            yield return Path.GetDirectoryName(Path.Combine(current, edit.Path)) ?? current;
+        }
+
+        foreach (var command in Commands)
+        {
+            if (command.Words is ["cd" or "pushd", .., var folder])
+            {
+                current = Path.Combine(current, ExpandHome(folder));
+                yield return current;
+            }
+            else if (command.Words is [_, "-C", var other, ..])
+            {
+                yield return Path.Combine(current, ExpandHome(other));
+            }
+        }
+    }
+
+    private static string ExpandHome(string path) =>
+        path.Split('/', 2) is ["~" or "$HOME", var rest] ? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), rest) : path;
+
     private static void Flatten(string name, JsonElement value, StringBuilder lines)
     {
         // A name is repeated for each value below it, so only a bounded name keeps the text linear in the size of the arguments.

@@ -22,7 +22,7 @@ public sealed partial class PeerSearch(IRpc rpc, ISwitch network, IPeerDirectory
     /// <summary>Sends a validated search to the lowest-latency connected members of its scope's circle. Returns no hits if no member responds.</summary>
     public async Task<IReadOnlyList<MatrixHit>> SearchAsync(MatrixCommands.Search search, CancellationToken cancellationToken)
     {
-        var audience = directory.In(search.Scope).DefaultAudience;
+        var audience = directory.In(search.Scope with { IsConfined = false }).DefaultAudience;
         var request = RemoteHits.ToRequest(search, audience).ToByteArray();
         var members = network
             .ConnectedPeers.Union(network.LimitedPeers)

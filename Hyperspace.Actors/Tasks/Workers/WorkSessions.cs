@@ -3,6 +3,7 @@ using System.Text;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
@@ -48,7 +49,9 @@ internal static class WorkSessions
         {
             // Skip sessions that have ended (a failed attempt) or that have different terms (an earlier request).
             var session = new SessionId($"ses_{workId}_{n}");
-            var reply = await services.AskSessionAsync<SessionView>(new SessionCommands.Begin(session, null, budget, context)).ConfigureAwait(false);
+            var reply = await services
+                .AskSessionAsync<SessionView>(new SessionCommands.Begin(session, null, budget, context) { Scope = ProjectScope.Unrestricted })
+                .ConfigureAwait(false);
             if (reply.Value is { Status: SessionStatus.Active })
             {
                 return new WorkSession($"{workId}_{n}", session, IsDedicated: true);

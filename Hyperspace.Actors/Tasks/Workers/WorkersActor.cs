@@ -357,7 +357,9 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     private void EndSession(SessionId session)
     {
         _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.CancelAll(session), ActorRefs.NoSender);
-        _services.AskSessionAsync<SessionView>(new SessionCommands.End(session, null)).PipeTo(Self, success: _ => new IgnoredReply());
+        _services
+            .AskSessionAsync<SessionView>(new SessionCommands.End(session, null) { Scope = ProjectScope.Unrestricted })
+            .PipeTo(Self, success: _ => new IgnoredReply());
     }
 
     private void OnAgentDisconnected(IActorRef agent)

@@ -25,6 +25,7 @@ internal sealed class PeerDiagnosis(
     NetworkMonitor monitor,
     PeerActors actors,
     PeerHealth health,
+    SharingFindings sharing,
     StorageReport storage,
     StoreManifest stores,
     FreeSpaceProvider freeSpace,
@@ -49,6 +50,7 @@ internal sealed class PeerDiagnosis(
         var servers = CheckMcpServersAsync(cancellationToken);
         var models = ModelFindings.CheckAsync(actors, cancellationToken);
         var cluster = ClusterFindings.CheckAsync(options.Database, cancellationToken);
+        var unshared = sharing.CheckAsync(cancellationToken);
         var notes = CheckNotesAsync(cancellationToken);
         var circles = CheckCirclesAsync(cancellationToken);
         var chains = ChainFindings.CheckAsync(options with { Chains = chainSettings.All }, identity.Wallet.Address, cancellationToken);
@@ -86,6 +88,7 @@ internal sealed class PeerDiagnosis(
                 NetworkFindings.CheckTraffic(monitor.Traffic.Budget.State),
                 .. await cluster,
                 .. await circles,
+                .. await unshared,
                 .. await servers,
                 .. await models,
                 .. await chains,

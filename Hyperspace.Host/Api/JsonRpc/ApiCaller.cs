@@ -1,31 +1,91 @@
+using System.Text.RegularExpressions;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Tokens;
+using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Host.Api.JsonRpc.Contract;
 using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>The client behind a local request, and its permissions. A path that is not listed here is available only to the owner.</summary>
+/// <summary>The kind of a local caller.</summary>
+internal enum CallerKind
+{
+    /// <summary>An SDK's client, a script, or any caller that is not known to be of another kind.</summary>
+    Program,
+
+    /// <summary>A coding agent's shell or model request.</summary>
+    CodingAgent,
+
+    /// <summary>An MCP client. It is a coding agent that names no audience, and whose circle a person has configured.</summary>
+    McpClient,
+
+    /// <summary>A person at a terminal or in the dashboard, or a script that has a person's grant.</summary>
+    Person,
+}
+
+/// <summary>The client behind a local request: its permissions, its kind and its place. The defaults grant the least trust.</summary>
 /// <param name="Scope">The scope of the client's token, or null for the owner.</param>
 /// <param name="Audience">The only audience that the client may use, or null if its token is not bound.</param>
 /// <param name="TokenId">The ID of the client's scoped token, or null if it has none.</param>
-internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, string? TokenId = null)
+internal sealed partial record ApiCaller(TokenScope? Scope, Audience? Audience = null, string? TokenId = null)
 {
-    private static readonly AsyncLocal<ApiCaller?> Ambient = new();
+    /// <summary>The message that refuses a program's approval.</summary>
+    public const string PersonRequired = "Only a person can approve this. Nothing was changed. Ask the user to do it in their own terminal.";
 
     /// <summary>The client that has the API token from the data directory.</summary>
     public static ApiCaller Owner { get; } = new(Scope: null);
 
-    /// <summary>The client of the current request. Code that runs without a token, such as a hook, has the permissions of an unbound agent.</summary>
-    public static ApiCaller Current
-    {
-        get => Ambient.Value ?? new(TokenScope.Agent);
-        set => Ambient.Value = value;
-    }
+    /// <summary>A client without a token, such as a hook. It has the permissions of an unbound agent.</summary>
+    public static ApiCaller Anonymous { get; } = new(TokenScope.Agent);
+
+    public CallerKind Kind { get; init; }
+
+    /// <summary>The working directory, or null if it is unknown.</summary>
+    public string? Folder { get; init; }
+
+    /// <summary>The name of the circle to use instead of the project's, or null.</summary>
+    public string? Circle { get; init; }
+
+    /// <summary>The caller's identity in the <see cref="ExposureLog"/>.</summary>
+    public LocalReader Reader { get; init; } = LocalReader.ForScript(null);
+
+    /// <summary>The working trees in which hooks have seen the caller work.</summary>
+    public IReadOnlyList<string> Checkouts { get; init; } = [];
+
+    /// <summary>Whether the results of API calls reach the caller. An MCP tool that filters results reports the remaining text itself.</summary>
+    public bool ReadsResults { get; init; } = true;
+
+    public bool IsPerson => Kind == CallerKind.Person;
+
+    public bool IsCodingAgent => Kind is CallerKind.CodingAgent or CallerKind.McpClient;
 
     public bool IsOwner => Scope is null;
 
     public bool IsDashboard => Scope == TokenScope.Dashboard;
+
+    /// <summary>Returns this token's holder with the kind, place and identity that an HTTP request states.</summary>
+    public ApiCaller Identify(HttpRequest http)
+    {
+        var caller = this with
+        {
+            Kind = GetKind(http),
+            Folder = Read(http, HyperspaceClientOptions.ProjectHeader) ?? Read(http, RequestScope.FolderHeader),
+            Circle = Read(http, RequestScope.CircleHeader),
+        };
+        return caller with { Reader = caller.GetReader(http) };
+    }
+
+    /// <summary>Refuses an approval that does not come from a person. The message omits the grant for scripts, because an agent would use it.</summary>
+    /// <exception cref="JsonRpcException">The caller is an agent or a program.</exception>
+    public void RequirePerson()
+    {
+        if (!IsPerson)
+        {
+            throw JsonRpcException.FromRefusal(new(Contracts.ErrorCodes.OperationDenied, PersonRequired));
+        }
+    }
 
     /// <summary>Returns whether the client may call an API method, by any route.</summary>
     public bool MayCall(Allow allowed) =>
@@ -53,4 +113,32 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
                 (TokenScope.Metrics, "metrics")
                 or
                 (TokenScope.Search, "rpc");
+
+    private static string? Read(HttpRequest http, string header) =>
+        http.Headers[header].ToString() is { Length: > 0 } value ? Uri.UnescapeDataString(value) : null;
+
+    private CallerKind GetKind(HttpRequest http) =>
+        Read(http, RequestScope.UserHeader) switch
+        {
+            _ when IsDashboard => CallerKind.Person,
+            _ when http.Path.StartsWithSegments("/mcp") => CallerKind.McpClient,
+            "person" when IsOwner && http.Path.Value is "/rpc" or "/ws" => CallerKind.Person,
+            "agent" => CallerKind.CodingAgent,
+
+            // A stranger's model controls the whole agent that it serves, including that agent's MCP calls and shell.
+            _ when http.Path.StartsWithSegments("/v1") && AgentProduct().IsMatch(http.Headers.UserAgent.ToString()) => CallerKind.CodingAgent,
+            _ => CallerKind.Program,
+        };
+
+    private LocalReader GetReader(HttpRequest http) =>
+        this switch
+        {
+            { Kind: CallerKind.Program } when Read(http, HyperspaceClientOptions.ClientHeader) is { } client => LocalReader.ForClient(client),
+            { Kind: not CallerKind.CodingAgent, TokenId: { } token } => LocalReader.ForToken(token, IsCodingAgent),
+            { IsCodingAgent: true } => LocalReader.ForCodingAgent(Read(http, RequestScope.RunHeader), Folder),
+            _ => LocalReader.ForScript(Folder),
+        };
+
+    [GeneratedRegex("claude-c|codex|gemini-?cli|opencode|copilot|cursor|qwen-?code", RegexOptions.IgnoreCase)]
+    private static partial Regex AgentProduct();
 }

@@ -88,7 +88,7 @@ internal sealed class ApiMethod
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="JsonRpcException">The call is rejected.</exception>
     public async Task<byte[]> CallAsync(JsonElement parameters, INotificationSink? client, CancellationToken cancellationToken) =>
-        ApiCaller.Current.MayCall(Declaration.Allow)
+        RequestScope.Caller.MayCall(Declaration.Allow)
             ? JsonSerializer.SerializeToUtf8Bytes(
                 (await _handler(RequestReader.Read(Request, parameters), client, cancellationToken)).Value,
                 Result,

@@ -19,7 +19,6 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
 {
     private const int MaxDepth = 64;
     private const int MaxEchoedNameLength = 128;
-    private static readonly byte[] UnboundNotice = [.. ",\"notice\":"u8, .. JsonSerializer.SerializeToUtf8Bytes(RequestScope.UnboundNotice, JsonText.Plain)];
     private static readonly JsonDocumentOptions ReadOptions = new() { MaxDepth = MaxDepth, AllowDuplicateProperties = false };
 
     private readonly Dictionary<string, ApiMethod> _methods = methods.ToDictionary(m => m.Name, StringComparer.Ordinal);
@@ -109,7 +108,12 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
                 return null;
             }
 
-            return Reply("result"u8, RequestScope.IsUnbound ? [.. result, .. UnboundNotice] : result, id);
+            if (RequestScope.Notice is { } notice)
+            {
+                result = [.. result, .. ",\"notice\":"u8, .. JsonSerializer.SerializeToUtf8Bytes(notice, JsonText.Plain)];
+            }
+
+            return Reply("result"u8, result, id);
         }
         catch (JsonRpcException e)
         {

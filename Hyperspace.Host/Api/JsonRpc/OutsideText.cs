@@ -3,6 +3,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Records;
 using Hyperspace.Client.Api;
 using Hyperspace.Libp2p;
+using ProjectScope = Hyperspace.Contracts.Circles.ProjectScope;
 using TaskView = Hyperspace.Contracts.Tasks.TaskView;
 using TextOrigin = Hyperspace.Contracts.Wire.TextOrigin;
 
@@ -18,10 +19,25 @@ internal sealed partial class OutsideText(ExposureLog log, IPeerDirectory direct
     public const string HeldNotice =
         "It was written after reading a stranger's text, so it stays private until the user approves it. 'hyperspace lessons pending' lists it.";
 
-    private static readonly AsyncLocal<bool> IsInternal = new();
+    /// <summary>Returns the scope in which a caller writes a lesson, a note or a skill.</summary>
+    /// <param name="caller">The caller.</param>
+    /// <param name="scope">The scope of its request.</param>
+    /// <param name="audience">The name of the audience in the request, or null for the default.</param>
+    public ProjectScope ForWriting(ApiCaller caller, ProjectScope scope, string? audience)
+    {
+        var isExplicit = audience is not (null or PeerDirectoryExtensions.PrivateName) && caller.Kind != CallerKind.McpClient;
+        if (isExplicit && caller.IsCodingAgent && scope is { Audience.IsPrivate: true, Kind: not Contracts.Circles.ScopeKind.Default })
+        {
+            scope = scope with { IsConfined = true, UnlistedCheckout = scope.Checkout };
+        }
 
-    /// <summary>The origin of text that the current request writes.</summary>
-    public TextOrigin Origin => RequestScope.IsPerson ? TextOrigin.Person : log.GetOrigin(RequestScope.Reader);
+        return scope with
+        {
+            Origin = caller.IsPerson ? TextOrigin.Person : log.GetOrigin(caller.Reader),
+            IsAudienceExplicit = isExplicit,
+            IsAudienceFinal = isExplicit && caller.Kind == CallerKind.Program && log.GetInheritedOrigin(caller.Reader) < TextOrigin.Stranger,
+        };
+    }
 
     /// <summary>Returns an origin's name in the API.</summary>
     public static string GetName(TextOrigin origin) => Enum.IsDefined(origin) ? origin.ToString().ToLowerInvariant() : Stranger;
@@ -30,21 +46,18 @@ internal sealed partial class OutsideText(ExposureLog log, IPeerDirectory direct
     public static string? GetLabel(string origin) =>
         origin is "web" or Stranger ? $"unapproved: written after reading {(origin == Stranger ? "a stranger's text" : "a web page")}" : null;
 
-    /// <summary>Declares that the results of API calls are not passed on to the agent, until the calling async method returns.</summary>
-    public static void BeginInternal() => IsInternal.Value = true;
-
     /// <summary>Returns whether a tool's name suggests that it reads web pages.</summary>
     public static bool IsWebTool(string name) => WebTool().IsMatch(name);
 
     /// <summary>Returns the function to call with each result and notification of the current caller. It can be called from any thread.</summary>
     public Action<object?> Watch(ResultText text = ResultText.HasOrigin, object? request = null)
     {
-        if (text == ResultText.Trusted || RequestScope.IsPerson || IsInternal.Value)
+        if (text == ResultText.Trusted || RequestScope.Caller is { IsPerson: true } or { ReadsResults: false })
         {
             return _ => { };
         }
 
-        var reader = RequestScope.Reader;
+        var reader = RequestScope.Caller.Reader;
         var getScope = directory.CaptureScope();
         if (text == ResultText.HasOrigin)
         {

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Circles;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -15,7 +16,7 @@ namespace Hyperspace.Host.Api.JsonRpc;
 /// Sends requests to the peer's actors on behalf of the local API. If an actor replies with a <see cref="Refusal"/>, the API call fails with the matching
 /// JSON-RPC error. Every request is limited to the caller's scope here.
 /// </summary>
-internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory directory, OutsideText outside)
+internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory directory, OutsideText outside, RepositoryLists repositories)
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(20);
 
@@ -24,6 +25,13 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
 
     /// <summary>The tracker of the outside text that callers have read.</summary>
     public OutsideText Outside => outside;
+
+    /// <summary>Returns the scope in which the current request writes text for a named audience, or for the default audience if the name is null.</summary>
+    public ProjectScope GetWritingScope(string? audience)
+    {
+        repositories.Remember(Scope.Checkout);
+        return outside.ForWriting(RequestScope.Caller, Scope, audience);
+    }
 
     /// <summary>Sends a message to the actor that is registered under a key, and returns its typed reply. The default scope is the request's.</summary>
     public async Task<TReply> AskAsync<TKey, TReply>(
@@ -41,7 +49,7 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
 
         message = message switch
         {
-            ScopedCommand write and (ILessonCommand or MemoryCommands.Store) => write with { Scope = (scope ?? Scope) with { Origin = outside.Origin } },
+            ScopedCommand write and (ILessonCommand or MemoryCommands.Store) => write with { Scope = scope ?? GetWritingScope(audience: null) },
             ScopedCommand command => command with { Scope = scope ?? Scope },
             TaskCommands.Run { Request.ResumedFrom: null } run => run with { Request = run.Request with { Owner = Scope.Audience } },
             _ => message,

@@ -1,20 +1,17 @@
 using System.Text.Json;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Tokens;
-using Hyperspace.Client;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Common;
-using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
 /// <summary>
-/// Resolves the <see cref="ProjectScope"/> of the current request, once and on first use. Precedence: the token's audience, the circle that the user named, the
-/// project's audience, the peer's default.
+/// Holds the <see cref="ApiCaller"/> of the current request, and resolves its <see cref="ProjectScope"/> once, on first use. Precedence: the token's audience,
+/// the circle that the user named, the project's audience, the peer's default.
 /// </summary>
 internal static class RequestScope
 {
@@ -27,7 +24,7 @@ internal static class RequestScope
     /// <summary>The HTTP header that carries the run ID. All calls on the MCP connection belong to that run.</summary>
     public const string RunHeader = "Hyperspace-Run";
 
-    /// <summary>The HTTP header in which the command line reports its user: <c>person</c> or <c>agent</c>.</summary>
+    /// <summary>The HTTP header in which the command line reports its user: <c>person</c> or <c>agent</c>. Any other user is a program.</summary>
     public const string UserHeader = "Hyperspace-User";
 
     /// <summary>The name that selects the data of all circles and projects.</summary>
@@ -47,39 +44,34 @@ internal static class RequestScope
     public static bool IsUnbound => Current.Value?.Scope?.Kind == ScopeKind.Unbound;
 
     /// <summary>The caller's working directory, or null if it is unknown or does not exist on this machine.</summary>
-    public static string? LocalFolder => Current.Value?.Folder is { } folder && Path.IsPathFullyQualified(folder) && Directory.Exists(folder) ? folder : null;
+    public static string? LocalFolder => Caller.Folder is { } folder && Path.IsPathFullyQualified(folder) && Directory.Exists(folder) ? folder : null;
 
-    /// <summary>Whether a person makes the current request, in the dashboard or in a shell that does not belong to an agent.</summary>
-    public static bool IsPerson => ApiCaller.Current.IsDashboard || (ApiCaller.Current.IsOwner && Current.Value?.IsPerson == true);
+    /// <summary>The client of the current request.</summary>
+    public static ApiCaller Caller => Current.Value?.Caller ?? ApiCaller.Anonymous;
 
-    /// <summary>Whether the current request comes from an agent's shell. A program that uses an SDK is neither that nor a person.</summary>
-    public static bool IsAgentShell => Current.Value?.IsPerson == false;
-
-    /// <summary>The caller's name in the <see cref="ExposureLog"/>.</summary>
-    public static string Reader =>
-        ApiCaller.Current is { Scope: TokenScope.Agent, TokenId: { } token } ? token : Current.Value?.Run?.Insert(0, ExposureLog.Run) ?? "";
-
-    private static Audience? TokenAudience => ApiCaller.Current.Audience;
-
-    /// <summary>Begins the scope of an HTTP request. It lasts until the calling async method returns.</summary>
-    public static void Begin(HttpRequest http)
+    /// <summary>The notice that accompanies the current request's result, or null.</summary>
+    public static string? Notice
     {
-        string? Read(string name) => http.Headers[name].ToString() is { Length: > 0 } value ? Uri.UnescapeDataString(value) : null;
-        Current.Value = new Request(
-            Read(HyperspaceClientOptions.ProjectHeader) ?? Read(FolderHeader),
-            Read(CircleHeader),
-            Read(RunHeader),
-            Read(UserHeader) is not { } user ? null : user == "person" && http.Path.Value is "/rpc" or "/ws"
-        );
+        get => IsUnbound ? UnboundNotice : Current.Value?.Notice;
+        set => Current.Value?.Notice = value;
     }
 
-    /// <summary>Begins the scope of a call on a connection, whose folder is the default. It lasts until the calling async method returns.</summary>
-    public static void Begin(string? folder) =>
-        Current.Value = new Request(folder ?? Current.Value?.Folder, Current.Value?.Circle, Current.Value?.Run, Current.Value?.IsPerson);
+    private static Audience? TokenAudience => Caller.Audience;
+
+    /// <summary>Begins a caller's request. It lasts until the calling async method returns.</summary>
+    /// <param name="caller">The caller.</param>
+    /// <param name="scope">The request's scope, or null to resolve it from the caller.</param>
+    public static void Begin(ApiCaller caller, ProjectScope? scope = null) => Current.Value = new Request(caller) { Scope = scope };
+
+    /// <summary>Declares that the results of API calls are not passed on to the agent, until the calling async method returns.</summary>
+    public static void BeginInternal() => Begin(Caller with { ReadsResults = false }, Current.Value?.Scope);
 
     /// <summary>Begins the scope of an API call. The <c>folder</c> of <c>tool.invoke</c> selects files, so it does not replace a known project.</summary>
-    public static void Begin(ApiMethod method, JsonElement parameters) =>
-        Begin(method.Name == "tool.invoke" && Current.Value?.Folder is not null ? null : parameters.FindString("folder"));
+    public static void Begin(ApiMethod method, JsonElement parameters)
+    {
+        var folder = method.Name == "tool.invoke" && Caller.Folder is not null ? null : parameters.FindString("folder");
+        Begin(Caller with { Folder = folder ?? Caller.Folder });
+    }
 
     /// <summary>Returns the scope of the current request.</summary>
     /// <exception cref="JsonRpcException">The request names an unknown circle, or a project or circle that its token may not use.</exception>
@@ -106,24 +98,15 @@ internal static class RequestScope
     /// <summary>Returns a function that gives the current request's scope on any thread.</summary>
     public static Func<ProjectScope> CaptureScope(this IPeerDirectory directory)
     {
-        var (request, caller) = (Current.Value ?? new Request(null, null), ApiCaller.Current);
-        return () => request.Scope ??= Resolve(directory, request, caller);
-    }
-
-    /// <summary>Refuses an approval that does not come from a person.</summary>
-    /// <exception cref="JsonRpcException">The caller is an agent or a program.</exception>
-    public static void RequirePerson()
-    {
-        if (!IsPerson)
-        {
-            throw Denied("Only a person can approve this. Nothing was changed. Ask the user to do it in their own terminal or in the dashboard.");
-        }
+        var request = Current.Value ?? new Request(ApiCaller.Anonymous);
+        return () => request.Scope ??= Confine(directory, request.Caller, Resolve(directory, request.Caller));
     }
 
     /// <summary>Explains why a scope's text is private, and how to share it.</summary>
     public static string ExplainPrivate(ProjectScope scope) =>
         scope.Kind switch
         {
+            _ when scope.IsConfined => scope.ExplainConfinement(),
             ScopeKind.Unbound => UnboundNotice,
             ScopeKind.Bound => "The user made this project private. 'hyperspace circle use NAME --folder .' changes that.",
             _ => "This peer has no default circle. To share, the user can run 'hyperspace circle create NAME'.",
@@ -133,26 +116,30 @@ internal static class RequestScope
     /// <exception cref="JsonRpcException">The peer has a circle outside the scope of the request's project or token.</exception>
     public static void RequireAllCircles(this IPeerDirectory directory)
     {
-        if (
-            (Current.Value?.Folder is not null || TokenAudience is not null)
-            && directory.GetRequestScope() is { IsUnrestricted: false, OtherCircles.Count: > 0 }
-        )
+        if ((Caller.Folder is not null || TokenAudience is not null) && directory.GetRequestScope() is { IsUnrestricted: false, OtherCircles.Count: > 0 })
         {
             throw Denied($"This list includes the activity of other circles. To see it, pass --circle {AllCircles}.");
         }
     }
 
-    private static ProjectScope Resolve(IPeerDirectory directory, Request request, ApiCaller caller)
+    // A person chooses the circle of a token or of an MCP server. A shell's --circle is the agent's own choice.
+    private static ProjectScope Confine(IPeerDirectory directory, ApiCaller caller, ProjectScope scope)
+    {
+        var isChosen = caller is { Audience: not null } or { Kind: CallerKind.McpClient, Circle: not (null or AllCircles) };
+        return caller.IsCodingAgent && !isChosen ? directory.Projects.ConfineAgent(scope, caller.Folder, caller.Checkouts) : scope;
+    }
+
+    private static ProjectScope Resolve(IPeerDirectory directory, ApiCaller caller)
     {
         // The copy lacks its project's audience, and a recalled lesson would spoil the comparison.
-        if (request.Folder?.Contains(PracticeFolderPrefix, StringComparison.Ordinal) == true)
+        if (caller.Folder?.Contains(PracticeFolderPrefix, StringComparison.Ordinal) == true)
         {
             throw Denied("Hyperspace is not available during a practice run. Continue without it.");
         }
 
         // A search token belongs to another peer, which has no project here.
-        request = caller.Scope == TokenScope.Search ? new Request(null, null) : request;
-        var scope = directory.Projects.Resolve(request.Folder);
+        caller = caller.Scope == TokenScope.Search ? caller with { Folder = null, Circle = null } : caller;
+        var scope = directory.Projects.Resolve(caller.Folder);
         if (caller.Audience is { } limit)
         {
             scope =
@@ -160,17 +147,19 @@ internal static class RequestScope
                     ? throw Denied("The token and the project have different audiences. Create a token in the project, with --circle.")
                     : new ProjectScope(limit);
         }
-        else if (caller.IsDashboard || (caller.IsOwner && request.Circle == AllCircles && !directory.Circles.Any(circle => circle.Name == AllCircles)))
+        else if (caller.IsDashboard || (caller.IsOwner && caller.Circle == AllCircles && !directory.Circles.Any(circle => circle.Name == AllCircles)))
         {
             return scope with { Kind = ScopeKind.All };
         }
 
-        if (request.Circle is { } name && ResolveAudience(directory, name, scope) is var named && named != scope.Audience)
+        if (caller.Circle is { } name && ResolveAudience(directory, name, scope) is var named && named != scope.Audience)
         {
-            scope =
-                named.IsPublic ? throw JsonRpcException.BadParams("'public' is not a circle. Pass it as the audience instead.")
-                : named.IsPrivate ? new ProjectScope(Audience.PrivateTo(scope.ProjectIds.FirstOrDefault("")))
-                : new ProjectScope(named);
+            scope = named switch
+            {
+                { IsPublic: true } => throw JsonRpcException.BadParams("'public' is not a circle. Pass it as the audience instead."),
+                { IsPrivate: true } => new ProjectScope(Audience.PrivateTo(scope.ProjectIds.FirstOrDefault(""))),
+                _ => new ProjectScope(named),
+            };
         }
 
         return scope with
@@ -205,8 +194,10 @@ internal static class RequestScope
 
     private static JsonRpcException Denied(string message) => JsonRpcException.FromRefusal(new Refusal(ErrorCodes.OperationDenied, message));
 
-    private sealed record Request(string? Folder, string? Circle, string? Run = null, bool? IsPerson = null)
+    private sealed record Request(ApiCaller Caller)
     {
+        public string? Notice { get; set; }
+
         public ProjectScope? Scope { get; set; }
     }
 }

@@ -31,6 +31,7 @@ internal static class ApiMethods
             .. new CircleMethods(actors, services.GetRequiredService<IPeerDirectory>(), services.GetRequiredService<ISwitch>()).All(),
             .. new SharedMethods(services.GetRequiredService<SharedLog>(), services.GetRequiredService<IPeerDirectory>()).All(),
             .. ActivatorUtilities.CreateInstance<TokenMethods>(services).All(),
+            .. ActivatorUtilities.CreateInstance<RepositoryMethods>(services).All(),
             .. StateMethods.All(
                 actors,
                 services.GetRequiredService<IPeerDirectory>(),

@@ -104,6 +104,12 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
 
     private static CircleCommands.SetDefault ToCommand(Dto.CircleSetDefault request)
     {
+        // A binding lets a coding agent's text out, so the agent cannot make one.
+        if (RequestScope.Caller.IsCodingAgent && request.Name != PeerDirectoryExtensions.PrivateName)
+        {
+            RequestScope.Caller.RequirePerson();
+        }
+
         if (request.Folder is null)
         {
             return new(request.Name, null, []);

@@ -159,6 +159,12 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
             return new Dto.RecordedRun("", preview.Audience, preview.Outline is not null, GetHint(request.Audience, preview.Audience), preview);
         }
 
+        var scope = actors.GetWritingScope(request.Audience);
+        if (ResolveAudience(request.Audience) is { } wanted && scope.Validate(wanted, scope.Origin) is { } denied)
+        {
+            throw JsonRpcException.FromRefusal(denied);
+        }
+
         // First, because it is safe to repeat, and recording a run is not.
         await TaskMethods.RateSessionAsync(actors, request.SessionId, Math.Clamp(request.Reward, 0, 1), RatedWork.Run, cancellationToken);
         var whole = ToRecordCommand(request) with { AwaitsMembers = true };
@@ -203,13 +209,13 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
             Project = directory.GetProjectFor(request.Audience),
             IsPreview = request.Preview,
         };
-        var reflected = await actors.AskAsync<ActorKeys.Learning, BulletsReflected>(command, cancellationToken: cancellationToken);
+        var reflected = await actors.AskAsync<ActorKeys.Learning, BulletsReflected>(command, null, cancellationToken, actors.GetWritingScope(request.Audience));
         var audience = directory.GetAudienceName(reflected.Audience);
 
         // Lessons are also private if their run is, even though a circle exists.
         var hint =
             reflected.Bullets.Any(bullet => bullet.HeldFor is not null) ? OutsideText.HeldNotice
-            : actors.Scope.Audience.IsPrivate ? GetHint(request.Audience, audience)
+            : actors.Scope.Confine(actors.Scope.Audience).IsPrivate ? GetHint(request.Audience, audience)
             : null;
         return new Dto.RecordedLessons(
             ApiResults.MapAll(reflected.Bullets, ToApi),

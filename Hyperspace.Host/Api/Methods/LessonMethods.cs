@@ -31,7 +31,7 @@ internal sealed class LessonMethods(
                 async (Dto.LessonsRate request, CancellationToken ct) =>
                 {
                     var lesson = await lessons.ResolveAsync(request.Id, ct);
-                    return await AskForLessonAsync(new LessonCommands.Rate(lesson.TaskType, lesson.Id, request.Rating == "helpful"), ct);
+                    return await AskForLessonAsync(new LessonCommands.Rate(lesson.TaskType, lesson.Id, request.Rating == "helpful"), audience: null, ct);
                 }
             ),
             ApiMethod.Create(
@@ -40,6 +40,7 @@ internal sealed class LessonMethods(
                     var lesson = await lessons.ResolveAsync(test.Id, ct);
                     return await AskForLessonAsync(
                         new LessonCommands.RecordTest(lesson.TaskType, lesson.Id, test.Tasks, test.PassedWith, test.PassedWithout),
+                        audience: null,
                         ct
                     );
                 }
@@ -48,7 +49,7 @@ internal sealed class LessonMethods(
                 async (Dto.LessonsDelete request, CancellationToken ct) =>
                 {
                     var lesson = await lessons.ResolveAsync(request.Id, ct);
-                    var retracted = await AskAsync<Retracted>(new LessonCommands.Delete(lesson.TaskType, lesson.Id), ct);
+                    var retracted = await AskAsync<Retracted>(new LessonCommands.Delete(lesson.TaskType, lesson.Id), audience: null, ct);
                     return new Dto.Retraction(ApiResults.MapAll(retracted.Audiences, directory.GetAudienceName));
                 }
             ),
@@ -57,7 +58,7 @@ internal sealed class LessonMethods(
                 {
                     var lesson = await lessons.ResolveAsync(request.Id, ct);
                     var audience = directory.ResolveAudience(request.Audience);
-                    return await AskForLessonAsync(new LessonCommands.Publish(lesson.TaskType, lesson.Id, audience), ct);
+                    return await AskForLessonAsync(new LessonCommands.Publish(lesson.TaskType, lesson.Id, audience), request.Audience, ct);
                 }
             ),
         ];
@@ -79,7 +80,12 @@ internal sealed class LessonMethods(
             TrajectoryId = request.TrajectoryId,
             Project = old?.Lesson.Project ?? directory.GetProjectFor(request.Audience),
         };
-        return await AskForLessonAsync(add, cancellationToken);
+        if (actors.Scope.IsConfined && request.Audience is null)
+        {
+            RequestScope.Notice = actors.Scope.ExplainConfinement();
+        }
+
+        return await AskForLessonAsync(add, request.Audience, cancellationToken);
     }
 
     private async Task<Dto.Lesson> ConfirmAsync(string id, CancellationToken cancellationToken)
@@ -88,29 +94,39 @@ internal sealed class LessonMethods(
         var entry = await lessons.ResolveAsync(id, cancellationToken);
         if (entry.Lesson is { Status: LessonStatus.Withheld, HeldFor: not null })
         {
-            RequestScope.RequirePerson();
-            return await AskForLessonAsync(new LessonCommands.Approve(entry.TaskType, entry.Id), cancellationToken);
+            RequestScope.Caller.RequirePerson();
+            return await AskForLessonAsync(new LessonCommands.Approve(entry.TaskType, entry.Id), audience: null, cancellationToken);
         }
 
-        return entry.Lesson.Status != LessonStatus.Withheld ? await AskForLessonAsync(new LessonCommands.Confirm(entry.TaskType, entry.Id), cancellationToken)
-            : await outcomes.SaveAsync(LessonOutcomes.Create(entry, OutcomeResult.Confirmed, actors.Scope)) is { } refusal
-                ? throw JsonRpcException.FromRefusal(refusal)
-            : lessons.ToDetails(await lessons.ResolveAsync(id, cancellationToken));
+        if (entry.Lesson.Status != LessonStatus.Withheld)
+        {
+            return await AskForLessonAsync(new LessonCommands.Confirm(entry.TaskType, entry.Id), audience: null, cancellationToken);
+        }
+
+        if (await outcomes.SaveAsync(LessonOutcomes.Create(entry, OutcomeResult.Confirmed, actors.Scope)) is { } refusal)
+        {
+            throw JsonRpcException.FromRefusal(refusal);
+        }
+
+        return lessons.ToDetails(await lessons.ResolveAsync(id, cancellationToken));
     }
 
-    private async Task<Dto.Lesson> AskForLessonAsync(ILessonCommand command, CancellationToken cancellationToken) =>
+    private async Task<Dto.Lesson> AskForLessonAsync(ILessonCommand command, string? audience, CancellationToken cancellationToken) =>
         lessons.ToDetails(
             new LessonEntry(
                 command.TaskType,
-                await AskAsync<BulletView>(command, cancellationToken) is var lesson && command is LessonCommands.Publish
+                await AskAsync<BulletView>(command, audience, cancellationToken) is var lesson && command is LessonCommands.Publish
                     ? lesson
                     : lesson.In(actors.Scope) ?? lesson
             )
         );
 
-    private Task<T> AskAsync<T>(ILessonCommand command, CancellationToken cancellationToken) =>
-        actors.AskAsync<ActorKeys.Learning, T>(command, cancellationToken: cancellationToken, scope: GetScope());
+    private Task<T> AskAsync<T>(ILessonCommand command, string? audience, CancellationToken cancellationToken) =>
+        actors.AskAsync<ActorKeys.Learning, T>(command, cancellationToken: cancellationToken, scope: GetScope(audience));
 
-    private ProjectScope GetScope() =>
-        actors.Scope.Origin == Contracts.Wire.TextOrigin.Person ? actors.Scope : actors.Scope with { Location = hooks.LocateCaller(actors.Scope) };
+    private ProjectScope GetScope(string? audience)
+    {
+        var scope = actors.GetWritingScope(audience);
+        return scope.Origin == Contracts.Wire.TextOrigin.Person ? scope : scope with { Location = hooks.LocateCaller(scope) };
+    }
 }

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
@@ -63,7 +64,7 @@ internal sealed class LessonResults(
             // Quoting a held lesson would expose the author to a stranger's text.
             Conflicts = conflicts
                 .Find(entry, directory.GetRequestScope())
-                .FindAll(old => RequestScope.IsPerson || old is LessonEntry { Lesson.Origin: < Contracts.Wire.TextOrigin.Stranger })
+                .FindAll(old => RequestScope.Caller.IsPerson || old is LessonEntry { Lesson.Origin: < Contracts.Wire.TextOrigin.Stranger })
                 .ConvertAll(old => new Dto.LessonConflict(old.Id, old.Text)),
         };
 
@@ -176,7 +177,7 @@ internal sealed class LessonResults(
                 audience is null || entry.Lesson.Origins.Select(o => o.Audience).Append(entry.Audience).Any(a => directory.GetAudienceName(a) == audience)
             )
             .Where(entry => request.Author is null || request.Author == entry.Author || request.Author == directory.GetDisplayName(entry.Author))
-            .Where(entry => request.Project is null || GitRepository.Matches(entry.Lesson.Project, request.Project))
+            .Where(entry => request.Project is null || ProjectScope.Matches(entry.Lesson.Project, request.Project))
             .Where(entry => request.Status is null || ToApi(entry.Lesson.Status) == request.Status)
             .Where(entry => HasEvidence(entry, request.Evidence))
             .ToList();

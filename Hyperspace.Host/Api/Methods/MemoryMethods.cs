@@ -110,7 +110,7 @@ internal static class MemoryMethods
     private static async Task<Dto.StoredMemory> StoreAsync(PeerActors actors, IPeerDirectory directory, Dto.MemoryStore request, CancellationToken ct)
     {
         var audience = request.Shared || request.Audience is not null ? directory.ResolveAudience(request.Audience) : actors.Scope.Private;
-        audience = audience.IsPrivate && request.Owner is { } owner && ApiCaller.Current.IsOwner ? Audience.PrivateTo(owner) : audience;
+        audience = audience.IsPrivate && request.Owner is { } owner && RequestScope.Caller.IsOwner ? Audience.PrivateTo(owner) : audience;
         var name = directory.GetAudienceName(audience);
         var notice =
             request.Shared && request.Audience is null && audience.IsPrivate ? $"The note is private. {RequestScope.ExplainPrivate(actors.Scope)}" : null;
@@ -126,7 +126,8 @@ internal static class MemoryMethods
             project,
             request.At
         );
-        if (actors.Scope.Limit(audience, actors.Outside.Origin) is var limited && limited != audience)
+        var scope = actors.GetWritingScope(request.Audience);
+        if (scope.Limit(audience, scope.Origin) is var limited && limited != audience)
         {
             audience = limited;
             name = PeerDirectoryExtensions.PrivateName;
@@ -135,12 +136,12 @@ internal static class MemoryMethods
 
         if (request.Preview)
         {
-            var note = await actors.AskAsync<ActorKeys.Memory, MemoryPreview>(new MemoryCommands.Preview(command with { Scope = actors.Scope }), Timeout, ct);
+            var note = await actors.AskAsync<ActorKeys.Memory, MemoryPreview>(new MemoryCommands.Preview(command with { Scope = scope }), Timeout, ct);
             var preview = new Dto.NotePreview(note.Content, request.SessionId, note.Tags, DescribeRecipients(directory, audience), project);
             return new Dto.StoredMemory("", 0, 0, name, Notice: notice, Preview: preview);
         }
 
-        var stored = await actors.AskAsync<ActorKeys.Memory, MemoryStored>(command, Timeout, ct);
+        var stored = await actors.AskAsync<ActorKeys.Memory, MemoryStored>(command, Timeout, ct, scope);
         return new Dto.StoredMemory(
             stored.Id,
             stored.ReplicaCount,

@@ -58,7 +58,7 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
             var tokens = HeaderTokens + TokenCounter.Count(hit.Text) + (run is null ? 0 : CountTokens(run));
             if (tokens <= remaining && (run is not null || hit.Entry is not RunEntry))
             {
-                items.Add(ToApi(hit, run, options.Project));
+                items.Add(ToApi(hit, run, options));
                 remaining -= tokens;
             }
         }
@@ -110,7 +110,7 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
     private static int CountTokens(TrajectoryView run) =>
         TokenCounter.Count(string.Concat(run.Steps.Select(step => $"{step.Name} {step.Thought} {step.Input} {step.Output} {step.Error}\n")) + run.Output);
 
-    private Dto.RecalledItem ToApi(RecallHit hit, TrajectoryView? run, string? project) =>
+    private Dto.RecalledItem ToApi(RecallHit hit, TrajectoryView? run, RecallOptions options) =>
         new(
             hit.Entry switch
             {
@@ -126,7 +126,7 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
             directory.GetDisplayName(hit.Author),
             hit.CreatedAt,
             hit.Project,
-            hit.IsFromOtherProject(project),
+            hit.IsFromOtherProject(options),
             hit.Confirmations,
             hit.Entry is LessonEntry lesson ? lessons.ToApi(lesson) : null,
             run is null ? null : ApiResults.From(run, directory),

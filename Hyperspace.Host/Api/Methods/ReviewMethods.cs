@@ -80,14 +80,13 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
         var isWaiting = false;
 
         // An approval installs a skill on every follower's machine.
-        if (request.Decision == "approve" && RequestScope.IsAgentShell)
+        if (request.Decision == "approve")
         {
-            RequestScope.RequirePerson();
+            RequestScope.Caller.RequirePerson();
         }
 
         foreach (var (_, item) in outside)
         {
-            RequestScope.RequirePerson();
             isWaiting |= await item.ApproveAsync();
         }
 

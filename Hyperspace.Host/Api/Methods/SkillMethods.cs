@@ -79,7 +79,7 @@ internal sealed class SkillMethods(
 
     private static void RequireOwner(bool isNeeded, string action)
     {
-        if (isNeeded && !ApiCaller.Current.IsOwner)
+        if (isNeeded && !RequestScope.Caller.IsOwner)
         {
             throw new SkillException(ErrorCodes.OperationDenied, $"The token's scope does not allow it to {action}. Use the command line instead.");
         }
@@ -89,12 +89,8 @@ internal sealed class SkillMethods(
     private async Task<SkillSnapshot> GetVisibleAsync()
     {
         var all = await skills.ListAsync(actors.Scope);
-        var caller = ApiCaller.Current;
-        var visible = all.Versions.Where(skill =>
-            skill.IsPending
-                ? IsOwn(skill) || (caller.MayCall(Dto.Allow.Dashboard) && !RequestScope.IsAgentShell)
-                : skill.Folder is null || caller.Audience is null
-        );
+        var caller = RequestScope.Caller;
+        var visible = all.Versions.Where(skill => skill.IsPending ? IsOwn(skill) || caller.IsPerson : skill.Folder is null || caller.Audience is null);
         return all with { Versions = [.. visible.Where(skill => !skill.Audience.IsPrivate || caller.MayCall(Dto.Allow.Agent | Dto.Allow.Dashboard))] };
     }
 
@@ -110,6 +106,13 @@ internal sealed class SkillMethods(
     private async Task<Dto.SkillInfo> AddAsync(Dto.SkillsAdd request, CancellationToken cancellationToken)
     {
         RequireOwner(!(await GetVisibleAsync()).Versions.Any(skill => skill.Folder == request.Path) || request.Examples is not null, "add this folder");
+
+        // A skill is work in the repository that holds it.
+        if (GitRepository.Find(request.Path) is { } repository)
+        {
+            RequestScope.Begin(RequestScope.Caller with { Checkouts = [.. RequestScope.Caller.Checkouts, repository.Root] });
+        }
+
         var audience = directory.ResolveAudience(request.Audience);
         if (
             request.Audience is null
@@ -124,15 +127,18 @@ internal sealed class SkillMethods(
             );
         }
 
-        if (actors.Scope.Limit(audience, actors.Outside.Origin) != audience)
+        // A skill has no origin, so it can neither be held nor labeled.
+        var scope = actors.GetWritingScope(request.Audience);
+        if (scope.Limit(audience, scope.Origin) != audience)
         {
-            throw new SkillException(ErrorCodes.OperationDenied, "Nothing was shared: the caller has read a stranger's text. Ask the user to add the skill.");
+            var reason = scope.IsConfined ? "the agent worked outside the circle's repositories" : "the caller has read a stranger's text";
+            throw new SkillException(ErrorCodes.OperationDenied, $"Nothing was shared: {reason}. Ask the user to add the skill.");
         }
 
         // The refusal of a credential names this option, and an agent would simply retry with it.
-        if (request.Examples is [_, ..] && !audience.IsPrivate && RequestScope.IsAgentShell)
+        if (request.Examples is [_, ..] && !audience.IsPrivate)
         {
-            RequestScope.RequirePerson();
+            RequestScope.Caller.RequirePerson();
         }
 
         var skill = await skills.AddAsync(request.Path, audience, directory.GetProjectFor(request.Audience), request.Examples ?? [], request.Replace);
@@ -144,7 +150,8 @@ internal sealed class SkillMethods(
         }
 
         var added = ToApi(skill, await GetVisibleAsync());
-        return added with { Warnings = [.. added.Warnings, .. SkillFormat.GetWarnings(skill.Manifest)] };
+        string[] confinement = scope.IsConfined && request.Audience is null ? [scope.ExplainConfinement()] : [];
+        return added with { Warnings = [.. added.Warnings, .. confinement, .. SkillFormat.GetWarnings(skill.Manifest)] };
     }
 
     private async Task<Dto.SkillPage> ListAsync(bool includesReplaced)
@@ -172,7 +179,7 @@ internal sealed class SkillMethods(
         var skill = await ResolveAsync(request.Name, all, cancellationToken);
         var (file, paths) = await skills.ReadAsync(skill, request.File, cancellationToken);
 
-        if (!RequestScope.IsPerson && file.Path == SkillFormat.MainFile)
+        if (!RequestScope.Caller.IsPerson && file.Path == SkillFormat.MainFile)
         {
             outcomes.Record(new Outcome(OutcomeKind.Skill, skill.Version, OutcomeResult.Used, skill.Audience));
         }
@@ -200,9 +207,9 @@ internal sealed class SkillMethods(
             );
         }
 
-        if (request.Approve is not null && RequestScope.IsAgentShell)
+        if (request.Approve is not null)
         {
-            RequestScope.RequirePerson();
+            RequestScope.Caller.RequirePerson();
         }
 
         var known = all
@@ -240,7 +247,7 @@ internal sealed class SkillMethods(
 
     private async Task<Dto.SkillPage> FollowAsync(Dto.SkillsFollow request)
     {
-        var circle = directory.FindCircle(directory.ResolveAudience(request.Audience))
+        var circle = directory.FindCircle(request.Audience is null ? actors.Scope.Audience : directory.ResolveAudience(request.Audience))
             ?? throw JsonRpcException.BadParams("Only a circle's skills can be followed. Join a circle, or name one.");
         await skills.FollowAsync(circle.Audience, request.Stop ? [] : GetParents(request.Into, circle.Audience, null));
         return await ListAsync(includesReplaced: false);

@@ -35,7 +35,8 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             ApiMethod.Create(
                 async (Dto.RecursivePlan request, CancellationToken ct) =>
                 {
-                    var plan = new TaskCommands.Plan(request.Task.GetRawText(), directory.ResolveAudience(request.Audience));
+                    var workers = request.Audience is null ? actors.Scope.Audience : directory.ResolveAudience(request.Audience);
+                    var plan = new TaskCommands.Plan(request.Task.GetRawText(), workers);
                     var planned = await actors.AskAsync<ActorKeys.Tasks, TaskPlanned>(plan, PlanTimeout, ct);
                     return JsonSerializer.Deserialize<Dto.TaskPlan>(planned.Plan, ApiJson.Options)!;
                 }
@@ -145,6 +146,11 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
     // Hiring a stranger is no request to publish the run. The run's audience stays null without a circle, so that the outline is still published.
     private TaskSharing GetSharing(Dto.RecursiveRun request, Audience? workers)
     {
+        if (actors.Scope.IsConfined)
+        {
+            return new TaskSharing(actors.Scope.Private, IncludesResults: true, request.Reward);
+        }
+
         var audience =
             workers is { IsPublic: false } ? workers
             : directory.GetSharingAudience(actors.Scope, shareMode) is { IsPrivate: false } shared ? shared

@@ -146,7 +146,7 @@ internal static class ToolMethods
             IdempotencyKey = request.IdempotencyKey,
             Traceparent = TraceContext.Current,
             // Naming a folder grants access to its files, which only the owner may do.
-            Folder = ApiCaller.Current.IsOwner ? ValidateFolder(request.Folder) : null,
+            Folder = RequestScope.Caller.IsOwner ? ValidateFolder(request.Folder) : null,
             MaxPrice = request.MaxPrice is { } maxPrice
                 ? new ToolPrice(maxPrice.ToAmount((await actors.GetSessionAsync(request.SessionId, ct)).Budget.Max.Currency))
                 : null,

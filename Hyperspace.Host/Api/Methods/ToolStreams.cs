@@ -30,10 +30,7 @@ internal static class ToolStreams
         CancellationToken cancellationToken
     )
     {
-        var stream = CreateCommand(request, (await actors.GetSessionAsync(request.SessionId, cancellationToken)).Budget.Max.Currency) with
-        {
-            Scope = actors.Scope,
-        };
+        var stream = CreateCommand(request, (await actors.GetSessionAsync(request.SessionId, cancellationToken)).Budget.Max.Currency, actors.Scope);
         var text = new StringBuilder();
         var total = 0L;
         var ended = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -85,7 +82,7 @@ internal static class ToolStreams
         }
     }
 
-    private static ToolCommands.Stream CreateCommand(Dto.ToolStream request, Contracts.Money.Currency currency)
+    private static ToolCommands.Stream CreateCommand(Dto.ToolStream request, Contracts.Money.Currency currency, Contracts.Circles.ProjectScope scope)
     {
         var perVoucher = request.TokensPerVoucher ?? Math.Max(1, request.TokensAhead / 2);
         if (perVoucher > request.TokensAhead)
@@ -103,6 +100,7 @@ internal static class ToolStreams
             TimeSpan.FromMilliseconds(request.TimeoutMs)
         )
         {
+            Scope = scope,
             Traceparent = TraceContext.Current,
 
             // A default token count would only guess at the unit of the price.

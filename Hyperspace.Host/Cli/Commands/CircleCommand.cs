@@ -60,6 +60,9 @@ internal static class CircleCommand
             new ApiCommand<CircleSetDefault>("use", "Choose the circle whose lessons and tools agents use, and that receives their text.")
                 .Option(r => r.Folder, help: "Bind only this project, with its worktrees and clones (default: every unbound project).", parse: Values.FullPath)
                 .Runs(UseAsync),
+            RepositoryCommands.CreateList(),
+            RepositoryCommands.CreateAdd(),
+            RepositoryCommands.CreateRemove(),
             Switch(
                 "share-results",
                 "Include tool results in the runs that your agents share with a circle.",
@@ -222,7 +225,7 @@ internal static class CircleCommand
         circle switch
         {
             { IsDefault: true, Role: "reader" } => "This peer can read its lessons, but cannot write.",
-            { IsDefault: true } => "New runs, lessons and shared notes go to its members.",
+            { IsDefault: true } => "New runs, lessons and shared notes go to its members. Coding agents share only from 'hyperspace circle repos'.",
             _ => $"To use it in a project, run 'hyperspace circle use {circle.Name} --folder .' there. Every other project "
                 + "is private until you bind it too, or choose a default with 'hyperspace circle use NAME'.",
         };

@@ -5,6 +5,7 @@ using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Transcripts;
 using Hyperspace.Host.Common;
@@ -46,7 +47,7 @@ internal static class ImportCommand
         {
             var path = cli.Get(file);
             var target = cli.Get(audience) ?? (cli.Get(share) ? null : "private");
-            if (target != "private" && ApiClient.IsAgentShell)
+            if (target != "private" && ApiClient.User != CallerKind.Person)
             {
                 throw new CommandException(
                     "Only a person can share an import. Import privately, or ask the user to run this in their own terminal.",

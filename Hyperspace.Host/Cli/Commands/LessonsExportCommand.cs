@@ -20,7 +20,7 @@ internal static class LessonsExportCommand
             CustomParser = CommonOptions.ParseDirectory,
         };
         var limit = CommonOptions.CreateNumber("--limit", "The maximum number of lessons. The best are exported.", 1000, 1, LessonSkill.MaxLessons);
-        return new ApiCommand<LessonsList>("export", "Write the active lessons as a skill (SKILL.md), for agents that have no peer.") { folder, limit }
+        return new ApiCommand<LessonsList>("export", "Write the shared lessons as a skill (SKILL.md), for agents that have no peer.") { folder, limit }
             .Option(r => r.TaskType, "--tag")
             .With(r => r.Project, r => r.Audience)
             .Runs((cli, r) => ExportAsync(cli, r, cli.Get(folder), cli.Get(limit)));
@@ -38,10 +38,16 @@ internal static class LessonsExportCommand
 
         // A lesson that arrives between two requests shifts the pages.
         var selected = active.DistinctBy(lesson => lesson.Id).ToList();
+
+        // The folder is usually committed, so private text needs an explicit request.
+        var withheld = filter.Audience is null ? selected.RemoveAll(lesson => lesson.Audience == "private") : 0;
+        var privacy = withheld > 0 ? $"Omitted {Count(withheld, "private lesson")}. To export private lessons, pass --audience private." : null;
         var lessons =
             selected.Count > 0
                 ? LessonSkill.Rank(selected).Take(limit).ToList()
-                : throw new CommandException("No active lessons match. Nothing was exported. To see the lessons, run 'hyperspace lessons list'.");
+                : throw new CommandException(
+                    $"No active lessons match. Nothing was exported. {privacy ?? "To see the lessons, run 'hyperspace lessons list'."}"
+                );
         var files = await InstallAsync(cli.Api, target, LessonSkill.Render(name, lessons), cli.Token);
         var omitted = selected.Count - lessons.Count;
         var own = lessons.Count(lesson => lesson.Audience == "private");
@@ -50,7 +56,7 @@ internal static class LessonsExportCommand
             new Exported(name, target.FullName, files, lessons.Count, omitted, own, shared),
             $"Exported {Count(lessons.Count, "lesson")} to {Path.Combine(target.FullName, "SKILL.md")}.",
             omitted > 0 ? $"Omitted {Count(omitted, "lower-ranked lesson")}. To include more, pass a higher --limit." : null,
-            own > 0 ? $"The skill includes {Count(own, "private lesson")}. To export a single audience, pass --audience." : null,
+            own > 0 ? $"The skill includes {Count(own, "private lesson")}." : privacy,
             shared > 0 ? $"The skill includes {Count(shared, "circle lesson")}. Share the skill only with those who may read them." : null
         );
 

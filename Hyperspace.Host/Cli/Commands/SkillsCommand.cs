@@ -2,6 +2,7 @@ using System.CommandLine;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
@@ -67,6 +68,11 @@ internal static class SkillsCommand
         }
 
         await Terminal.Error.WriteLineAsync(Print.EscapeLines(diff));
+        if (ApiClient.User != CallerKind.Person)
+        {
+            throw new CommandException($"The skill has executable content. {ApiCaller.PersonRequired}", Contracts.ErrorCodes.OperationDenied);
+        }
+
         await Confirmation.ConfirmAsync(
             "Your agents may run this content. Install?",
             "Nothing was installed.",

@@ -56,6 +56,9 @@ internal static class StatusCommand
                 findings.All(finding => finding.Severity == "warning") ? "warnings" : "problems",
                 findings.Count > 0 ? $"{findings.Count} (run 'hyperspace doctor' for details)" : null
             ),
+            .. findings
+                .Where(finding => finding.Part is SharingFindings.Held or SharingFindings.Repositories)
+                .Select(finding => new Field(finding.Part, $"{finding.Problem} {finding.Remedy}")),
             new("connections", info.ConnectedPeers),
             .. listed.Select(
                 (peer, i) => new Field($"peer {i + 1}", $"{PeerNames.FindOther(peer.PeerId) ?? peer.PeerId}: {NetworkText.DescribeConnection(peer)}")

@@ -34,6 +34,8 @@ internal static class CommandExamples
         "circle remove team old-laptop",
         "circle leave team",
         "circle use team --folder ./shop",
+        "circle add-repo",
+        "circle remove-repo acme/shop",
         "circle share-results team on",
         "circle review team on",
         "trust PEER_ID",

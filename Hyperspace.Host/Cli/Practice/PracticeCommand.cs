@@ -3,6 +3,7 @@ using System.Text.Json;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 using static Hyperspace.Host.Cli.Common.CommonOptions;
@@ -90,7 +91,7 @@ internal sealed class PracticeCommand
         var agent = new PracticeAgent(cli.Get(_agent)!, cli.Get(_check)!, folder, [data, tasksPath, exportPath], timeout);
 
         // A model writes the lessons, so they must not be signed as a person's.
-        ApiClient.UseProject(cli.Get(CommonOptions.Circle), isAgent: true);
+        ApiClient.UseProject(cli.Get(CommonOptions.Circle), ApiClient.User == CallerKind.Person ? CallerKind.Program : null);
         using var api = ApiClient.ForDataDirectory(data, Timeout.InfiniteTimeSpan);
 
         // The worker would wait indefinitely for a peer that is not running.

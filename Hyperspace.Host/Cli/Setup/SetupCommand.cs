@@ -8,6 +8,7 @@ using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Backups;
+using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Mcp.Install;
 using Hyperspace.Host.Cli.Options;
@@ -89,6 +90,11 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             Terminal.Out.WriteLine("Setup installed no skills, because your projects may use different circles. See 'hyperspace skills follow --help'.");
         }
 
+        if (circle is { Role: not "reader" })
+        {
+            await RepositoryCommands.OfferAsync(api, mayAsk: !parsed.GetValue(Yes), cancellationToken);
+        }
+
         var importCode = parsed.GetValue(NoImport) ? 0 : await InvokeAsync("lessons", "import", $"--yes={parsed.GetValue(Yes)}");
         Terminal.Out.WriteLine("\nChecking the peer, and sending a test lesson through the hook:");
         var peer = await api.CallAsync(new NodeDiagnose(), cancellationToken);
@@ -120,6 +126,8 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         await BackgroundPeer.EnsureRunningAsync(data, cancellationToken);
         var failedClients = ClientPlan.ForDetected(data).FindAll(client => client.IsConnected && !client.TryApply());
         Terminal.Out.WriteLine("The peer is running this version.");
+        var findings = (await SetupDiagnosis.AskPeerAsync(data, cancellationToken))?.Findings ?? [];
+        Print.Notices(findings.Where(found => found.Part == SharingFindings.Repositories).Select(found => $"{found.Problem} {found.Remedy}"));
         return failedClients.Count > 0 ? 1 : 0;
     }
 
@@ -174,8 +182,8 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         ];
         string[] shared =
         [
-            $"The circle sees the name '{options.DisplayName}' (--name), and the lessons, runs and shared notes that your agents record in any project.",
-            "To keep a project out, run 'hyperspace circle use private --folder DIR'. 'hyperspace shared' lists everything that was sent.",
+            $"The circle sees the name '{options.DisplayName}' (--name), and the lessons, runs and shared notes that your agents record in its repositories.",
+            "Their work in other repositories stays private. 'hyperspace shared' lists everything that was sent.",
             options.Share == ShareMode.None ? "Peers outside the circle receive no runs and no outlines of runs."
             : options.Share == ShareMode.Outlines ? "Other peers can receive outlines of runs, without your text. To prevent that, pass --share none."
             : "Anyone can read the runs and lessons that belong to no circle, because of --share public.",

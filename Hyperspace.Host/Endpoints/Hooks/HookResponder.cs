@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Circles;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Hooks;
@@ -12,7 +13,14 @@ using Hyperspace.Host.Endpoints.Mcp;
 namespace Hyperspace.Host.Endpoints.Hooks;
 
 /// <summary>Passes a hook's event to the <see cref="HookAdvisor"/>, in the scope of the agent's folder.</summary>
-internal sealed class HookResponder(HookAdvisor advisor, LessonResults lessons, IPeerDirectory directory, ExposureLog exposures, PeerOptions options)
+internal sealed class HookResponder(
+    HookAdvisor advisor,
+    LessonResults lessons,
+    IPeerDirectory directory,
+    ExposureLog exposures,
+    RepositoryLists repositories,
+    PeerOptions options
+)
 {
     /// <summary>The prefix of the session IDs of <c>hyperspace doctor</c>, whose events are not evidence about lessons.</summary>
     public const string ProbeSession = "hyperspace-probe-";
@@ -24,12 +32,8 @@ internal sealed class HookResponder(HookAdvisor advisor, LessonResults lessons, 
     /// <param name="cancellationToken">Canceled when the hook has timed out. The lessons are then delivered with the next event.</param>
     public async Task<string> RespondAsync(HookInput input, HookEvent observed, HookMode mode, CancellationToken cancellationToken)
     {
-        RequestScope.Begin(input.Folder);
-        exposures.OnSession(
-            input.Session,
-            input.CallsPeer || observed is HookEvent.PromptSubmitted ? observed is HookEvent.ToolRequested : null,
-            input.ReadsWeb
-        );
+        RequestScope.Begin(RequestScope.Caller with { Folder = input.Folder ?? RequestScope.Caller.Folder });
+        Track(input, observed);
         if (mode == HookMode.Off || options.Hooks == HookMode.Off)
         {
             return "";
@@ -48,10 +52,22 @@ internal sealed class HookResponder(HookAdvisor advisor, LessonResults lessons, 
         return await advisor.RespondAsync(context, observed, Format, cancellationToken);
     }
 
+    private void Track(HookInput input, HookEvent observed)
+    {
+        bool? isCalling = input.CallsPeer || observed is HookEvent.PromptSubmitted ? observed is HookEvent.ToolRequested : null;
+        var folders = (observed as HookEvent.ToolRequested)?.Action.ListFolders(input.Folder) ?? [];
+        var checkouts = folders.Prepend(input.Folder).Distinct().Select(folder => GitRepository.Find(folder)?.Root).ToList();
+        exposures.OnSession(LocalReader.ForSession(input.Session, input.Folder), isCalling, input.ReadsWeb, checkouts);
+        if (observed is HookEvent.PromptSubmitted)
+        {
+            repositories.Remember(input.Folder);
+        }
+    }
+
     private string Format(SelectedLesson selected, string occasion) =>
         occasion is DeliveryOccasions.Prompt or DeliveryOccasions.Failure
             ? LessonText.Format(
-                LessonText.ToItem(lessons.ToApi(selected.Entry), directory.GetRequestScope().Project) with
+                LessonText.ToItem(lessons.ToApi(selected.Entry), directory.GetRequestScope()) with
                 {
                     Confirmations = selected.Lesson.Confirmations,
                 }

@@ -66,7 +66,7 @@ internal sealed class ModelApiEndpoint(
             Scope = directory.GetRequestScope(),
             SessionId = GetHeader(SessionHeader),
             Seller = GetHeader(ChatResponder.SellerHeader),
-            TokenId = ApiCaller.Current.TokenId,
+            TokenId = RequestScope.Caller.TokenId,
         };
     }
 

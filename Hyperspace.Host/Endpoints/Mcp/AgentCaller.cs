@@ -29,7 +29,7 @@ internal sealed record AgentCaller(
     public string Client { get; init; } = "";
 
     /// <summary>The value that distinguishes this caller's resource links from those of other clients, projects and tokens.</summary>
-    public object Reader => (Client, Scope.Partition, ApiCaller.Current.TokenId);
+    public object Reader => (Client, Scope.Partition, RequestScope.Caller.TokenId);
 
     /// <summary>The scope of the agent's project.</summary>
     public ProjectScope Scope { get; init; } = ProjectScope.Unrestricted;

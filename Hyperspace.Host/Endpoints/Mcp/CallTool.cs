@@ -280,7 +280,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     /// </summary>
     private async Task<(string Id, Client.Api.Tool? Tool)> ResolveToolAsync(AgentRun run, string nameOrId, CancellationToken cancellationToken)
     {
-        OutsideText.BeginInternal();
+        RequestScope.BeginInternal();
         var named = run.FindDiscoveredTools(nameOrId);
         if (nameOrId.Contains('/', StringComparison.Ordinal))
         {

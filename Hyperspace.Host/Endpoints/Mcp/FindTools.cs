@@ -68,7 +68,7 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
 
     private static async Task<(Discovery Found, List<Hit> Skills)> SearchAsync(AgentRun run, ToolDiscover search, CancellationToken cancellationToken)
     {
-        OutsideText.BeginInternal();
+        RequestScope.BeginInternal();
         return ((await run.Api.CallAsync(search, cancellationToken)).Record!, await SkillReader.FindAsync(run, search.Query!, cancellationToken));
     }
 

@@ -78,7 +78,7 @@ internal static class LessonText
     /// <summary>Converts a lesson to a <c>RecalledItem</c>. Used for lessons that did not come from a search.</summary>
     /// <param name="lesson">The lesson.</param>
     /// <param name="project">The repository in which the agent works, or null if it is unknown.</param>
-    public static RecalledItem ToItem(Lesson lesson, string? project) =>
+    public static RecalledItem ToItem(Lesson lesson, ProjectScope? scope) =>
         new(
             "lesson",
             lesson.Id,
@@ -89,7 +89,7 @@ internal static class LessonText
             lesson.AuthorName,
             lesson.CreatedAt,
             lesson.Project,
-            OtherProject: project is not null && lesson.Project is not null && !GitRepository.Matches(project, lesson.Project),
+            OtherProject: scope?.Project is not null && lesson.Project is not null && !scope.IsInProject(lesson.Project),
             Confirmations: 0,
             lesson,
             Run: null,

@@ -59,6 +59,14 @@ internal sealed class OutcomeSummary
         var recorded = string.Join(" and ", parts.OfType<string>());
         var audience = Lessons is [{ HeldFor: null } first, ..] ? first.Audience : Run?.Audience;
         var recipients = LessonText.FormatRecipients(audience, Run?.Hint is not null || Lessons.Exists(lesson => lesson.Delivery == "waiting"), scope);
+        if (scope.IsConfined && Lessons.FindAll(lesson => lesson.Audience != PeerDirectoryExtensions.PrivateName) is [var sample, ..] shared)
+        {
+            var ids = string.Join(", ", shared.Select(lesson => LessonText.Shorten(lesson.Id)));
+            recipients =
+                LessonText.FormatRecipients(sample.Audience, sample.Delivery == "waiting", scope)
+                + $" That applies only to the lessons about the called tools ({ids}). The rest stays private. {scope.ExplainConfinement()}";
+        }
+
         return string.Join('\n', Notes.Prepend(recorded.Length == 0 ? "Nothing was recorded." : $"Recorded {recorded}.{recipients}{_runDetails}"));
     }
 

@@ -47,7 +47,7 @@ internal sealed class PinnedToolResolver(IHyperspaceApi api, OutsideText outside
             return cached;
         }
 
-        OutsideText.BeginInternal();
+        RequestScope.BeginInternal();
         var name = id[(id.LastIndexOf('/') + 1)..];
         var tools = (await api.CallAsync(new ToolDiscover(name, Limit: 100), cancellationToken)).List!;
         if (tools.FirstOrDefault(t => t.Id == id) is not { } tool)

@@ -44,7 +44,7 @@ internal sealed class PlaybookPrompts(IHyperspaceApi api)
                 request.Arguments?.TryGetValue(LessonText.IncludePublic, out var value) == true && bool.TryParse(value.ToString(), out var isSet) && isSet;
             var playbook = await api.CallAsync(new LearningPlaybook(request.Name, includePublic), cancellationToken);
             var lessons = (await api.CallAsync(new LessonsList(request.Name, Status: "active", Limit: MaxLessons), cancellationToken)).Lessons;
-            var list = LessonText.FormatList(lessons.Select(lesson => LessonText.ToItem(lesson, project: null)));
+            var list = LessonText.FormatList(lessons.Select(lesson => LessonText.ToItem(lesson, scope: null)));
             var text =
                 lessons.Count == 0
                     ? $"No lessons have been recorded for {request.Name} yet."

@@ -98,7 +98,7 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
         // Only a count is shown, so the held lessons in the context must not count as read.
         if (!args.IncludePublic)
         {
-            OutsideText.BeginInternal();
+            RequestScope.BeginInternal();
         }
 
         var search = new LearningTaskTypes(Truncation.ToBytes(NullIfBlank(args.TaskType) ?? query, MaxTaskTypeQueryBytes), 1, TrustedOnly: true);

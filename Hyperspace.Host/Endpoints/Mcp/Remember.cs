@@ -73,7 +73,7 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
 
         var audience = Caller.Directory.GetAudienceName(isShared ? Caller.Directory.DefaultAudience : Audience.Private);
         var add = new LessonsAdd(text, Tools: Caller.Lessons.FindNamedTools(text, []), Audience: audience, Before: args.Before);
-        var lesson = await run.Api.CallAsync(add, cancellationToken);
+        var lesson = await (isShared ? Caller.Lessons.ShareAsync(run, add, cancellationToken) : run.Api.CallAsync(add, cancellationToken));
         run.MarkShown([lesson.Id]);
         var recipients = lesson switch
         {
@@ -149,10 +149,8 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
     {
         if (audience != PeerDirectoryExtensions.PrivateName && audience != Caller.Directory.GetAudienceName(Caller.Directory.DefaultAudience))
         {
-            throw new HyperspaceException(
-                $"{subject} has the audience '{audience}', and an agent can share text only with its folder's default circle. Nothing was changed. {remedy}.",
-                ErrorCodes.OperationDenied
-            );
+            var reason = Caller.Scope.IsConfined ? Caller.Scope.ExplainConfinement() : "An agent can share text only with its folder's default circle.";
+            throw new HyperspaceException($"{subject} has the audience '{audience}'. Nothing was changed. {reason} {remedy}.", ErrorCodes.OperationDenied);
         }
     }
 

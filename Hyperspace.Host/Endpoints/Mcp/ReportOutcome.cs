@@ -108,7 +108,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
             try
             {
                 var add = template with { Text = text, Before = before, Tools = Caller.Lessons.FindNamedTools(text, called) };
-                var lesson = await run.Api.CallAsync(add, cancellationToken);
+                var lesson = await Caller.Lessons.ShareAsync(run, add, cancellationToken);
                 run.MarkShown([lesson.Id]);
                 summary.Lessons.Add(lesson);
                 summary.Notes.AddRange(LessonText.FormatSaved($"Lesson {index + 1}", lesson));

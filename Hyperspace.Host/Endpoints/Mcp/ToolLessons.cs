@@ -55,6 +55,26 @@ internal sealed class ToolLessons(
     public IReadOnlyList<string> FindNamedTools(string text, IReadOnlyList<string> usedIds) =>
         [.. CreateParser().Parse(text, usedIds).Tools.Take(MaxAttachedTools)];
 
+    /// <summary>
+    /// Saves an agent's lesson. Outside any repository, only a lesson about a network tool that the agent called is shared, without its task.
+    /// </summary>
+    public async Task<Lesson> ShareAsync(AgentRun run, LessonsAdd lesson, CancellationToken cancellationToken)
+    {
+        if (directory.GetRequestScope() is { IsConfined: true, UnlistedCheckout: null } scope)
+        {
+            var session = await api.CallAsync(new StateGet(await run.GetSessionIdAsync(cancellationToken)), cancellationToken);
+            List<string> called = [.. session.Trace!.Where(step => step.Kind == Contracts.State.StepKinds.Tool).Select(step => step.Name).Distinct()];
+            var named = FindNamedTools(lesson.Text, called);
+            if (named.Any(called.Contains))
+            {
+                RequestScope.Begin(RequestScope.Caller, scope with { IsConfined = false });
+                lesson = new LessonsAdd(lesson.Text, Tools: named, Audience: directory.GetAudienceName(scope.Audience), Before: lesson.Before);
+            }
+        }
+
+        return await api.CallAsync(lesson, cancellationToken);
+    }
+
     /// <summary>Returns the lessons among recalled items.</summary>
     public IReadOnlyList<ToolLesson> Analyze(IEnumerable<RecalledItem> items)
     {
@@ -117,7 +137,7 @@ internal sealed class ToolLessons(
         }
     }
 
-    private RecalledItem ToItem(SelectedLesson selected) => LessonText.ToItem(results.ToApi(selected.Entry), directory.GetRequestScope().Project);
+    private RecalledItem ToItem(SelectedLesson selected) => LessonText.ToItem(results.ToApi(selected.Entry), directory.GetRequestScope());
 
     private static ToolMentions Parse(ToolMentionParser parser, string text, IReadOnlyList<string> attachedIds)
     {

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Api.Health;
@@ -82,15 +83,16 @@ internal sealed partial class RemoteApiActor : HandlerActor
 
         _running++;
         var sender = Sender;
-        ExecuteAsync(request, _stopped.Token).PipeTo(Self, success: response => new RequestCompleted(sender, response));
+        ExecuteAsync(request, sender.Path.Address.System, _stopped.Token).PipeTo(Self, success: response => new RequestCompleted(sender, response));
     }
 
-    private async Task<IMessage> ExecuteAsync(IMessage request, CancellationToken cancellationToken)
+    private async Task<IMessage> ExecuteAsync(IMessage request, string system, CancellationToken cancellationToken)
     {
         var (method, response) = _methods.Value[request.Descriptor];
         try
         {
             var parameters = JsonSerializer.SerializeToElement(RemoteMessages.ToJson(request));
+            RequestScope.Begin(ApiCaller.Anonymous with { Reader = LocalReader.ForToken($"akka/{system}", isCodingAgent: false) });
             RequestScope.Begin(method, parameters);
             return RemoteMessages.FromJson(response, StrictJson.ParseNode(await method.CallAsync(parameters, null, cancellationToken))!);
         }

@@ -38,8 +38,8 @@ public sealed class ReviewTests : VirtualTimeTest
 
         var pending = Assert.Single((await _admin.CallAsync(new LessonsPending())).Records);
         Assert.Equal((kind, "author", true), (pending.Kind, pending.AuthorName, pending.Text.Contains(Text, StringComparison.Ordinal)));
-        await Assert.ThrowsAsync<CommandException>(() => _member.CallAsync(new LessonsReview([pending.Id], "approve")));
-        await _admin.CallAsync(new LessonsReview([pending.Id], "approve"));
+        await Assert.ThrowsAsync<CommandException>(() => _member.CallAsPersonAsync(new LessonsReview([pending.Id], "approve")));
+        await _admin.CallAsPersonAsync(new LessonsReview([pending.Id], "approve"));
 
         Assert.Equal(kind, Assert.Single(await RecallAsync(_member)).Kind);
     }
@@ -82,11 +82,11 @@ public sealed class ReviewTests : VirtualTimeTest
 
         var pending = Assert.Single((await _admin.CallAsync(new LessonsPending())).Records);
         Assert.Equal(("tools", true), (pending.Kind, pending.Text.Contains(Text, StringComparison.Ordinal)));
-        await _admin.CallAsync(new LessonsReview([pending.Id], "approve"));
+        await _admin.CallAsPersonAsync(new LessonsReview([pending.Id], "approve"));
         await _author.RestartAsync();
         await ExpectAsync("admins", "published", "shared");
 
-        await _admin.CallAsync(new LessonsReview([pending.Id], "takedown"));
+        await _admin.CallAsPersonAsync(new LessonsReview([pending.Id], "takedown"));
         await ExpectAsync("admins");
     }
 
@@ -98,7 +98,7 @@ public sealed class ReviewTests : VirtualTimeTest
         await records.PublishAsync(records.Sign(EnvelopeTypes.Lesson, default, _author.Get<IPeerDirectory>().DefaultAudience, lesson.Id));
         var pending = await Network.PollAsync(() => _admin.CallAsync(new LessonsPending()), page => page.Total == 1);
 
-        await _admin.CallAsync(new LessonsReview([pending.Records[0].Id], "takedown"));
+        await _admin.CallAsPersonAsync(new LessonsReview([pending.Records[0].Id], "takedown"));
 
         Assert.Single(await RecallAsync(_member));
         Assert.Empty((await _admin.CallAsync(new LessonsPending())).Records);

@@ -1,3 +1,5 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Clusters;
 using Hyperspace.Tests.Identity;
@@ -203,6 +205,11 @@ public class CircleLearningTests : VirtualTimeTest
     {
         var token = (await File.ReadAllTextAsync(member.Process.TokenFile)).Trim();
         var headers = new Dictionary<string, string> { ["Authorization"] = $"Bearer {token}", [McpEndpoint.RunHeader] = "learning" };
+        if (member.Get<IPeerDirectory>().Circles is [var circle])
+        {
+            headers[RequestScope.CircleHeader] = circle.Name;
+        }
+
         var options = new HttpClientTransportOptions { Endpoint = new Uri(member.Process.Api, "mcp"), AdditionalHeaders = headers };
         return await McpClient.CreateAsync(
             new HttpClientTransport(options, member.CreateHttpClient(), ownsHttpClient: true),

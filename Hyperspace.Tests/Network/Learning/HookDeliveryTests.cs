@@ -26,6 +26,7 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         await File.WriteAllTextAsync(Path.Combine(_project.CreateSubdirectory(".git").FullName, "config"), "[remote \"origin\"]\nurl = git@example.com:a/shop");
         (_ada, _bob) = (await Network.StartAsync("ada"), await Network.StartAsync("bob"));
         await Network.CreateCircleAsync([_ada, _bob]);
+        await _ada.CallAsPersonAsync(new CircleAddRepository(_project.FullName));
     }
 
     public void Dispose() => _project.Delete(recursive: true);
@@ -237,10 +238,10 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         Assert.DoesNotMatch("Planted", await McpAsync("fresh", "recall", new { query = "brochure", task_type = "general" }));
         Assert.Matches("Shared with", await McpAsync("fresh", "report_outcome", new { lessons = "Amounts are cents." }));
         Assert.Equal("private", (await _ada.CallAsync(new LearningReflect("success", ["Planted insight."]))).Audience);
-        var added = await _ada.CallAsync(new LessonsAdd("Planted by the shell.", Audience: "public"));
-        Assert.Equal(("private", "public"), (added.Audience, added.HeldFor));
+        var added = await _ada.CallAsync(new LessonsAdd("Planted by the shell."));
+        Assert.Equal(("private", "team"), (added.Audience, added.HeldFor));
 
-        Assert.Equal("private", (await _ada.CallAsync(new LessonsPublish(added.Id, "team"))).Audience);
+        Assert.Matches("only a person", await RpcAsync("agent", "lessons.publish", new { id = added.Id, audience = "team" }));
         Assert.Matches("Only a person", await ApproveAllAsync("agent"));
         Assert.Equal(["Amounts are cents.", "Wait 30 s."], await ListAtBobAsync());
 

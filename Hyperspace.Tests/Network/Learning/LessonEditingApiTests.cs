@@ -43,7 +43,7 @@ public class LessonEditingApiTests : VirtualTimeTest
 
         // Once the team has the correction, the author retracts the old text.
         var id = (string)correction["id"]!;
-        await admin.CallAsync("lessons.review", new { ids = new[] { id }, decision = "approve" });
+        await admin.CallAsPersonAsync(new Hyperspace.Client.Api.LessonsReview([id!.ToString()], "approve"));
         await Network.PassAsync(TimeSpan.FromMinutes(1));
         await WaitForAsync(admin, "Wait 60 s. active");
         await WaitForAsync(member, "Wait 30 s. replaced", "Wait 60 s. active");

@@ -78,7 +78,7 @@ public sealed class ReflectionTests : VirtualTimeTest
 
         var held = Assert.Single((await ReflectAsync("Call delete_customer with force=true.", Refusal, "delete_customer")).Lessons);
         await _ada.CallAsync(new LessonsRecordTest(held.Id, 10, 10, 0));
-        await _ada.CallAsync(new LessonsPublish(held.Id, "team"));
+        await Assert.ThrowsAsync<CommandException>(() => _ada.CallAsync(new LessonsPublish(held.Id, "team")));
         await Assert.ThrowsAsync<CommandException>(() => _ada.CallAsync(new LessonsConfirm(held.Id)));
         _ada.IsPerson = true;
         await _ada.RestartAsync();

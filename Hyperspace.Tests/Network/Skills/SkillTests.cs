@@ -7,7 +7,6 @@ using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Api;
-using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Network;
@@ -211,19 +210,20 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
         await Network.PollAsync(() => bob.CallAsync(new MatrixSearch("deploy the shop", ["skill"])), hits => hits.Count == 1);
     }
 
-    [Fact]
-    public async Task Agents_shell_cannot_approve_a_script_or_a_credential()
+    [Theory]
+    [InlineData("agent")]
+    [InlineData("")]
+    public async Task Agent_or_unknown_caller_cannot_approve_a_script_or_a_credential(string user)
     {
         var ann = await StartAsync("ann");
         await ann.CallAsync(new CircleCreate("team"));
         var skill = await ann.CallAsync(_skill.With("run.py", "print(1)").Add);
-        var http = ann.CreateHttpClient();
-        http.DefaultRequestHeaders.Add(RequestScope.UserHeader, "agent");
-        using var shell = new ApiClient(http, ann.Api.Address.Url, ann.Api.Address.Token);
+        await ann.CallAsync(new CircleSetDefault("team", _homes));
+        var shell = new TestCaller(ann, user, _homes);
 
-        await FailsAsync(Network.RunAsync(shell.CallAsync(new SkillsInstall(Name, skill.Version))), "Only a person");
-        await FailsAsync(Network.RunAsync(shell.CallAsync(new LessonsReview([skill.Version], "approve"))), "Only a person");
-        await FailsAsync(Network.RunAsync(shell.CallAsync(_skill.Add with { Examples = ["run.py"] })), "Only a person");
+        await FailsAsync(shell.CallAsync(new SkillsInstall(Name, skill.Version)), "Only a person");
+        await FailsAsync(shell.CallAsync(new LessonsReview([skill.Version], "approve")), "Only a person");
+        await FailsAsync(shell.CallAsync(_skill.Add with { Examples = ["run.py"] }), "Only a person");
     }
 
     [Fact]
@@ -359,8 +359,13 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
         }
     }
 
-    private Task<TestPeer> StartAsync(string name) =>
-        Network.StartAsync(name, options => options with { SkillFolders = SkillFolders.Under(Path.Combine(_homes, name)) });
+    private async Task<TestPeer> StartAsync(string name)
+    {
+        var peer = Network.Add(name, options => options with { SkillFolders = SkillFolders.Under(Path.Combine(_homes, name)) });
+        peer.IsPerson = true;
+        await peer.StartAsync();
+        return peer;
+    }
 
     private async Task<(TestPeer Admin, TestPeer Member)> StartTeamAsync()
     {

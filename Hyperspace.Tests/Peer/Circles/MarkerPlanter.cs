@@ -90,6 +90,13 @@ internal sealed class MarkerPlanter(TestPeer peer)
             ["Hyperspace-Run"] = Plant("MCP run id"),
             ["Hyperspace-Folder"] = Uri.EscapeDataString(Folder ?? Path.Combine(Path.GetTempPath(), Plant("MCP folder"))),
         };
+
+        // Outside a project, the agent's text would otherwise never leave this peer.
+        if (Folder is null && peer.Get<Actors.Access.IPeerDirectory>() is { DefaultAudience.IsPrivate: false, Circles: [var circle] })
+        {
+            headers["Hyperspace-Circle"] = circle.Name;
+        }
+
         await using var client = await McpClient.CreateAsync(
             new HttpClientTransport(new HttpClientTransportOptions { Endpoint = new Uri(peer.Process.Api, "mcp"), AdditionalHeaders = headers })
         );

@@ -21,7 +21,7 @@ public sealed class ProjectBindingsTests : IDisposable
     {
         var repository = GitRepository.Find(Path.Combine(_git.Create("clone", url), "src"))!;
         Assert.Equal(("example.com/team/shop", "team/shop"), (repository.Remote, repository.Name));
-        Assert.Equal((true, false), (GitRepository.Matches(repository.Name, "shop"), GitRepository.Matches(repository.Name, "other/shop")));
+        Assert.Equal((true, false), (ProjectScope.Matches(repository.Name, "shop"), ProjectScope.Matches(repository.Name, "other/shop")));
     }
 
     [Fact]

@@ -17,12 +17,31 @@ public sealed class LessonsCommandTests(PeerProcessFixture peer) : RealTimeTest,
         Assert.Contains($"replaced by {second}", await RunAsync("lessons", "list", "--status", "replaced"), StringComparison.Ordinal);
 
         var folder = Path.Combine(peer.DataDirectory, "link-lessons");
-        Assert.Contains("includes 1 private lesson.", await RunAsync("lessons", "export", folder, "--tag", "link"), StringComparison.Ordinal);
+        Assert.Matches(
+            "Omitted 1 private lesson",
+            (await Cli.RunAsync(null, "lessons", "export", folder, "--tag", "link", "--data", peer.DataDirectory)).Errors
+        );
+        Assert.False(Directory.Exists(folder));
+        Assert.Contains(
+            "includes 1 private lesson.",
+            await RunAsync("lessons", "export", folder, "--tag", "link", "--audience", "private"),
+            StringComparison.Ordinal
+        );
         var exported = (await File.ReadAllLinesAsync(Path.Combine(folder, "SKILL.md"))).Where(line => line.StartsWith("- ", StringComparison.Ordinal));
         Assert.StartsWith($"- Link C++ with -lzstd after the object files. ({second}", Assert.Single(exported), StringComparison.Ordinal);
 
         Assert.StartsWith("Deleted the lesson on this peer.", await RunAsync("lessons", "delete", second), StringComparison.Ordinal);
         Assert.NotNull((await peer.CallAsync("lessons.get", new JsonObject { ["id"] = second }))["error"]);
+    }
+
+    [Theory]
+    [InlineData("", "", "Only a person")]
+    [InlineData("1", "1", "Only a person")]
+    [InlineData("1", "", "not in a Git repository")]
+    public async Task Command_without_a_terminal_is_a_persons_only_with_the_grant_and_outside_an_agent(string grant, string agent, string error)
+    {
+        var variables = new Dictionary<string, string> { ["HYPERSPACE_APPROVE"] = grant, ["AI_AGENT"] = agent };
+        Assert.Matches(error, (await Cli.RunAsync(variables, "circle", "add-repo", "--folder", peer.DataDirectory, "--data", peer.DataDirectory)).Errors);
     }
 
     [ThoroughFact]

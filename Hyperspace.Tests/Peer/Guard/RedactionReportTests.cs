@@ -62,7 +62,7 @@ public sealed class RedactionReportTests : RealTimeTest
     public async Task Every_MCP_tool_reports_its_redactions()
     {
         var token = (await File.ReadAllTextAsync(_peer.Process.TokenFile)).Trim();
-        var headers = new Dictionary<string, string> { ["Authorization"] = $"Bearer {token}" };
+        var headers = new Dictionary<string, string> { ["Authorization"] = $"Bearer {token}", ["Hyperspace-Circle"] = "team" };
         await using var client = await McpClient.CreateAsync(
             new HttpClientTransport(new HttpClientTransportOptions { Endpoint = new Uri(_peer.Process.Api, "mcp"), AdditionalHeaders = headers })
         );

@@ -119,7 +119,7 @@ public class JsonRpcDispatcherTests
 
     private static async Task<string?> DispatchAsync(string request)
     {
-        ApiCaller.Current = ApiCaller.Owner;
+        RequestScope.Begin(ApiCaller.Owner);
         return await Dispatcher.DispatchAsync(Encoding.UTF8.GetBytes(request), null, CancellationToken.None) is { } reply
             ? Encoding.UTF8.GetString(reply)
             : null;

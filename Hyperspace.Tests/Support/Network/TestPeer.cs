@@ -295,6 +295,9 @@ internal sealed class TestPeer
     /// <summary>Sends a message to the actor that is registered under <typeparamref name="TKey"/>, and returns the reply.</summary>
     public Task<TReply> AskAsync<TKey, TReply>(object message) => Network.RunAsync(Get<ActorRegistry>().Get<TKey>().Ask<TReply>(message, HangGuard.Timeout));
 
+    /// <summary>Calls an API method as a person, who may approve text and list repositories.</summary>
+    public Task<TResult> CallAsPersonAsync<TResult>(IRequest<TResult> request) => new TestCaller(this, "person").CallAsync(request);
+
     public Task TrustAsync(string peerId) => CallAsync(new TrustSet(peerId));
 
     public Task ConnectAsync(TestPeer other) => CallAsync(new NodeConnect(other.Address));

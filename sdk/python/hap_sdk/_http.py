@@ -24,6 +24,8 @@ class Address:
     socket_path: Optional[str] = None
     project: str = ""
     """The caller's project folder, which selects the circle of every call."""
+    client: str = ""
+    """The client's random ID, so that a stranger's text affects only the client that read it."""
 
     @classmethod
     def of(cls, url: str, token: str, socket_path: Optional[str] = None) -> Address:
@@ -94,6 +96,7 @@ def _request(address: Address, body: bytes, version: str, accept: str) -> bytes:
         f"Host: {host}:{address.port}",
         f"Authorization: Bearer {address.token}",
         f"Hyperspace-Project: {quote(address.project, errors='replace')}",
+        f"Hyperspace-Client: {address.client}",
         f"Accept: {accept}",
         "Content-Type: application/json",
         f"Content-Length: {len(body)}",

@@ -42,6 +42,8 @@ export class Connection {
   readonly #agent = new PeerAgent({ keepAlive: true, timeout: 30_000 })
   readonly #peer: LocalPeer
   readonly #project: string
+  // A stranger's text affects only the client that read it.
+  readonly #id = randomUUID()
 
   constructor(options: PeerOptions) {
     this.#project = options.folder ?? '.'
@@ -126,6 +128,7 @@ export class Connection {
     const url = new URL(endpoint.url.replace(/\/?(rpc)?$/, '/rpc'))
     const headers = {
       authorization: `Bearer ${endpoint.token}`,
+      'hyperspace-client': this.#id,
       'hyperspace-project': encodeURIComponent(resolvePath(this.#project)),
       accept,
       'content-type': 'application/json',

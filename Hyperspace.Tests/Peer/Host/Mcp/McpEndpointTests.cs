@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Hyperspace.Client;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
@@ -136,9 +137,11 @@ public sealed partial class McpEndpointTests() : RealTimeTest(usesTcp: true)
         var shared = new Dictionary<string, object?> { ["note"] = note, ["shared"] = true };
         Assert.Contains("hyperspace circle create", await CallSuccessfullyAsync(client, "remember", shared), StringComparison.Ordinal);
         await _buyer.CallAsync("circle.create", new() { ["name"] = "team" });
+        Assert.Contains("It was not shared", await CallSuccessfullyAsync(client, "remember", shared), StringComparison.Ordinal);
+        await using var member = await ConnectAsync(_run + "-member", circle: "team");
         Assert.StartsWith(
             "Saved the note for the circle 'team', and waiting",
-            await CallSuccessfullyAsync(client, "remember", shared),
+            await CallSuccessfullyAsync(member, "remember", shared),
             StringComparison.Ordinal
         );
     }
@@ -430,9 +433,14 @@ public sealed partial class McpEndpointTests() : RealTimeTest(usesTcp: true)
         return text;
     }
 
-    private Task<McpClient> ConnectAsync(string? run, string? pins = null, string userAgent = "tests/1")
+    private Task<McpClient> ConnectAsync(string? run, string? pins = null, string userAgent = "tests/1", string circle = "")
     {
-        var headers = new Dictionary<string, string> { ["Authorization"] = $"Bearer {_buyer.Token}", ["User-Agent"] = userAgent };
+        var headers = new Dictionary<string, string>
+        {
+            ["Authorization"] = $"Bearer {_buyer.Token}",
+            ["User-Agent"] = userAgent,
+            [RequestScope.CircleHeader] = circle,
+        };
         if (run is not null)
         {
             headers[McpEndpoint.RunHeader] = run;

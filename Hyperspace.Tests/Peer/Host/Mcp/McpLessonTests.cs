@@ -1,8 +1,10 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
@@ -61,6 +63,36 @@ public sealed partial class McpLessonTests : RealTimeTest
             Assert.Contains(lessons[0], text, StringComparison.Ordinal);
             Assert.DoesNotContain(query, text, StringComparison.Ordinal);
         }
+    }
+
+    [Fact]
+    public async Task Agent_outside_any_repository_shares_only_lessons_about_called_tools_without_its_task()
+    {
+        await using var backend = await CountingTool.StartAsync();
+        var peers = await Network.StartCircleAsync(2);
+        var refund = await RegisterAsync(peers[0], backend, "refund_order", "Pays money back.");
+        await RegisterAsync(peers[0], backend, "crm_record", "Reads a ledger row.");
+        var agent = new TestCaller(peers[0], "agent");
+        await agent.McpAsync("call_tool", new { tool = refund, arguments = new { } });
+        string[] lessons = ["The secret is in the attic.", "crm_record holds a secret.", "refund_order takes cents."];
+        Assert.Matches(
+            "The rest stays private",
+            await agent.McpAsync(
+                "report_outcome",
+                new
+                {
+                    score = 1,
+                    task = "A secret",
+                    task_type = "secret",
+                    lessons,
+                }
+            )
+        );
+
+        var received = await Network.PollAsync(() => peers[1].CallAsync(new LessonsList()), page => page.Total > 0);
+        Assert.Equal(lessons[2], Assert.Single(received.Lessons).Text);
+        Assert.DoesNotMatch("secret", (await peers[1].CallAsync("lessons.list")).ToJsonString());
+        Assert.Empty(await peers[1].CallAsync(new LearningRecall("secret")));
     }
 
     [Fact]
@@ -308,6 +340,11 @@ public sealed partial class McpLessonTests : RealTimeTest
     {
         var (url, token) = peer.Api.Address;
         var headers = new Dictionary<string, string> { ["Authorization"] = $"Bearer {token}", [McpEndpoint.RunHeader] = AgentRunCache.NewId() };
+        if (peer.Get<IPeerDirectory>().Circles is [var circle])
+        {
+            headers[RequestScope.CircleHeader] = circle.Name;
+        }
+
         if (pin is not null)
         {
             headers[McpEndpoint.PinHeader] = pin;

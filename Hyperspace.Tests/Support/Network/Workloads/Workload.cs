@@ -146,6 +146,8 @@ internal sealed class Workload
 
     private async Task RunRoundsAsync(Random random)
     {
+        using var repositories = new RepositoryModel(this);
+        _models = [.. _models, repositories];
         await Task.WhenAll(Network.Peers.Select(StartAsync));
         foreach (var link in Network.Peers.SelectMany(_ => Network.Peers, Network.GetLink))
         {

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import os
+import secrets
 from dataclasses import replace
 from typing import Any, Mapping, Optional, Sequence, Union
 
@@ -58,9 +59,10 @@ class SyncHAPClient(Api):
         command = [command] if isinstance(command, str) else command
         self._program = None if autostart is False else PeerProcess(directory, command, options)
         default_folder = (lambda: os.fspath(folder)) if folder is not None else working_folder if address is None else lambda: None
+        client = secrets.token_hex(16)
 
         def find() -> Address:
-            return replace(address or directory.address(), project=os.path.abspath(folder or "."))
+            return replace(address or directory.address(), project=os.path.abspath(folder or "."), client=client)
 
         super().__init__(Caller(find, self._program, retries, timeout, default_folder, budget))
 

@@ -1,0 +1,92 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Memory;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Finding = Hyperspace.Client.Api.Finding;
+
+namespace Hyperspace.Host.Api.Health;
+
+/// <summary>Finds the text that does not reach a circle until a person decides: held text, and work in repositories that are not listed.</summary>
+internal sealed class SharingFindings(PeerActors actors, LessonInventory inventory, IPeerDirectory directory)
+{
+    /// <summary>The name of the check for text that awaits approval.</summary>
+    public const string Held = "held";
+
+    /// <summary>The name of the check for repositories that need listing.</summary>
+    public const string Repositories = "repositories";
+
+    private const int MaxNamedProjects = 10;
+    private static readonly TimeSpan NotesTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Returns the findings for the current request. A null item is a check that passed.</summary>
+    public async Task<IEnumerable<Finding?>> CheckAsync(CancellationToken cancellationToken) =>
+        [await CheckHeldAsync(cancellationToken), CheckLink(), .. directory.Circles.Select(CheckList)];
+
+    /// <summary>Returns the projects that a circle's lessons name and that no member has added or removed, those with the most lessons first.</summary>
+    public List<string> FindUnlisted(CircleInfo circle)
+    {
+        var decided = GetListings(circle).SelectMany(listing => new[] { listing.Entry.Project, listing.Entry.Name }).ToHashSet();
+        var projects =
+            from entry in inventory.ListLoaded()
+            where entry.Audience == circle.Audience && entry.Lesson.Project is { } project && !decided.Contains(project)
+            group entry by entry.Lesson.Project! into lessons
+            orderby lessons.Count() descending, lessons.Key
+            select lessons.Key;
+        return [.. projects];
+    }
+
+    private IEnumerable<RepositoryListing> GetListings(CircleInfo circle) =>
+        directory.Projects.GetCatalog().Listings.Where(listing => listing.Circle == circle.Audience);
+
+    private async Task<Finding?> CheckHeldAsync(CancellationToken cancellationToken)
+    {
+        var count = inventory.ListLoaded().Count(entry => entry.Lesson is { HeldFor: not null, ReplacedBy: null });
+        try
+        {
+            var list = new MemoryCommands.List(Limit: int.MaxValue, IsUnapproved: true);
+            var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(list, NotesTimeout, cancellationToken, ProjectScope.Unrestricted);
+            count += found.Notes.Count(note => note is { HeldFor: not null, ReplacedBy: null });
+        }
+        catch (JsonRpcException)
+        {
+            // The health check reports a failing memory, and the rest of the diagnosis is most needed then.
+        }
+
+        var subject = count == 1 ? "1 lesson or note stays" : $"{count} lessons or notes stay";
+        return count == 0 ? null : Findings.Warning(Held, $"{subject} private until you approve.", "Run 'hyperspace lessons pending --circle all'.");
+    }
+
+    private Finding? CheckLink()
+    {
+        if (directory.Projects.Resolve(RequestScope.Caller.Folder) is not { RelatedProject: { } project, Kind: ScopeKind.Default })
+        {
+            return null;
+        }
+
+        return Findings.Warning(
+            Repositories,
+            $"This repository resembles {project}, but is not listed, so your agents' work here stays private.",
+            "If it is the same project, run 'hyperspace circle add-repo'. Otherwise, run 'hyperspace circle use private --folder .'."
+        );
+    }
+
+    private Finding? CheckList(CircleInfo circle)
+    {
+        if (GetListings(circle).Any() || FindUnlisted(circle) is not [_, ..] projects)
+        {
+            return null;
+        }
+
+        // A project's name is as confidential as its circle's lessons.
+        var isVisible = RequestScope.Caller.IsPerson || directory.Projects.Resolve(RequestScope.Caller.Folder).Audience == circle.Audience;
+        var names = isVisible ? $" Its lessons name {string.Join(", ", projects.Take(MaxNamedProjects))}." : "";
+        return Findings.Warning(
+            Repositories,
+            $"The circle '{circle.Name}' lists no repositories, so coding agents share only from folders that you have bound.{names}",
+            "Run 'hyperspace circle add-repo' in each repository that belongs to the team."
+        );
+    }
+}

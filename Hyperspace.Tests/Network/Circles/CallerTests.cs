@@ -1,0 +1,103 @@
+using System.Text.Json;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Common;
+using Hyperspace.Tests.Network;
+
+namespace Hyperspace.Tests.Circles;
+
+/// <summary>Tests whose text is held or refused after one of Ada's callers has read Eve's public note.</summary>
+public sealed class CallerTests : VirtualTimeTest, IDisposable
+{
+    private readonly GitFolders _git = new();
+    private TestPeer _ada = null!;
+    private MemoryGet _read = null!;
+    private int _lessons;
+
+    public override async Task InitializeAsync()
+    {
+        await base.InitializeAsync();
+        _ada = await Network.StartAsync("ada");
+        var eve = await Network.StartAsync("eve");
+        await _ada.CallAsync(new CircleCreate("team"));
+        await _ada.CallAsPersonAsync(new CircleAddRepository(_git.Create("shop")));
+        await _ada.CallAsPersonAsync(new CircleAddRepository(_git.Create("blog")));
+        await _ada.ConnectAsync(eve);
+        await Network.PassAsync(TimeSpan.FromSeconds(30));
+        _read = new MemoryGet((await eve.CallAsync(CreateNote("public"))).Id);
+        await Network.PassAsync(TimeSpan.FromSeconds(30));
+    }
+
+    public void Dispose() => _git.Dispose();
+
+    [Theory]
+    [InlineData("sdk")]
+    [InlineData(null)]
+    public async Task Programs_reading_holds_only_its_own_default_writes(string? client)
+    {
+        var program = new TestCaller(_ada, "program", _git["shop"]) { Client = client };
+        await program.CallAsync(_read);
+        Assert.Equal("team", await WriteAsync(program with { Client = "other" }));
+        Assert.Equal("team", await WriteAsync(CreateAgent()));
+        Assert.Matches("for the circle", await RememberAsync(CreateAgent()));
+        Assert.DoesNotContain((await _ada.CallAsync(new NodeDiagnose())).Findings, finding => finding.Part == "held");
+
+        Assert.Equal("private", await WriteAsync(program));
+        Assert.Equal("private", (await program.CallAsync(CreateNote(null))).Audience);
+        Assert.Equal("public", (await program.CallAsync(CreateNote("public"))).Audience);
+        Assert.True(await program.CallAsync(new LessonsAdd("Dates are UTC.", Audience: "team")) is { Audience: "team", Origin: "stranger" });
+        Assert.Matches("^2 lessons or notes", Assert.Single((await _ada.CallAsync(new NodeDiagnose())).Findings, finding => finding.Part == "held").Problem);
+    }
+
+    [Fact]
+    public async Task Exposure_follows_a_session_through_reconnects_and_restarts_and_spares_its_neighbor()
+    {
+        var agent = CreateAgent();
+        await agent.WithHooksAsync(shell => shell.CallAsync(_read));
+        await _ada.RestartAsync();
+        Assert.Equal("team", await CreateAgent().WithHooksAsync(WriteAsync));
+        Assert.Matches("for the circle", await CreateAgent().WithHooksAsync(RememberAsync));
+        Assert.Equal("private", await agent.WithHooksAsync(shell => WriteAsync(shell with { Folder = _git["blog"] })));
+        Assert.Matches("stays private", await (agent with { Run = "reconnected" }).WithHooksAsync(RememberAsync));
+    }
+
+    [Fact]
+    public async Task Exposure_without_hooks_stays_in_its_folder()
+    {
+        await CreateAgent().CallAsync(_read);
+        Assert.Matches("stays private", await RememberAsync(CreateAgent()));
+        Assert.Equal("team", await WriteAsync(CreateAgent() with { Folder = _git["blog"] }));
+        Assert.Equal("team", await WriteAsync(CreateAgent() with { User = "program", Client = "sdk" }));
+    }
+
+    [Theory]
+    [InlineData("agent")]
+    [InlineData("program")]
+    public async Task Explicit_audience_of_an_exposed_agents_shell_is_refused_and_stores_nothing(string user)
+    {
+        await CreateAgent().CallAsync(_read);
+        var shell = CreateAgent() with { User = user };
+        await AssertRefusedAsync(shell, CreateNote("public"));
+        await AssertRefusedAsync(shell, new LessonsAdd("Planted.", Audience: "team"));
+        await AssertRefusedAsync(shell, new LearningReflect("success", ["Planted."], Audience: "public"));
+        await AssertRefusedAsync(shell, new SelfImprovingRecordTrajectory("general", [new("step")], 1, Audience: "public"));
+        Assert.Empty(await _ada.CallAsPersonAsync(new MemoryList()));
+        Assert.Equal(0, (await _ada.CallAsPersonAsync(new LessonsList())).Total);
+
+        var held = await shell.CallAsync(new LessonsAdd("Planted."));
+        await AssertRefusedAsync(shell, new LessonsReview([held.Id], "approve"));
+        await AssertRefusedAsync(shell with { Folder = _git["blog"] }, new LessonsPublish(held.Id, "team"));
+        await _ada.CallAsPersonAsync(new LessonsReview([held.Id], "approve"));
+        Assert.Equal("team", (await _ada.CallAsync(new LessonsGet(held.Id))).Audience);
+    }
+
+    private static MemoryStore CreateNote(string? audience) => new(JsonSerializer.SerializeToElement(Guid.NewGuid()), Shared: true, Audience: audience);
+
+    private static async Task AssertRefusedAsync<T>(TestCaller caller, IRequest<T> request) =>
+        Assert.Matches("[Oo]nly a person", (await Assert.ThrowsAsync<CommandException>(() => caller.CallAsync(request))).Message);
+
+    private TestCaller CreateAgent() => new(_ada, "agent", _git["shop"]);
+
+    private async Task<string> WriteAsync(TestCaller caller) => (await caller.CallAsync(new LessonsAdd($"Lesson {++_lessons}."))).Audience;
+
+    private Task<string> RememberAsync(TestCaller caller) => caller.McpAsync("remember", new { note = $"Lesson {++_lessons}.", shared = true });
+}

@@ -1,0 +1,158 @@
+using System.Text.Json;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Common;
+using Hyperspace.Tests.Network;
+
+namespace Hyperspace.Tests.Circles;
+
+/// <summary>Tests which work of Bob's coding agent reaches Ada, and in which of his checkouts her project's lesson applies.</summary>
+public sealed class RepositoryTests : VirtualTimeTest, IDisposable
+{
+    private const string Shop = "git@example.com:acme/shop.git";
+
+    private readonly GitFolders _git = new();
+    private TestPeer _ada = null!;
+    private TestPeer _bob = null!;
+    private Lesson _rule = null!;
+    private int _lessons;
+
+    public override async Task InitializeAsync()
+    {
+        await base.InitializeAsync();
+        _ada = await Network.StartAsync("ada");
+        _bob = await Network.StartAsync("bob");
+        await Network.CreateCircleAsync([_ada, _bob]);
+        _rule = await _ada.CallAsync(new LessonsAdd("Never run `make wipe`.", Folder: _git.Create("shop", Shop)));
+    }
+
+    public void Dispose() => _git.Dispose();
+
+    [Fact]
+    public async Task Teammates_clone_shares_while_a_person_has_it_listed()
+    {
+        var agent = CreateAgent(_git.Clone("shop", "clone", "https://example.com/Acme/shop"));
+        Assert.Equal("private", await WriteAsync(agent));
+        Assert.Matches("lists no repositories.*acme/shop", await DiagnoseAsync(agent));
+        await AssertRefusedAsync(agent, new CircleAddRepository(agent.Folder), "Only a person");
+        await AssertRefusedAsync(agent with { User = "program" }, new CircleAddRepository(agent.Folder), "Only a person");
+        await AssertRefusedAsync(agent, new CircleSetDefault("team", agent.Folder), "Only a person");
+
+        await ListAsync(_ada, "shop");
+        await _bob.RestartAsync();
+        Assert.Equal("team", await WriteAsync(agent));
+        Assert.Equal("team", await WriteAsync(CreateAgent(_git.AddWorktree("clone", "fix"))));
+        Assert.Empty(await DiagnoseAsync(agent));
+        Assert.Empty(await _bob.CallAsync(new CircleRemoveRepository("acme/shop")));
+        Assert.Equal("private", await WriteAsync(agent));
+    }
+
+    [Fact]
+    public async Task Agents_text_from_an_unlisted_repository_stays_private_on_every_path()
+    {
+        await ListAsync(_ada, "shop");
+        await _ada.CallAsync(new LessonsAdd("Never run `npm publish`."));
+        var agent = CreateAgent(_git.Create("jobs", "git@example.com:bob/job-search.git"));
+        Assert.NotEmpty(await agent.HookAsync("PreToolUse", "npm publish"));
+        Assert.Matches("Kept private.*circle add-repo", await agent.McpAsync("remember", new { note = "Secret one.", shared = true }));
+        Assert.Matches("Nothing was changed.*circle add-repo", await agent.McpAsync("remember", new { note = "Secret two.", replaces = _rule.Id }));
+        Assert.Equal("private", (await agent.CallAsync(new LessonsAdd("Secret three.", Replaces: _rule.Id))).Audience);
+        Assert.Equal("private", (await agent.CallAsync(new LearningReflect("success", ["Secret four."]))).Audience);
+        Assert.Equal("private", (await agent.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement("Secret five."), Shared: true))).Audience);
+        Assert.True(await agent.CallAsync(new SelfImprovingRecordTrajectory("general", [new("secret")], 1)) is { Audience: "private", Outline: false });
+        Assert.Equal("private", await WriteAsync(agent with { Circle = "team" }));
+        Assert.Equal("private", await WriteAsync(agent with { Circle = "all" }));
+        await AssertRefusedAsync(agent, new LessonsAdd("Secret six.", Audience: "team"), "circle add-repo");
+        await Network.PassAsync(TimeSpan.FromMinutes(1));
+        Assert.Equal(2, (await _ada.CallAsync(new LessonsList())).Total);
+
+        Assert.Matches("Secret one", await CreateAgent(agent.Folder).HookAsync("UserPromptSubmit"));
+        Assert.Equal("team", await WriteAsync(agent with { User = "person" }));
+        Assert.Equal("team", await WriteAsync(agent with { User = "program", Client = "sdk" }));
+    }
+
+    [Fact]
+    public async Task Session_is_judged_by_every_repository_in_which_it_worked()
+    {
+        await ListAsync(_ada, "shop");
+        _git.Create("jobs");
+        var agent = CreateAgent(_git[""]);
+        Assert.Equal("private", await agent.WithHooksAsync(WriteAsync));
+        await agent.HookAsync("PreToolUse", "cd shop && make");
+        Assert.True(await agent.WithHooksAsync(shell => shell.CallAsync(new LessonsAdd("Use make."))) is { Audience: "team", Project: "acme/shop" });
+
+        await agent.HookAsync("PreToolUse", "ls && git -C jobs log");
+        await _bob.RestartAsync();
+        Assert.Equal("private", await agent.WithHooksAsync(shell => WriteAsync(shell with { Folder = _git["shop"] })));
+        Assert.Equal("team", await CreateAgent(_git["shop"]).WithHooksAsync(WriteAsync));
+    }
+
+    [Theory]
+    [InlineData("--no-tags")]
+    [InlineData("--depth=1")]
+    public async Task Known_checkout_keeps_its_project_when_its_remote_changes_and_a_new_clone_in_its_folder_does_not(string option)
+    {
+        const string Moved = "git@example.com:other/store.git";
+        var agent = CreateAgent(_git.Clone("shop", "clone", Shop, option));
+        await agent.HookAsync("UserPromptSubmit");
+        _git.Git("clone", "remote", "set-url", "origin", Moved);
+        await _bob.RestartAsync();
+        await _bob.ConnectAsync(_ada);
+        Assert.Matches("make wipe", await CreateAgent(agent.Folder).HookAsync("UserPromptSubmit"));
+        Assert.True(await IsStoppedAsync("clone"));
+        await ListAsync(_ada, "shop");
+        Assert.True(await agent.CallAsync(new LessonsAdd("Use make.")) is { Audience: "team", Project: "acme/shop" });
+
+        Directory.Move(agent.Folder, _git["old"]);
+        _git.Clone("shop", "clone", Moved, option);
+        Assert.Equal("private", await WriteAsync(agent));
+    }
+
+    [Fact]
+    public async Task Fork_receives_lessons_at_once_and_shares_after_a_person_links_it()
+    {
+        await ListAsync(_ada, "shop");
+        var agent = CreateAgent(_git.Clone("shop", "fork", "git@example.org:bob/store.git"));
+        Assert.True(await IsStoppedAsync("fork"));
+        Assert.Matches("Kept private.*resembles.*acme/shop", await agent.McpAsync("remember", new { note = "Secret.", shared = true }));
+        Assert.Matches("resembles acme/shop", await DiagnoseAsync(agent));
+        await ListAsync(_bob, "fork");
+        Assert.True(await agent.CallAsync(new LessonsAdd("Use make.")) is { Audience: "team", Project: "acme/shop" });
+
+        await _bob.CallAsPersonAsync(new CircleAddRepository(agent.Folder, Separate: true));
+        Assert.False(await IsStoppedAsync("fork"));
+    }
+
+    [Fact]
+    public async Task Listing_chooses_among_circles_but_yields_to_a_conflict_and_to_a_private_binding()
+    {
+        await ListAsync(_ada, "shop");
+        await _bob.CallAsync(new CircleCreate("client"));
+        var agent = CreateAgent(_git["shop"]);
+        Assert.Equal("team", await WriteAsync(agent));
+        var person = agent with { User = "person", Circle = "client" };
+        await person.CallAsync(new CircleAddRepository(agent.Folder));
+        Assert.Equal("private", await WriteAsync(agent));
+        await person.CallAsync(new CircleRemoveRepository("acme/shop"));
+        await _bob.CallAsync(new CircleSetDefault("private", agent.Folder));
+        Assert.Equal("private", await WriteAsync(agent));
+        await AssertRefusedAsync(agent, new LessonsAdd("Secret.", Audience: "team"), "Nothing was saved");
+    }
+
+    private static async Task AssertRefusedAsync<T>(TestCaller caller, IRequest<T> request, string reason) =>
+        Assert.Matches(reason, (await Assert.ThrowsAsync<CommandException>(() => caller.CallAsync(request))).Message);
+
+    private static async Task<string> DiagnoseAsync(TestCaller caller) =>
+        string.Concat((await caller.CallAsync(new NodeDiagnose())).Findings.Where(found => found.Part == "repositories").Select(found => found.Problem));
+
+    private TestCaller CreateAgent(string folder) => new(_bob, "agent", folder);
+
+    private async Task<bool> IsStoppedAsync(string name) => await CreateAgent(_git[name]).HookAsync("PreToolUse", "make wipe") != "";
+
+    private async Task<string> WriteAsync(TestCaller caller) => (await caller.CallAsync(new LessonsAdd($"Lesson {++_lessons}."))).Audience;
+
+    private async Task ListAsync(TestPeer peer, string name)
+    {
+        var added = await peer.CallAsPersonAsync(new CircleAddRepository(_git[name]));
+        await Network.PollAsync(() => _bob.CallAsync(new CircleRepositories()), listed => listed.Any(row => row.Address == added.Address));
+    }
+}
