@@ -42,13 +42,35 @@ internal static class ChannelCommand
 
     private static void PrintChannel(Channel channel)
     {
-        Print.Fields(ForDisplay(channel));
+        string? Money(decimal? amount) => amount is { } known ? Quantities.Money(known, channel.Currency) : null;
+        Print.Rows([
+            new(channel.Side == "payer" ? "to" : "from", channel.PeerId ?? "a wallet"),
+            new("state", DescribeState(channel)),
+            new("funds", channel.OnChain ? $"escrow on chain {channel.ChainId}" : "credit"),
+            new("deposit", Money(channel.Deposit)),
+            new("topping up to", Money(channel.ToppingUpTo)),
+            new("paid", Money(channel.Accepted)),
+            new("payments", channel.Vouchers),
+            new("unconfirmed", channel.Signed > channel.Accepted ? Money(channel.Signed - channel.Accepted) : null),
+            new("used", Money(channel.Spent)),
+            new("call refunds", channel.CallRefunds > 0 ? Money(channel.CallRefunds) : null),
+            // A credit channel moves no money.
+            new("settled", channel.OnChain ? Money(channel.Settled) : null),
+            new("refunded", channel.OnChain ? Money(channel.Refunded) : null),
+            new("on credit", Money(channel.OnCredit)),
+            new("ID", channel.ChannelId),
+        ]);
         if (channel.OnCredit > 0)
         {
             Print.Lines("This channel ran on credit, so closing it moved no money. To see the debts, run 'hyperspace ledger balances --prefix peer:'.");
         }
     }
 
-    // A credit channel moves no money.
-    private static Channel ForDisplay(Channel channel) => channel.OnChain ? channel : channel with { Settled = null, Refunded = null };
+    private static string DescribeState(Channel channel) =>
+        channel switch
+        {
+            { Opening: true } => "opening, not confirmed by the payee yet",
+            { InFlight: true } => $"{channel.Phase}, with a payment in flight",
+            _ => channel.Phase,
+        };
 }

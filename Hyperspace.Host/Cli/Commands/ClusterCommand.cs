@@ -99,7 +99,13 @@ internal static class ClusterCommand
             // The database answers even if no process does. A running process knows a database that only its own environment names.
             var database = Settings.For(cli.Parsed).ReadDatabase();
             var processes = database is null ? await AskPeerAsync(cli) : await ReadDatabaseAsync(database, cli.Token);
-            var table = new Table<ClusterProcess>($"No process is running on the database {database?.Url}. Start one with 'hyperspace start'.")
+            await cli.PrintAsync(processes, CreateTable(database).Print);
+            cli.ExitCode = processes.Any(process => process.State == "leader") ? 0 : 1;
+        });
+    }
+
+    internal static Table<ClusterProcess> CreateTable(DatabaseOptions? database) =>
+            new Table<ClusterProcess>($"No process is running on the database {database?.Url}. Start one with 'hyperspace start'.")
                 .Label("HOST", process => process.Host)
                 .Number("PID", process => process.Process)
                 .Label("STATE", process => process.State)
@@ -107,10 +113,6 @@ internal static class ClusterCommand
                 .Number("SERVED", process => process.Served)
                 .Label("SINCE", process => process.Since)
                 .Optional("LISTEN", process => process.Listen);
-            await cli.PrintAsync(processes, table.Print);
-            cli.ExitCode = processes.Any(process => process.State == "leader") ? 0 : 1;
-        });
-    }
 
     private static Task<IReadOnlyList<ClusterProcess>> AskPeerAsync(CommandContext cli) =>
         PeerLocation.Read(cli.Data) is null

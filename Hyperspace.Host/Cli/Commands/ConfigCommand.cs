@@ -93,11 +93,13 @@ internal static class ConfigCommand
                 }
 
                 var rows = wanted.Zip(values, Describe).ToList();
-                var table = new Table<Row>().Label("SETTING", row => row.Name).Label("VALUE", row => row.Value).Label("SOURCE", row => row.Source);
-                await (rows is [var single] ? cli.PrintAsync(single, row => Print.Verbatim(Print.EscapeLine(row.Value))) : cli.PrintAsync(rows, table.Print));
+                await (rows is [var single] ? cli.PrintAsync(single, row => Print.Verbatim(Print.EscapeLine(row.Value))) : cli.PrintAsync(rows, PrintAll));
             }
         );
     }
+
+    private static void PrintAll(List<Row> rows) =>
+        Print.Rows(rows.ConvertAll(row => new Field(row.Name, (row.Value is "" ? "-" : row.Value) + (row.Source is "default" ? "" : $" (from {row.Source})"))));
 
     private static Command Set()
     {

@@ -32,11 +32,14 @@ internal static class NotesCommand
                 .Runs(ExportAsync),
             NotesImportCommand.Create(),
             new ApiCommand<MemoryRestore>("restore", "Restore your notes from the network after this peer lost its data.").With(r => r.Key).Shows(Print.Fields),
-            new ApiCommand<MemoryGetStatus>("status", "Count the notes and replicas on this peer.").Shows(Print.Fields),
+            new ApiCommand<MemoryGetStatus>("status", "Count the notes and replicas on this peer.").Shows(PrintStatus),
         };
 
         string? GetScope(CommandContext cli) => Array.Find([mine, network], cli.Get)?.Name.TrimStart('-');
     }
+
+    private static void PrintStatus(MemoryState state) =>
+        Print.Rows([new("your notes", state.Own), new("replicas stored here", state.Held), new("peers that store replicas", state.Holders)]);
 
     private static void PrintStored(ParseResult parsed, StoredMemory stored) =>
         Print.Fields(

@@ -43,13 +43,13 @@ internal static class PeerCommands
     public static Command Reputation() =>
         new ApiCommand<ReputationExplain>("reputation", "Show a peer's reputation and the reasons for it.").Shows(view =>
         {
-            Print.Fields(view with { Reasons = null });
-            Terminal.Out.WriteLine();
-            new Table<ReputationReason>("There is no evidence about this peer.")
-                .Number("FOR", reason => Quantities.Score(reason.For))
-                .Number("AGAINST", reason => Quantities.Score(reason.Against))
-                .Text("REASON", reason => reason.Text)
-                .Print(view.Reasons!);
+            Print.Rows([
+                new("peer", view.PeerId),
+                new("reputation", $"{Quantities.Score(view.Reputation)} of 1{(view.Quarantined ? ", quarantined" : "")}"),
+                new("its reports", $"count with weight {Quantities.Score(view.Weight)}"),
+            ]);
+            var reasons = view.Reasons!.Select(r => $"+{Quantities.Score(r.For)} -{Quantities.Score(r.Against)}  {Print.EscapeLine(r.Text)}");
+            Print.Lines("\n" + string.Join('\n', reasons.DefaultIfEmpty("There is no evidence about this peer.")));
         });
 
     public static Command Rate() =>

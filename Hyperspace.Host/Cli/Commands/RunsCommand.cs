@@ -44,7 +44,7 @@ internal static class RunsCommand
                 .Argument(r => r.TaskType)
                 .With(r => r.Limit)
                 .ShowsTable(
-                    new Table<PracticeGoal>("No runs of this task type are known.")
+                    new Table<PracticeGoal>("Nothing to suggest: no input of this task type has both failed and succeeded.")
                         .Text("INPUT", goal => goal.Input)
                         .Number("SUCCESS", goal => $"{goal.SuccessRate * 100:0}%")
                         .Number("ATTEMPTS", goal => goal.Attempts)

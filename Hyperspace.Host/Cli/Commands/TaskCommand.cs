@@ -50,14 +50,7 @@ internal static class TaskCommand
                 .With(r => r.Budget, r => r.SessionId)
                 .Option(r => r.TimeoutMs, "--timeout", "The timeout for the remaining steps, in seconds (default: the task's timeout).", ToMilliseconds)
                 .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, !cli.Get(noWait))),
-            new ApiCommand<RecursiveList>("list", "List this peer's tasks, newest first.").ShowsTable(
-                new Table<ListedTask>("This peer has no tasks. To delegate one, run 'hyperspace task run TASK'.")
-                    .Label("ID", task => ShortIds.ForTask(task.TaskId))
-                    .Label("TYPE", task => task.TaskType)
-                    .Label("STATUS", task => task.Status)
-                    .Label("STARTED", task => task.StartedAt)
-                    .Number("TOOK", task => task.EndedAt - task.StartedAt is { } duration ? Quantities.Duration(duration) : null)
-            ),
+            new ApiCommand<RecursiveList>("list", "List this peer's tasks, newest first.").With(r => r.Limit).Runs(ListAsync),
             new ApiCommand<RecursiveCancel>("cancel", "Cancel a task and all its subtasks.").Runs(
                 (cli, r) => cli.ShowAsync(r, task => PrintTask(cli.Parsed, task, () => { }))
             ),
@@ -159,6 +152,40 @@ internal static class TaskCommand
         foreach (var value in values.OfType<object>())
         {
             Print.Verbatim(value is JsonElement { ValueKind: not JsonValueKind.String } ? JsonSerializer.Serialize(value, Indented) : $"{value}");
+        }
+    }
+
+    private static async Task ListAsync(CommandContext cli, RecursiveList request)
+    {
+        var tasks = await cli.CallAsync(request);
+
+        // The list's journal holds no text, so that deleting a task erases its input.
+        Dictionary<string, JsonElement?> inputs = [];
+        foreach (var task in cli.IsJson ? [] : tasks)
+        {
+            inputs[task.TaskId] = await FindInputAsync(cli, task.TaskId);
+        }
+
+        var table = new Table<ListedTask>("This peer has no tasks. To delegate one, run 'hyperspace task run TASK'.")
+            .Label("ID", task => ShortIds.ForTask(task.TaskId))
+            .Text("TASK", task => inputs[task.TaskId] is { } input ? Print.Shorten(input.FindString("text") ?? input.ToString()) : null)
+            .Label("STATUS", task => task.Status)
+            .Label("STARTED", task => task.StartedAt)
+            .Number("TOOK", task => task.EndedAt - task.StartedAt is { } duration ? Quantities.Duration(duration) : null)
+            .Optional("TYPE", task => task.TaskType);
+        await cli.PrintAsync(tasks, table.Print);
+    }
+
+    private static async Task<JsonElement?> FindInputAsync(CommandContext cli, string taskId)
+    {
+        try
+        {
+            return (await cli.Api.CallAsync(new RecursiveGet(taskId, WithInput: true), cli.Token)).Input;
+        }
+        catch (CommandException e) when (e.Code == ErrorCodes.NotFound)
+        {
+            // A task is listed just before it begins, and can expire at any time.
+            return null;
         }
     }
 }

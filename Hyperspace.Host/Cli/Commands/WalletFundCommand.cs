@@ -27,17 +27,17 @@ internal static class WalletFundCommand
                 var configured = await setup.ApplyAsync(cli, peer, null);
                 var address = EvmAddress.Checksummed(peer.Address.Span);
                 var status = configured.Status;
-                Terminal.Out.WriteLine(json ? ToJson("configured", address, configured, status) : FormatInstructions(address, configured));
+                Console.Out.WriteLine(json ? ToJson("configured", address, configured, status) : TextLayout.Wrap(FormatInstructions(address, configured), Print.Width));
                 if (!status.HasTokens && !cli.Get(noWait))
                 {
                     var minimum = Invariant($"{WalletReport.ToTokens(ChainStatus.MinDepositMicro)} {configured.Chain.Token.Currency}");
-                    await Terminal.Error.WriteLineAsync($"Waiting for a balance of at least {minimum}. Ctrl-C stops waiting and loses nothing.");
+                    Print.Notices($"Waiting for a balance of at least {minimum}. Ctrl-C stops waiting and loses nothing.");
                     status = await WaitForTokensAsync(configured, peer.Address, cli.Token);
                 }
 
                 if (status is null)
                 {
-                    await Terminal.Error.WriteLineAsync("Stopped waiting. The peer uses the funds when they arrive. See 'hyperspace wallet balance'.");
+                    Print.Notices("Stopped waiting. The peer uses the funds when they arrive. See 'hyperspace wallet balance'.");
                     cli.ExitCode = 1;
                     return;
                 }
@@ -48,7 +48,7 @@ internal static class WalletFundCommand
                     var message = configured.Status.HasTokens
                         ? $"The wallet already holds {balance}, and paid calls use it automatically."
                         : $"Received {balance}. Paid calls now use it automatically.";
-                    Terminal.Out.WriteLine(json ? ToJson("funded", address, configured, status) : message);
+                    Console.Out.WriteLine(json ? ToJson("funded", address, configured, status) : TextLayout.Wrap(message, Print.Width));
                 }
             });
     }
@@ -66,7 +66,7 @@ internal static class WalletFundCommand
                 status = await ChainStatus.ReadAsync(configured.Chain, wallet, ChainSetup.RpcTimeout, cancellationToken);
                 if (status.Problem is not null && previous is null)
                 {
-                    await Terminal.Error.WriteLineAsync($"{Print.EscapeLine(status.Problem)} Retrying.");
+                    Print.Notices($"{status.Problem} Retrying.");
                 }
             }
 

@@ -83,7 +83,9 @@ internal sealed class NameResolver(ApiClient api, CancellationToken cancellation
     {
         if (name.Contains('/', StringComparison.Ordinal))
         {
-            return await ExpandProviderAsync(name);
+            var id = await ExpandProviderAsync(name);
+            var provider = id.Split('/')[0];
+            return PeerId.TryParse(provider, out _) ? id : throw await DescribeUnknownProviderAsync(provider);
         }
 
         // A search would ask the network, and would approve prices that the user has not seen.
@@ -106,6 +108,14 @@ internal sealed class NameResolver(ApiClient api, CancellationToken cancellation
 
         var names = await api.CallAsync(new NodeNames(), cancellationToken);
         throw Ambiguous(name, "tools", matches.Select(tool => PeerNames.Replace(tool.Id, names)));
+    }
+
+    private async Task<CommandException> DescribeUnknownProviderAsync(string provider)
+    {
+        var names = (await api.CallAsync(new NodeNames(), cancellationToken)).Select(peer => peer.Name).ToList();
+        var closest = names.Find(name => name.StartsWith(provider, StringComparison.OrdinalIgnoreCase)) ?? NameSuggestions.FindClosest(provider, names);
+        var remedy = closest is null ? "Pass a tool's whole ID from 'hyperspace discover'." : $"Did you mean '{closest}'?";
+        return new CommandException($"No member is named '{provider}'. {remedy}", ErrorCodes.ToolNotFound);
     }
 
     private async Task<string> FindRunAsync(string taskType, string id)

@@ -89,7 +89,7 @@ internal sealed class TableLayout
         }
 
         var shown = _columns.FindAll(column => column.Width > 0);
-        var boxes = shown.ConvertAll(column => Overflows(column) ? [] : TextLayout.Fit(column.Cells[row], column.Width, MaxTextLines));
+        var boxes = shown.ConvertAll(column => Overflows(column) ? PointToValue(column) : TextLayout.Fit(column.Cells[row], column.Width, MaxTextLines));
         foreach (var line in Enumerable.Range(0, boxes.Max(box => box.Count)))
         {
             yield return string.Join(Gap, shown.Zip(boxes, (column, box) => column.Pad(box.ElementAtOrDefault(line) ?? ""))).TrimEnd();
@@ -100,6 +100,9 @@ internal sealed class TableLayout
             yield return TextLayout.Wrap($"{Gap}{column.Cells[0].ToLowerInvariant()}:{Gap}{column.Cells[row]}", _width);
         }
     }
+
+    // An empty cell would look like a missing value. The first column's value is directly above its cell.
+    private List<string> PointToValue(TableColumn column) => column == _columns[0] ? [] : ["↓"];
 
     private int GetWidth(int maxTextWidth) =>
         _columns.Where(c => c.Width > 0).Sum(c => Gap.Length + (c.Kind == ColumnKind.Text ? Math.Min(c.Width, maxTextWidth) : c.Width)) - Gap.Length;

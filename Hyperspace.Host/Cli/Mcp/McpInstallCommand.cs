@@ -62,8 +62,8 @@ internal static class McpInstallCommand
                 PrintNetworkNotice(GetPatchDirectory(server));
                 if (client is null)
                 {
-                    Terminal.Out.WriteLine("Add this entry to your MCP client's configuration, under \"mcpServers\" (\"servers\" in VS Code):");
-                    Terminal.Out.WriteLine($"\"hyperspace\": {ServerEntryFeature.CreateEntry(server).ToJsonString(JsonText.Plain)}");
+                    Print.Lines("Add this entry to your MCP client's configuration, under \"mcpServers\" (\"servers\" in VS Code):");
+                    Print.Verbatim($"\"hyperspace\": {ServerEntryFeature.CreateEntry(server).ToJsonString(JsonText.Plain)}");
                     return 0;
                 }
 
@@ -71,11 +71,11 @@ internal static class McpInstallCommand
                 var changes = installer.PlanInstall(server);
                 if (changes.Changed.Count == 0)
                 {
-                    Terminal.Out.WriteLine($"{client.Title} is already configured.");
+                    Print.Lines($"{client.Title} is already configured.");
                     return 0;
                 }
 
-                changes.Notes.ForEach(Terminal.Out.WriteLine);
+                changes.Notes.ForEach(Print.Lines);
                 var done = $"Installed. Restart {client.Title}, then ask it to find a tool with hyperspace.";
                 return await ApplyAsync(parsed.GetValue(yes), () => installer.Install(server), done, cancellationToken);
             }
@@ -98,13 +98,13 @@ internal static class McpInstallCommand
                 var changed = installer.PlanUninstall().Changed;
                 if (changed.Count == 0)
                 {
-                    Terminal.Out.WriteLine($"Hyperspace is not installed in {client.Title}. Checked {string.Join(" and ", client.Files)}.");
+                    Print.Lines($"Hyperspace is not installed in {client.Title}. Checked {string.Join(" and ", client.Files)}.");
                     return Task.FromResult(0);
                 }
 
                 foreach (var change in changed)
                 {
-                    Terminal.Out.WriteLine(change.DescribeRemoval("Hyperspace"));
+                    Print.Lines(change.DescribeRemoval("Hyperspace"));
                 }
 
                 return ApplyAsync(parsed.GetValue(yes), installer.Uninstall, $"Uninstalled. Restart {client.Title}.", cancellationToken);
@@ -116,8 +116,8 @@ internal static class McpInstallCommand
     private static void PrintNetworkNotice(string dataDirectory)
     {
         var mode = SettingTypes.NetworkModes.Parse(ConfigurationFile.Read(dataDirectory).Get(PeerSettings.Network));
-        Terminal.Out.WriteLine(string.Join(Environment.NewLine, new NetworkNotice(dataDirectory).Describe(mode)));
-        Terminal.Out.WriteLine();
+        Print.Lines(string.Join(Environment.NewLine, new NetworkNotice(dataDirectory).Describe(mode)));
+        Print.Lines("");
     }
 
     private static Option<bool> CreateYesOption() => new("--yes", "-y") { Description = "Write the configuration without asking for confirmation." };
@@ -157,7 +157,7 @@ internal static class McpInstallCommand
         using var api = ApiClient.ForDataDirectory(dataDirectory);
         var found = (await api.CallAsync(new ToolDiscover(id[(id.LastIndexOf('/') + 1)..], Limit: 100), cancellationToken)).List!;
         var tool = found.FirstOrDefault(t => t.Id == id) ?? throw new CommandException($"Tool '{id}' not found. Run 'hyperspace discover' to list tool IDs.");
-        Terminal.Out.WriteLine($"{tool.Id} ({PinnedTool.FormatPrice(tool)}): {Print.EscapeLine(tool.Description)}");
+        Print.Lines($"{tool.Id} ({PinnedTool.FormatPrice(tool)}): {Print.EscapeLine(tool.Description)}");
         return $"{id}#{PinnedTool.ComputeFingerprint(tool)}";
     }
 
@@ -169,7 +169,7 @@ internal static class McpInstallCommand
         }
 
         write();
-        Terminal.Out.WriteLine(doneMessage);
+        Print.Lines(doneMessage);
         return 0;
     }
 }

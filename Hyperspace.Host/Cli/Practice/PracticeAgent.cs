@@ -93,7 +93,7 @@ internal sealed record PracticeAgent(string Agent, string Check, string Folder, 
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                await Terminal.Error.WriteLineAsync($"Cannot delete the working copy {copy}: {Print.EscapeLine(e.Message)}");
+                Print.Notices($"Cannot delete the working copy {copy}: {e.Message}");
             }
         }
     }

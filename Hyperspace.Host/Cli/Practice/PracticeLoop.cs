@@ -175,7 +175,7 @@ internal sealed class PracticeLoop(
         repaired.ForEach(run => Export("repair", run.Prompt, run.Result.Answer, run.Reward, null, null));
         if (!new HeldOutScore(_heldOut.ConvertAll(_ => true)).Beats(current))
         {
-            await Terminal.Error.WriteLineAsync("Too few held-out tasks fail to show a gain. To learn more, add harder tasks.");
+            Print.Notices("Too few held-out tasks fail to show a gain. To learn more, add harder tasks.");
             return current;
         }
 
@@ -188,7 +188,7 @@ internal sealed class PracticeLoop(
         {
             var lesson = await api.CallAsync(new LessonsAdd(text, tag), cancellationToken);
             await api.CallAsync(new LessonsRecordTest(lesson.Id, score.Tasks, score.Passed, current.Passed), cancellationToken);
-            await Terminal.Error.WriteLineAsync($"Saved lesson {lesson.Id} (audience: {Print.EscapeLine(lesson.Audience)}).");
+            Print.Notices($"Saved lesson {lesson.Id} (audience: {lesson.Audience}).");
             _lessons.Add(lesson.Id);
             _known.Add(new(lesson.Id, text, IsGenerated: true));
         }
@@ -212,7 +212,7 @@ internal sealed class PracticeLoop(
         {
             var result = await EvaluateAsync($"with {name}", candidate);
             var isKept = result.Beats(current);
-            await Terminal.Error.WriteLineAsync(
+            Print.Notices(
                 $"{(isKept ? "Keeping" : "Discarding")} {name}: {result.Passed} of {result.Tasks} passed, against {current.Passed}."
             );
             kept.AddRange(isKept ? candidate : []);

@@ -62,7 +62,7 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
 
             (StartedAt, Runs) = (DateTimeOffset.FromUnixTimeMilliseconds(BitConverter.ToInt64(started)), (int)RandomAccess.GetLength(file) - started.Length);
             (_taskType, _saveCount) = ("practice-" + Hash(path, StartedAt), () => RandomAccess.SetLength(file, started.Length + Runs));
-            await Terminal.Error.WriteLineAsync($"{(Runs > 0 ? $"Resuming after {Runs} runs" : "Starting")}. The limit is {maxRuns} runs of the agent.");
+            Print.Notices($"{(Runs > 0 ? $"Resuming after {Runs} runs" : "Starting")}. The limit is {maxRuns} runs of the agent.");
             using var stop = new CancellationTokenSource();
             var worker = new TaskWorker(data, new RecursiveServe(_taskType, AtOnce: WorkerSlots, Audience: Private), ExecuteAsync, TextWriter.Null);
             var serving = worker.RunAsync(stop.Token);
@@ -91,7 +91,7 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
         {
             results[i] = await GetResultAsync(requests[i], cancellationToken);
             var verdict = results[i].Passed is { } passed ? (passed ? "passed" : "failed") : "done";
-            await Terminal.Error.WriteLineAsync($"[{Runs}/{maxRuns} runs] {phase}, {Interlocked.Increment(ref done)} of {requests.Count}: {verdict}");
+            Print.Notices($"[{Runs}/{maxRuns} runs] {phase}, {Interlocked.Increment(ref done)} of {requests.Count}: {verdict}");
         });
         return results;
     }

@@ -1,3 +1,4 @@
+using Hyperspace.Host.Cli.Common;
 using Hyperspace.Client;
 using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Mcp.Install;
@@ -37,14 +38,14 @@ internal sealed record ClientPlan(
             if (Changes is not [])
             {
                 new ClientInstaller(Client, Server!.DataDirectory!).Install(Server);
-                Terminal.Out.WriteLine($"Connected {Client.Title}.");
+                Print.Lines($"Connected {Client.Title}.");
             }
 
             return true;
         }
         catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException)
         {
-            Terminal.Error.WriteLine($"Cannot connect {Client.Title}: {e.Message} Check that its files and their folders are writable.");
+            Print.Notices($"Cannot connect {Client.Title}: {e.Message} Check that its files and their folders are writable.");
             return false;
         }
     }

@@ -87,7 +87,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
 
         if (circle is null && !parsed.GetValue(NoSkills))
         {
-            Terminal.Out.WriteLine("Setup installed no skills, because your projects may use different circles. See 'hyperspace skills follow --help'.");
+            Print.Lines("Setup installed no skills, because your projects may use different circles. See 'hyperspace skills follow --help'.");
         }
 
         if (circle is { Role: not "reader" })
@@ -96,21 +96,19 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         }
 
         var importCode = parsed.GetValue(NoImport) ? 0 : await InvokeAsync("lessons", "import", $"--yes={parsed.GetValue(Yes)}");
-        Terminal.Out.WriteLine("\nChecking the peer, and sending a test lesson through the hook:");
+        Print.Lines("\nChecking the peer, and sending a test lesson through the hook:");
         var peer = await api.CallAsync(new NodeDiagnose(), cancellationToken);
         var diagnosis = await SetupDiagnosis.ExtendAsync(peer, data, isRunning: true, cancellationToken);
         DoctorCommand.PrintDiagnosis(diagnosis);
 
         if (peer.Findings.Any(Findings.IsBroken))
         {
-            Terminal.Out.WriteLine(
-                "Setup continues despite the peer's problems above. Without internet access, teammates can join only from your own network."
-            );
+            Print.Lines("Setup continues despite the peer's problems above. Without internet access, teammates can join only from your own network.");
         }
 
         // Repeating setup cannot fix the peer's own findings, such as a missing internet connection.
         var code = failedClients.Count > 0 || diagnosis.Findings.Except(peer.Findings).Any(Findings.IsBroken) ? 1 : importCode;
-        Terminal.Out.WriteLine(code == 0 ? "\nSetup is complete. Restart your coding agents." : "\nFix the problems above, then run 'hyperspace setup' again.");
+        Print.Lines(code == 0 ? "\nSetup is complete. Restart your coding agents." : "\nFix the problems above, then run 'hyperspace setup' again.");
         if (circle is { Role: "admin", Members: 1 })
         {
             await InviteAsync(api, circle.Name, options, expectsRelay: options.JoinsNetwork && !peer.Findings.Any(Findings.IsBroken));
@@ -125,7 +123,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         await StopIfAsync(isChanged: false);
         await BackgroundPeer.EnsureRunningAsync(data, cancellationToken);
         var failedClients = ClientPlan.ForDetected(data).FindAll(client => client.IsConnected && !client.TryApply());
-        Terminal.Out.WriteLine("The peer is running this version.");
+        Print.Lines("The peer is running this version.");
         var findings = (await SetupDiagnosis.AskPeerAsync(data, cancellationToken))?.Findings ?? [];
         Print.Notices(findings.Where(found => found.Part == SharingFindings.Repositories).Select(found => $"{found.Problem} {found.Remedy}"));
         return failedClients.Count > 0 ? 1 : 0;
@@ -153,7 +151,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
                 throw CommandException.Usage(problem);
             }
 
-            Terminal.Error.WriteLine($"Warning: {problem}");
+            Print.Notices($"Warning: {problem}");
         }
     }
 
@@ -190,14 +188,14 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             .. new NetworkNotice(data).Describe(options.JoinsNetwork ? options.Network : NetworkMode.Off),
             "The wallet is empty and no tool is public until you change that. Lessons need neither.",
         ];
-        Terminal.Out.WriteLine($"Setup will:\n  - {string.Join("\n  - ", changes.OfType<string>())}\n\nSharing:\n  {string.Join("\n  ", shared)}");
-        Terminal.Out.WriteLine("\n'hyperspace uninstall' undoes the changes and keeps the data.\n");
+        Print.Lines($"Setup will:\n  - {string.Join("\n  - ", changes.OfType<string>())}\n\nSharing:\n  {string.Join("\n  ", shared)}");
+        Print.Lines("\n'hyperspace uninstall' undoes the changes and keeps the data.\n");
     }
 
     private async Task StartAsync(UserService? service)
     {
         var settings = Settings.For(parsed);
-        settings.Warnings.ForEach(Terminal.Error.WriteLine);
+        Print.Notices(settings.Warnings);
         var isServiceNew =
             service is not null
             && (
@@ -214,11 +212,11 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         await File.WriteAllTextAsync(UserService.SetupFile, data + "\n", cancellationToken);
         if (isServiceNew && await service!.InstallAsync(cancellationToken) is { } error)
         {
-            await Terminal.Error.WriteLineAsync($"Cannot register the {service.Title} ({error}). Your agents start the peer when needed.");
+            Print.Notices($"Cannot register the {service.Title} ({error}). Your agents start the peer when needed.");
         }
 
         await BackgroundPeer.EnsureRunningAsync(data, cancellationToken);
-        Terminal.Out.WriteLine("The peer is running.");
+        Print.Lines("The peer is running.");
     }
 
     /// <summary>Stops a running peer whose configuration has changed or whose program is out of date.</summary>
@@ -255,7 +253,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         if (before is [{ Name: DefaultCircle, Members: 1, IsDefault: true }] && after.FirstOrDefault(circle => circle.Name != DefaultCircle) is { } joined)
         {
             after = await api.CallAsync(new CircleSetDefault(joined.Name), cancellationToken);
-            Terminal.Out.WriteLine($"Setup has made '{joined.Name}' the default for all projects, because you are alone in '{DefaultCircle}'.");
+            Print.Lines($"Setup has made '{joined.Name}' the default for all projects, because you are alone in '{DefaultCircle}'.");
         }
 
         return after is [{ IsDefault: true } only] ? only : null;
@@ -272,7 +270,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         {
             if (!expectsRelay || seconds == MaxRelayWaitSeconds)
             {
-                await Terminal.Error.WriteLineAsync(warning);
+                Print.Notices(warning);
                 break;
             }
 
@@ -283,11 +281,13 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         // The teammate's peer would otherwise disclose more than this user chose to.
         var privacy = (options.Network == NetworkMode.Circles ? " --network circles" : "") + (options.Share == ShareMode.None ? " --share none" : "");
         var invitation = await api.CallAsync(new CircleInvite(circle), cancellationToken);
-        Terminal.Out.WriteLine(
-            $"Send this command privately to a teammate, and stay online until they have run it:\n\n  hyperspace setup {invitation.Ticket}{privacy}\n"
-        );
-        Terminal.Out.WriteLine("If a recovery key is shown above, move it to a password manager now.");
-        Terminal.Out.WriteLine($"The ticket admits one machine within 24 hours. For another ticket, run: hyperspace circle invite {circle}");
+        Print.Lines("Send this command privately to a teammate, and stay online until they have run it:");
+
+        // The installer cannot change the PATH of the terminal in which it ran. A teammate may also have installed a package.
+        var path = OperatingSystem.IsWindows() ? "" : "PATH=\"$PATH:$HOME/.local/bin\" ";
+        Print.Verbatim($"\n  {path}hyperspace setup {invitation.Ticket}{privacy}\n");
+        Print.Lines("If a recovery key is shown above, move it to a password manager now.");
+        Print.Lines($"The ticket admits one machine within 24 hours. For another ticket, run: hyperspace circle invite {circle}");
     }
 
     private Task<int> InvokeAsync(params string[] arguments) =>

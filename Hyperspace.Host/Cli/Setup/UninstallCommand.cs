@@ -20,7 +20,7 @@ internal static class UninstallCommand
                 var data = parsed.GetResult(CommonOptions.Data) is { Implicit: false } ? given : UserService.DataDirectory ?? given;
                 var code = 0;
                 var steps = Plan(data, cancellationToken).ToList();
-                steps.ForEach(step => Terminal.Out.WriteLine($"  - {step.Description}"));
+                steps.ForEach(step => Print.Lines($"  - {step.Description}"));
                 if (steps.Count > 0 && !parsed.GetValue(yes))
                 {
                     await Confirmation.ConfirmAsync("Continue?", "Nothing was changed.", "uninstall", cancellationToken);
@@ -38,7 +38,7 @@ internal static class UninstallCommand
                     }
                 }
 
-                Terminal.Out.WriteLine(
+                Print.Lines(
                     $"{(code == 0 ? "Uninstalled" : "Partly uninstalled")}. Restart your coding agents. Your keys, funds and lessons remain in {data}."
                 );
                 return code;

@@ -67,7 +67,7 @@ public sealed class LedgerExportTests
         await buyer.CallAsync("ledger.paid", new { peer = seller.Id, amount = 0.1m });
         var rows = Parse((await Cli.RunAsync(null, "ledger", "export", "--data", buyer.DataDirectory)).Output);
 
-        Assert.Matches(@"on credit +0\.25\s+This channel ran on credit", closed.Output);
+        Assert.Matches(@"on credit +0\.25 USDC\s+ID.*\s+This channel ran on credit", closed.Output);
         Assert.DoesNotMatch("settled|refunded", closed.Output);
         Assert.Equal([("-0.1", "-0.1"), ("0.1", "-0.15")], rows.Where(row => row[2] == "settled").Select(row => (row[4], row[5])));
     }

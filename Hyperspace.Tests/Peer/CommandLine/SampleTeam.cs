@@ -48,6 +48,15 @@ public sealed class SampleTeam : IAsyncLifetime
         await Ada.CallAsync(new TokenCreate("editor", "models", Limit: 2.5m));
     }
 
+    /// <summary>Turns on the circle's review, and adds a lesson that awaits it.</summary>
+    public async Task RequestReviewAsync()
+    {
+        await Ada.CallAsync(new CircleConfigure(TestNetwork.CircleName, ReviewLessons: true));
+        await _network.PollAsync(() => Bob.CallAsync(new CircleList()), circles => circles[0].ReviewLessons);
+        await Bob.CallAsync(new LessonsAdd("Run the database migrations before the end-to-end tests, because the fixtures need the new columns."));
+        await _network.PollAsync(() => Ada.CallAsync(new LessonsPending()), page => page.Total > 0);
+    }
+
     public async Task DisposeAsync()
     {
         await _network.DisposeAsync();

@@ -1,3 +1,5 @@
+using Hyperspace.Host.Cli.Commands;
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Tests.CommandLine;
@@ -34,6 +36,32 @@ public class TerminalLayoutTests
         var lines = Table.Format(Rows, Print.UnlimitedWidth).Split('\n');
         Assert.Equal(Rows.Length + 1, lines.Length);
         Assert.Matches("x{500} +bob +a detail$", lines[2]);
+    }
+
+    // The next two listings need a chain or a database, which the peers of terminal.txt lack.
+    [Fact]
+    public void Transfers_keep_their_address_and_transaction_whole()
+    {
+        WalletTransfer transfer = new("rent", 8453, "0x" + new string('a', 40), 12.5m, "USDC", null, "confirmed", "0x" + new string('b', 64), null);
+        const string Expected = """
+            TO                                             AMOUNT  STATUS     ID
+            0xaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa  12.5 USDC  confirmed  rent
+              transaction:
+              0xbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb
+            """;
+        Assert.Equal(Expected, WalletSendCommand.CreateTable().Format([transfer], 80));
+    }
+
+    [Fact]
+    public void Cluster_status_has_one_line_for_each_process()
+    {
+        ClusterProcess leader = new("leader", "hyperspace-0", 48211, "10.42.0.17:7422", 3, 182_004, DateTimeOffset.UnixEpoch);
+        const string Expected = """
+            HOST            PID  STATE     CALLS  SERVED  SINCE
+            hyperspace-0  48211  leader        3  182004  1970-01-01 00:00:00Z
+            hyperspace-1  48211  follower      3  182004  1970-01-01 00:00:00Z
+            """;
+        Assert.Equal(Expected, ClusterCommand.CreateTable(null).Format([leader, leader with { State = "follower", Host = "hyperspace-1" }], 80));
     }
 
     [Theory]

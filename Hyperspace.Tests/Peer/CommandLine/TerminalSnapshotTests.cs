@@ -17,6 +17,9 @@ public sealed class TerminalSnapshotTests(SampleTeam team) : IClassFixture<Sampl
     // Marks output that depends on the machine or on background traffic. Only its width is checked.
     private const string Varies = "# varies";
 
+    // Marks a listing that is sorted by random IDs.
+    private const string AnyOrder = "# any order";
+
     [ThoroughFact]
     public async Task Commands_fit_80_columns_and_match_their_snapshots()
     {
@@ -26,6 +29,11 @@ public sealed class TerminalSnapshotTests(SampleTeam team) : IClassFixture<Sampl
         var output = "";
         foreach (var command in expected.Select(snapshot => snapshot.Split('\n')[0]))
         {
+            if (command == "lessons pending")
+            {
+                await team.RequestReviewAsync();
+            }
+
             var id = Regex.Match(output, @"\b(0x)?[0-9a-f]{8,11}\b").Value;
             output = await RunAsync(command.Replace("SESSION", team.SessionId, StringComparison.Ordinal).Replace(" ID", $" {id}", StringComparison.Ordinal));
             actual.Add($"{command}\n{MaskRandomValues(output).TrimEnd()}\n\n");
@@ -65,7 +73,7 @@ public sealed class TerminalSnapshotTests(SampleTeam team) : IClassFixture<Sampl
     // The replacements have the same length, so that the snapshots show the real layout.
     private static string MaskRandomValues(string text)
     {
-        text = Regex.Replace(text, @"(?<=12D3KooW)\w+|[0-9a-f]{8,}|(?<=127\.0\.0\.1:)\d+", match => new string('x', match.Length));
+        text = Regex.Replace(text, @"(?<=12D3KooW)\w+|(?<=0x)\w{40,}|[0-9a-f]{8,}|(?<=127\.0\.0\.1:)\d+", match => new string('x', match.Length));
         return Regex.Replace(text, @"\d{4}-\d\d-\d\d", "YYYY-MM-DD");
     }
 
@@ -75,6 +83,11 @@ public sealed class TerminalSnapshotTests(SampleTeam team) : IClassFixture<Sampl
         if (snapshot.Contains(Varies, StringComparison.Ordinal))
         {
             return Regex.Match(snapshot, @"\[exit code \d+\]").Value;
+        }
+
+        if (snapshot.Contains(AnyOrder, StringComparison.Ordinal))
+        {
+            return string.Join('\n', snapshot.Split('\n').Order(StringComparer.Ordinal));
         }
 
         var masked = Regex.Replace(snapshot, @"\b[\d.]+ ?m?s\b", "DURATION");

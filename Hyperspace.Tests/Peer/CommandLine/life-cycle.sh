@@ -52,7 +52,7 @@ life_cycle() {
     (
         login bob
         install
-        hyperspace setup --yes "$(grep -o 'hscircle1.*' setup.log)"
+        sh -c "$(grep hscircle1 setup.log) --yes"
         rm ~/.claude/settings.json
         fails hyperspace doctor | has 'broken   claude'
         first=$(peer)
