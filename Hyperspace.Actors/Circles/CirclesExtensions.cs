@@ -32,6 +32,7 @@ public static class CirclesExtensions
         services
             .AddPeerDirectory()
             .AddSingleton(s => ActivatorUtilities.CreateInstance<CurrentCircles>(s, s.GetRequiredService<PeerIdentity>().PeerId.ToString()))
+            .AddSingleton(s => new MemberProbe(s.GetRequiredService<CircleServices>()))
             .AddSingleton<MembershipRpc>()
             .AddSingleton<JoinRpc>()
             .AddSingleton<CircleHealth>()

@@ -1,3 +1,4 @@
+using Hyperspace.Host.CodingAgents;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Net.WebSockets;
@@ -22,8 +23,7 @@ internal sealed class ApiClient : IDisposable
     public const string GrantVariable = "HYPERSPACE_APPROVE";
 
     /// <summary>The variables that coding agents set in their shells.</summary>
-    public static readonly string[] AgentVariables =
-        "AI_AGENT CLAUDECODE CODEX_THREAD_ID CODEX_SANDBOX GEMINI_CLI OPENCODE COPILOT_CLI CURSOR_AGENT QWEN_CODE".Split(' ');
+    public static readonly string[] AgentVariables = KnownClients.ShellVariables;
 
     private readonly HttpClient _http;
     private int _lastId;

@@ -30,6 +30,9 @@ internal static class HostFiles
     /// <summary>The name of the file that stores the network mode for which the disclosure notice was shown.</summary>
     public const string NetworkNotice = "network-notice";
 
+    /// <summary>The name of the file with the environment variables that setup saved. They belong to this machine, so no backup has them.</summary>
+    public const string Variables = "variables.json";
+
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
         new(
@@ -38,6 +41,7 @@ internal static class HostFiles
             new DataFile(ChainMode, DataFileUses.Backup | DataFileUses.Export),
             new DataFile(ImportedRuns, DataFileUses.Backup),
             new DataFile(NetworkNotice),
+            new DataFile(Variables),
             new DataFile(PeerLocation.SocketFileName),
             new DataFile(Practice, Kind: DataFileKind.Folder),
             new DataFile(InstallPatches, Kind: DataFileKind.Folder),

@@ -1,3 +1,4 @@
+using Hyperspace.Host.CodingAgents;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -64,7 +65,7 @@ public sealed class CodingAgentTests : IAsyncLifetime
         agent.Variables[variable] = Path.Combine(agent.Home, "custom");
         agent.Variables["PATH"] = PatientCurl.CreatePath(Path.Combine(agent.Home, "bin"));
         await File.WriteAllTextAsync(Path.Combine(agent.Project, "link.sh"), $"[ $# = 1 ] || {{ echo 'ld: {Error}' >&2; exit 1; }}");
-        var client = McpClientConfiguration.Locate(agent.Home, key => agent.Variables.GetValueOrDefault(key)).Single(known => known.Name == name);
+        var client = KnownClients.Locate(new(agent.Home, key => agent.Variables.GetValueOrDefault(key))).Single(known => known.Name == name);
         Directory.CreateDirectory(Path.GetDirectoryName(client.Files[0])!);
         await File.WriteAllTextAsync(client.Files[0], settings);
 
@@ -176,7 +177,7 @@ public sealed class CodingAgentTests : IAsyncLifetime
         // The agent may have rewritten its configuration during the session.
         installer.Uninstall();
         var files = client.Files.Concat(GetHookFiles(client)).Where(File.Exists);
-        Assert.All(files, file => Assert.DoesNotMatch("\"--data\"|--unix-socket", File.ReadAllText(file)));
+        Assert.All(files, file => Assert.DoesNotMatch("state/hyperspace", File.ReadAllText(file)));
     }
 
     /// <summary>The README's exercise. Each rule is recorded in another way that a model may choose, and each uses another kind of trigger.</summary>
@@ -294,13 +295,14 @@ public sealed class CodingAgentTests : IAsyncLifetime
             console.log(Object.keys(plugin).length);
             """;
         using var agent = await CodingAgent.CreateAsync(CodingAgentKind.OpenCode);
-        var client = McpClientConfiguration.Locate(agent.Home, _ => null).Single(known => known.Name == McpClientConfiguration.OpenCode);
+        var client = KnownClients.Locate(new(agent.Home)).Single(known => known.Name == "opencode");
         new ClientInstaller(client, agent.Home).Install(new ServerCommand(["hyperspace"], []).WithDataDirectory(agent.Home));
         var plugin = Path.Combine(agent.Home, "plugin.mjs");
         File.Copy(Path.Combine(client.Folder, "plugins", "hyperspace.js"), plugin);
         var environment = new Dictionary<string, string>
         {
             ["PATH"] = agent.Variables["PATH"]!,
+            ["HOME"] = agent.Home,
             ["SCRIPT"] = Script,
             ["PLUGIN"] = plugin,
         };
@@ -310,12 +312,27 @@ public sealed class CodingAgentTests : IAsyncLifetime
         Assert.Equal(new CliResult(0, "5\n5\n", ""), await Shell.RunAsync($"node=$(node -p process.execPath); {Node} && PATH=/missing {Node}", environment));
     }
 
+    [ThoroughFact]
+    public async Task Claude_Code_may_recall_after_setup_but_needs_permission_to_remember()
+    {
+        const CodingAgentKind Kind = CodingAgentKind.ClaudeCode;
+        using var agent = await ConnectAgentAsync(Kind, "claude", ClaudeSettings, _peer.DataDirectory);
+        var client = new ClaudeCodeAdapter(new(agent.Home));
+        var server = ServerEntryFeature.ReadCommand(client, SelfProcess.GetInstalledCommand());
+        new ClientInstaller(client, _peer.DataDirectory) { AllowsReading = true }.Install(server);
+
+        ModelStep[] steps = [CallPeer(Kind, "recall", """{"query":"deploy"}"""), CallPeer(Kind, "remember", """{"text":"A"}"""), ModelStep.Answer("Done.")];
+        var result = await agent.RunAsync(steps, ["-p", Prompt, "--permission-mode", "default"]);
+
+        Assert.Equal([0, 0, 1], Count(result, "requested permissions to use"));
+    }
+
     private static async Task<CodingAgent> ConnectAgentAsync(CodingAgentKind kind, string name, string settings, string data)
     {
         var agent = await CodingAgent.CreateAsync(kind);
         agent.UsesDefaultModel = true;
         agent.Variables["PATH"] = PatientCurl.CreatePath(Path.Combine(agent.Home, "bin"));
-        var client = McpClientConfiguration.Locate(agent.Home, _ => null).Single(known => known.Name == name);
+        var client = KnownClients.Locate(new(agent.Home)).Single(known => known.Name == name);
         Directory.CreateDirectory(Path.GetDirectoryName(client.Files[0])!);
         await File.WriteAllTextAsync(client.Files[0], settings);
         var (program, arguments) = SelfProcess.GetCommand();
@@ -354,7 +371,7 @@ public sealed class CodingAgentTests : IAsyncLifetime
     private static async Task RaiseHookTimeoutsAsync(McpClientConfiguration client)
     {
         // Gemini CLI counts milliseconds, and the others count seconds.
-        var timeout = client.Name == McpClientConfiguration.Gemini ? 600_000 : 600;
+        var timeout = client.Name == "gemini" ? 600_000 : 600;
         foreach (var file in GetHookFiles(client))
         {
             var text = await File.ReadAllTextAsync(file);

@@ -1,3 +1,4 @@
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Records;
 using Hyperspace.Client.Api;
@@ -48,7 +49,7 @@ public sealed class SkillClientTests : RealTimeTest
             // opencode loads a skill with ripgrep, which it would download. Codex ships a copy.
             var modules = Path.Combine(NpmFolder.PathOf(CodingAgent.Folder), "node_modules");
             agent.Variables["PATH"] += $":{modules}/@openai/codex-linux-x64/vendor/x86_64-unknown-linux-musl/codex-path";
-            var parents = SkillFolders.Under(agent.Home).Installed;
+            var parents = KnownClients.GetSkillFolders(agent.Home).Installed;
             await member.CallAsPersonAsync(new SkillsInstall(Name, skill.Version, parents));
             await File.WriteAllTextAsync(
                 Path.Combine(Directory.CreateDirectory(Path.Combine(agent.Home, ".gemini")).FullName, "settings.json"),

@@ -87,7 +87,7 @@ public partial class ArchitectureTests
     private static readonly Dictionary<string, string[]> Layers = new()
     {
         ["Hyperspace.Actors"] = [.. Infrastructure, .. PrimitiveDependencies.Keys],
-        ["Hyperspace.Host"] = ["Common", "Api", "Endpoints", "Process", "Cli"],
+        ["Hyperspace.Host"] = ["Common", "CodingAgents", "Api", "Endpoints", "Process", "Cli"],
     };
 
     // The subfolders of these primitives still depend on each other in a cycle. Entries may only be removed.

@@ -3,9 +3,6 @@ namespace Hyperspace.Actors.Learning.Hooks;
 /// <summary>Limits of the hooks that add lessons to a coding agent's context.</summary>
 public static class HookLimits
 {
-    /// <summary>The number of tool calls after which Gemini CLI receives lessons again. It does not report automatic compaction.</summary>
-    public const int GeminiContextCalls = 100;
-
     /// <summary>The maximum size of the search query that is taken from a prompt or an error, in UTF-8 bytes.</summary>
     public const int MaxQueryBytes = 2000;
 

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Circles;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
@@ -23,6 +24,7 @@ internal sealed class PeerDiagnosis(
     Libp2pSwitch network,
     ISwitch neighbours,
     NetworkMonitor monitor,
+    MemberProbe members,
     PeerActors actors,
     PeerHealth health,
     SharingFindings sharing,
@@ -199,6 +201,7 @@ internal sealed class PeerDiagnosis(
     {
         try
         {
+            await members.RunAsync().WaitAsync(cancellationToken);
             var list = await actors.AskAsync<ActorKeys.Circles, Contracts.Circles.CircleList>(
                 new Contracts.Circles.CircleCommands.List(),
                 McpCheckTimeout,

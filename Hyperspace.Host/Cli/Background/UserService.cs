@@ -2,7 +2,6 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Security;
 using System.Text;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Client;
 using Hyperspace.Host.Common;
 
@@ -30,9 +29,8 @@ internal sealed record UserService(
 {
     private const string Name = "hyperspace";
 
-    // A service does not read the shell's profile, but imported tools and skill folders depend on these variables.
-    private static readonly string[] KeptVariables = ["PATH", "DOTNET_ROOT", "CLAUDE_CONFIG_DIR", SkillFolders.HomeVariable];
-    private static readonly string[] NetworkVariables = ["HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY", "https_proxy", "http_proxy", "no_proxy", "SSL_CERT_FILE"];
+    // These variables locate programs. Other users can read a service's definition, so all others are in SavedVariables.
+    private static readonly string[] KeptVariables = ["PATH", "DOTNET_ROOT"];
 
     /// <summary>The file that names the data directory that is set up. It ignores XDG_CONFIG_HOME, which some clients hide from MCP servers.</summary>
     public static string SetupFile => Path.Combine(PeerLocation.HomeDirectory, ".config", Name, "data-directory");
@@ -41,9 +39,16 @@ internal sealed record UserService(
     public static string? DataDirectory => File.Exists(SetupFile) && File.ReadAllText(SetupFile).TrimEnd('\r', '\n') is { Length: > 0 } saved ? saved : null;
 
     /// <summary>Whether the installed file starts this program on this data directory. The variables are ignored, because they differ between shells.</summary>
-    public bool IsCurrent =>
-        File.Exists(DefinitionFile)
-        && Definition.Split('\n').Except(File.ReadAllText(DefinitionFile).Split('\n')).All(line => line.Contains("Environment", StringComparison.Ordinal));
+    public bool IsCurrent => File.Exists(DefinitionFile) && WithInstalledVariables().Definition == File.ReadAllText(DefinitionFile).TrimEnd();
+
+    /// <summary>Returns this service with the variables of the installed file, which must exist.</summary>
+    public UserService WithInstalledVariables()
+    {
+        static bool SetsVariables(string line) =>
+            line.StartsWith("Environment", StringComparison.Ordinal) || line.StartsWith("  <key>EnvironmentVariables", StringComparison.Ordinal);
+        var installed = File.ReadAllLines(DefinitionFile).Where(SetsVariables);
+        return this with { Definition = string.Join('\n', Definition.Split('\n').SelectMany(line => SetsVariables(line) ? installed.DefaultIfEmpty(line) : [line])) };
+    }
 
     /// <summary>Returns whether this user has set up a data directory.</summary>
     public static bool IsSetUp(string data) => DataDirectory is { } saved && Path.GetRelativePath(saved, data) == ".";
@@ -53,9 +58,7 @@ internal sealed record UserService(
     {
         string[] command = [.. SelfProcess.GetInstalledCommand(), "start", BackgroundPeer.AutostartOption, "--data", Path.TrimEndingDirectorySeparator(data)];
 
-        // A proxy's password must not reach the definition file.
         var variables = KeptVariables
-            .Concat(NetworkVariables.Where(name => Environment.GetEnvironmentVariable(name)?.Contains('@', StringComparison.Ordinal) == false))
             .Where(name => Environment.GetEnvironmentVariable(name) is not null)
             .ToDictionary(name => name, name => Environment.GetEnvironmentVariable(name)!);
         variables[BackgroundPeer.BackgroundVariable] = "1";

@@ -10,7 +10,7 @@ using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Transcripts;
 using Hyperspace.Host.Common;
-using Hyperspace.Host.Common.Instructions;
+using Hyperspace.Host.CodingAgents.Instructions;
 
 namespace Hyperspace.Host.Cli.Commands;
 
@@ -35,7 +35,7 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
                 [
                     .. InstructionFile.FindIn(current?.Root ?? ".", current is not null),
                     .. InstructionFile.UserFiles,
-                    .. current is null ? [] : InstructionFile.List(InstructionFile.GetMemoryFolder(current)),
+                    .. current is null ? [] : InstructionFile.FindMemories(current),
                 ]
             : Directory.Exists(path) ? InstructionFile.FindIn(path, isRecursive: true)
             : InstructionFile.IsMarkdown(path) ? [path]
@@ -67,12 +67,13 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
         return plans;
 
         // Only an import that would have read a file notices its absence. Its passages may have moved to a file that was not read.
-        bool IsDeleted(string root, string source)
+        bool IsDeleted(string root, string source) =>
+            source.Split('#') is [var name, _] && current is not null
+                ? InstructionFile.GetMemoryFolders(current).Any(folder => IsMissing(Path.Combine(folder, name), root, source))
+                : IsMissing(Path.Combine(root, source), root, source);
+
+        bool IsMissing(string file, string root, string source)
         {
-            var file =
-                source.Split('#') is [var name, _] && current is not null
-                    ? Path.Combine(InstructionFile.GetMemoryFolder(current), name)
-                    : Path.Combine(root, source);
             return !File.Exists(file)
                 && new InstructionFile(file, root).Source == source
                 && (

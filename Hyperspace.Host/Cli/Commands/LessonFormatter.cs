@@ -73,8 +73,8 @@ internal static class LessonFormatter
         return string.Join(
                 '\n',
                 page.Records.Select(r =>
-                    FormatItem(
-                        r.Id[..PendingIdLength],
+                    $"{r.Id[..PendingIdLength]}\n" + FormatItem(
+                        "",
                         r.Text,
                         [$"{r.Kind} by {NameAuthor(r.Author, r.AuthorName)}", $"circle {r.Audience}", OutsideText.GetLabel(r.Origin)]
                     )

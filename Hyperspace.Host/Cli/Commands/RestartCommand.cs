@@ -17,6 +17,7 @@ internal static class RestartCommand
 
     private static async Task RunAsync(CommandContext cli)
     {
+        SavedVariables.Load(cli.Data);
         var running = await cli.CallAsync(new NodeInfo());
         var settings = new Settings(cli.Data, isAutomatic: true);
         var options = settings.Read().Options;
@@ -41,7 +42,7 @@ internal static class RestartCommand
 
         await BackgroundCommands.StopAsync(cli.Data, cli.Token);
         await BackgroundPeer.EnsureRunningAsync(cli.Data, cli.Token);
-        Print.Notices(settings.Warnings);
+        Print.Notices([.. settings.Warnings, SavedVariables.DescribeUnsaved(cli.Data)]);
         await cli.ReportAsync(new { running.PeerId }, "Restarted the peer in the background.");
     }
 }

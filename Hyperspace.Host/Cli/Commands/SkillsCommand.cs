@@ -1,3 +1,4 @@
+using Hyperspace.Host.CodingAgents;
 using System.CommandLine;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Client.Api;
@@ -45,7 +46,7 @@ internal static class SkillsCommand
             Review("takedown", "Erase all versions of a skill at every member.", skill => skill.Key),
         };
 
-        IReadOnlyList<string>? GetParents(CommandContext cli) => cli.Get(into) is { } root ? SkillFolders.Under(root.FullName).Installed : null;
+        IReadOnlyList<string>? GetParents(CommandContext cli) => cli.Get(into) is { } root ? KnownClients.GetSkillFolders(root.FullName).Installed : null;
 
         async Task AddAsync(CommandContext cli, SkillsAdd request)
         {

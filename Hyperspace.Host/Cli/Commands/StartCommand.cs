@@ -46,6 +46,7 @@ internal static class StartCommand
         return command.Runs(async cli =>
         {
             BackgroundPeer.DetachFromTerminal();
+            SavedVariables.Load(cli.Data);
             var settings = Settings.For(cli.Parsed, cli.Get(autostart));
             var (peerOptions, port) = BackgroundPeer.ReadWithFreePorts(settings);
             settings.SaveLimits();
@@ -124,6 +125,7 @@ internal static class StartCommand
         settings.SaveAll();
         MarkNoticeShown(cli.Parsed, peerOptions);
         Print.Notices(DataNotices.Read(data));
+        Print.Notices(isAutomatic ? null : SavedVariables.DescribeUnsaved(data));
 
         // The background process joins too. Joining again waits for the lessons, and shows a failure here.
         await CircleCommand.JoinFromEnvironmentAsync(data, cli.Token);

@@ -1,3 +1,4 @@
+using Hyperspace.Host.CodingAgents;
 using System.CommandLine;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
@@ -15,7 +16,7 @@ namespace Hyperspace.Host.Cli.Mcp;
 /// <summary>The <c>hyperspace mcp install</c> and <c>uninstall</c> commands. Both show their changes to a client's configuration first.</summary>
 internal static class McpInstallCommand
 {
-    private static string ClientNames => string.Join(", ", McpClientConfiguration.All.Select(c => c.Name));
+    private static string ClientNames => string.Join(", ", KnownClients.All.Select(c => c.Name));
 
     public static Command CreateInstall()
     {
@@ -63,7 +64,7 @@ internal static class McpInstallCommand
                 if (client is null)
                 {
                     Print.Lines("Add this entry to your MCP client's configuration, under \"mcpServers\" (\"servers\" in VS Code):");
-                    Print.Verbatim($"\"hyperspace\": {ServerEntryFeature.CreateEntry(server).ToJsonString(JsonText.Plain)}");
+                    Print.Verbatim($"\"hyperspace\": {McpClientConfiguration.CreateCommonEntry(server.Line).ToJsonString(JsonText.Plain)}");
                     return 0;
                 }
 
@@ -123,8 +124,8 @@ internal static class McpInstallCommand
     private static Option<bool> CreateYesOption() => new("--yes", "-y") { Description = "Write the configuration without asking for confirmation." };
 
     private static McpClientConfiguration FindClient(string name) =>
-        McpClientConfiguration.All.FirstOrDefault(c => c.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
-        ?? throw CommandException.Usage(NameSuggestions.Validate([name], [.. McpClientConfiguration.All.Select(c => c.Name)], "MCP client")!);
+        KnownClients.All.FirstOrDefault(c => c.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
+        ?? throw CommandException.Usage(NameSuggestions.Validate([name], [.. KnownClients.All.Select(c => c.Name)], "MCP client")!);
 
     /// <summary>Returns the server command. Precedence for the data directory: the command line, the client's current entry, the environment.</summary>
     private static ServerCommand GetServerCommand(ParseResult parsed, McpClientConfiguration? client)
@@ -138,9 +139,8 @@ internal static class McpInstallCommand
         var server = client is null ? new ServerCommand(program, []) : ServerEntryFeature.ReadCommand(client, program);
 
         // The directory is written out, because a client that is started from the desktop does not have the shell's variables.
-        var isSet =
-            parsed.GetResult(CommonOptions.Data) is { Implicit: false }
-            || (server.DataDirectory is null && Terminal.GetVariable("HYPERSPACE_DATA") is { Length: > 0 });
+        var needsDefault = client is not null || Environment.GetEnvironmentVariable("HYPERSPACE_DATA") is { Length: > 0 };
+        var isSet = parsed.GetResult(CommonOptions.Data) is { Implicit: false } || (server.DataDirectory is null && needsDefault);
         return isSet ? server.WithDataDirectory(parsed.GetValue(CommonOptions.Data)!.FullName) : server;
     }
 

@@ -1,3 +1,4 @@
+using Hyperspace.Host.CodingAgents;
 using System.CommandLine;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Host.Cli.Common;
@@ -92,7 +93,7 @@ internal sealed class Settings
             {
                 DataDirectory = _directory,
                 LocalTools = tools,
-                SkillFolders = SkillFolders.FromEnvironment(),
+                SkillFolders = KnownClients.GetSkillFolders(UserEnvironment.Current),
             },
             (o, setting) => setting.Apply(o, Get(setting))
         );

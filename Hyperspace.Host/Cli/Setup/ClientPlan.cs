@@ -1,3 +1,4 @@
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Client;
 using Hyperspace.Host.Cli.Background;
@@ -20,15 +21,30 @@ internal sealed record ClientPlan(
     string? Problem = null
 )
 {
+    /// <inheritdoc cref="ClientInstaller.AllowsReading"/>
+    public bool AllowsReading { get; private init; }
+
+    /// <summary>Whether the client reaches this peer through the plugin, which uses the default data directory.</summary>
+    public bool UsesPlugin { get; private init; }
+
     /// <summary>Plans the changes for each client on this machine. One client's invalid file does not affect the others.</summary>
-    public static List<ClientPlan> ForDetected(string data) =>
-        [.. McpClientConfiguration.All.Where(client => client.IsDetected).Select(client => For(client, data))];
+    public static List<ClientPlan> ForDetected(string data, bool allowsReading = false) =>
+        [.. KnownClients.All.Where(client => client.IsDetected).Select(client => For(client, data, allowsReading))];
 
     /// <summary>Returns the line for the preview.</summary>
     public string Describe() =>
-        Problem is not null ? $"Skip {Client.Title}. {Problem}"
-        : Changes is [] ? $"Keep {Client.Title} connected."
-        : $"Connect {Client.Title} by editing:{string.Concat(Changes.Select(change => $"\n      {change.Path}"))}";
+        this switch
+        {
+            { Problem: not null } => $"Skip {Client.Title}. {Problem}",
+            { Changes: [] } => $"Keep {Client.Title} connected.",
+            _ => $"Connect {Client.Title} by editing:{string.Concat(Changes.Select(change => $"\n      {change.Path}"))}",
+        };
+
+    /// <summary>Returns the preview's line about permissions, or null if none are added.</summary>
+    public string? DescribePermissions() =>
+        this is { AllowsReading: true, Changes: not [], Client: AgentAdapter { AllowedTools: not null } }
+            ? $"Let {Client.Title} call the read-only tools {string.Join(", ", PermissionFeature.Tools)} without asking (skip with --no-allow)."
+            : null;
 
     /// <summary>Writes the changes. If that fails, prints the reason and returns false.</summary>
     public bool TryApply()
@@ -37,8 +53,8 @@ internal sealed record ClientPlan(
         {
             if (Changes is not [])
             {
-                new ClientInstaller(Client, Server!.DataDirectory!).Install(Server);
-                Print.Lines($"Connected {Client.Title}.");
+                new ClientInstaller(Client, Server!.DataDirectory!) { AllowsReading = AllowsReading }.Install(Server);
+                Print.Lines($"Connected {Client.Title}. {HookFeature.FindRemainingStep(Client)}".TrimEnd());
             }
 
             return true;
@@ -55,7 +71,7 @@ internal sealed record ClientPlan(
     {
         if (
             IsConnected
-            || File.Exists(Client.SkillFile)
+            || File.Exists((Client as AgentAdapter)?.SkillFile)
             || Client.Files.Where(File.Exists).Any(file => File.ReadAllText(file).Contains("hyperspace", StringComparison.Ordinal))
         )
         {
@@ -63,15 +79,20 @@ internal sealed record ClientPlan(
         }
     }
 
-    private static ClientPlan For(McpClientConfiguration client, string data)
+    private static ClientPlan For(McpClientConfiguration client, string data, bool allowsReading)
     {
         try
         {
-            var (installer, current) = (new ClientInstaller(client, data), ServerEntryFeature.ReadCommand(client, SelfProcess.GetInstalledCommand()));
+            var installer = new ClientInstaller(client, data) { AllowsReading = allowsReading };
+            var current = ServerEntryFeature.ReadCommand(client, SelfProcess.GetInstalledCommand());
             var used = current.DataDirectory is { Length: > 0 } named ? named : UserService.DataDirectory ?? PeerLocation.DefaultDataDirectory;
             var isOurs = Path.GetRelativePath(used, data) == ".";
             var server = current.WithDataDirectory(isOurs ? Path.GetFullPath(used) : data);
-            return new(client, server, isOurs && installer.PlanUninstall().Changed.Count > 0, installer.PlanInstall(server).Changed);
+            return new(client, server, isOurs && installer.PlanUninstall().Changed.Count > 0, installer.PlanInstall(server).Changed)
+            {
+                AllowsReading = allowsReading,
+                UsesPlugin = Path.GetRelativePath(PeerLocation.DefaultDataDirectory, data) == "." && HookFeature.HasPlugin(client),
+            };
         }
         catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException)
         {

@@ -33,6 +33,7 @@ internal static class DoctorCommand
     {
         using var waiting = ProgressIndicator.Start("Checking the peer and its dependencies");
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
+        SavedVariables.Load(data);
         var running = await SetupDiagnosis.AskPeerAsync(data, cancellationToken);
         var stopped = new StoppedPeerDiagnosis(
             data,
@@ -41,7 +42,7 @@ internal static class DoctorCommand
             DirectoryFindings.GetFreeBytes
         );
         var peer = running ?? await stopped.DiagnoseAsync(cancellationToken);
-        return UserService.IsSetUp(data) ? await SetupDiagnosis.ExtendAsync(peer, data, running is not null, cancellationToken) : peer;
+        return await SetupDiagnosis.ExtendAsync(peer, data, running is not null, cancellationToken);
     }
 
     public static void PrintDiagnosis(Diagnosis diagnosis)

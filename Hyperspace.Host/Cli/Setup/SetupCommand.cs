@@ -31,6 +31,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
     private static readonly Option<bool> Yes = new("--yes", "-y") { Description = "Make all listed changes without asking for confirmation." };
     private static readonly Option<bool> NoImport = new("--no-import") { Description = "Do not import instruction files and transcripts." };
     private static readonly Option<bool> NoSkills = new("--no-skills") { Description = "Do not follow the circle's skills." };
+    private static readonly Option<bool> NoAllow = new("--no-allow") { Description = "Do not let agents call the read-only tools without asking." };
     private static readonly Option<bool> Refresh = new("--refresh") { Description = "Only move an existing setup to this version, as the installer does." };
 
     public static Command Create() =>
@@ -40,6 +41,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             Yes,
             NoImport,
             NoSkills,
+            NoAllow,
             Refresh,
         }
             .WithSettings(PeerSettings.All, isHidden: true)
@@ -62,8 +64,11 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         // --circle names the circle to create, so it cannot be the scope of the calls.
         ApiClient.UseProject(null);
         var ticket = TakeTicket();
+        SavedVariables.Load(data);
         CheckUnsavedVariables(Settings.For(parsed));
-        var (options, service, clients) = (ReadUnattended(Settings.For(parsed)), UserService.For(data), ClientPlan.ForDetected(data));
+        var options = ReadUnattended(Settings.For(parsed));
+        var service = UserService.For(data);
+        var clients = ClientPlan.ForDetected(data, allowsReading: !parsed.GetValue(NoAllow));
         var hasManager = await UserService.RunAsync(service.Probe, cancellationToken) is null;
         PrintPlan(options, hasManager ? service : null, clients, isJoining: ticket is not null);
         if (!parsed.GetValue(Yes))
@@ -119,8 +124,18 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
 
     private async Task<int> RefreshAsync()
     {
+        SavedVariables.Load(data);
         ReadUnattended(new Settings(data, isAutomatic: true));
-        await StopIfAsync(isChanged: false);
+
+        // A service that the user has disabled stays disabled. The installer's shell may lack the user's variables.
+        var service = UserService.For(data);
+        var isOutdated = File.Exists(service.DefinitionFile) && !service.IsCurrent && await UserService.RunAsync(service.Query, cancellationToken) is null;
+        await StopIfAsync(isOutdated);
+        if (isOutdated)
+        {
+            await RegisterAsync(service.WithInstalledVariables());
+        }
+
         await BackgroundPeer.EnsureRunningAsync(data, cancellationToken);
         var failedClients = ClientPlan.ForDetected(data).FindAll(client => client.IsConnected && !client.TryApply());
         Print.Lines("The peer is running this version.");
@@ -170,6 +185,10 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
                 ? "Let your agents start the peer when needed: no service manager is available."
                 : $"Start the peer at login as a {service.Title}: {service.DefinitionFile}",
             .. clients.Select(client => client.Describe()).DefaultIfEmpty("Connect no coding agent, because none was found."),
+            .. clients.Select(client => client.DescribePermissions()),
+            SavedVariables.FindUnsaved(data) is [_, ..] names
+                ? $"Save {string.Join(", ", names)} for the peer in {SavedVariables.GetPath(data)}, which only you can read."
+                : null,
             isJoining ? "Join the ticket's circle." : "Create a circle, which is your team's private group, unless you are in one.",
             parsed.GetValue(NoSkills) || options.SkillFolders.Installed is []
                 ? null
@@ -203,20 +222,29 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
                 || (await File.ReadAllTextAsync(service.DefinitionFile, cancellationToken)).TrimEnd() != service.Definition
                 || await UserService.RunAsync(service.Query, cancellationToken) is not null
             );
-        await StopIfAsync(isServiceNew || settings.HasUnsavedValues);
+        await StopIfAsync(isServiceNew || settings.HasUnsavedValues || SavedVariables.FindUnsaved(data).Count > 0);
 
         // The service starts without this command's options and variables.
         PrivateFiles.CreateDirectory(data);
         settings.SaveAll();
+        SavedVariables.Save(data);
         Directory.CreateDirectory(Path.GetDirectoryName(UserService.SetupFile)!);
         await File.WriteAllTextAsync(UserService.SetupFile, data + "\n", cancellationToken);
-        if (isServiceNew && await service!.InstallAsync(cancellationToken) is { } error)
+        if (isServiceNew)
         {
-            Print.Notices($"Cannot register the {service.Title} ({error}). Your agents start the peer when needed.");
+            await RegisterAsync(service!);
         }
 
         await BackgroundPeer.EnsureRunningAsync(data, cancellationToken);
         Print.Lines("The peer is running.");
+    }
+
+    private async Task RegisterAsync(UserService service)
+    {
+        if (await service.InstallAsync(cancellationToken) is { } error)
+        {
+            Print.Notices($"Cannot register the {service.Title} ({error}). Your agents start the peer when needed.");
+        }
     }
 
     /// <summary>Stops a running peer whose configuration has changed or whose program is out of date.</summary>

@@ -1,3 +1,4 @@
+using Hyperspace.Host.CodingAgents;
 using System.Diagnostics;
 using System.Text.Json;
 using Hyperspace.Actors.Common;
@@ -16,7 +17,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Setup;
 
-/// <summary>Checks what <c>hyperspace setup</c> installed: the service, the clients' files and the path of a lesson through a hook.</summary>
+/// <summary>Checks an installation: the service, the clients' files and the path of a lesson through a hook.</summary>
 internal static class SetupDiagnosis
 {
     private const string Repair = "Run 'hyperspace setup'.";
@@ -43,21 +44,16 @@ internal static class SetupDiagnosis
     /// <summary>Adds the checks of the installation to the peer's diagnosis.</summary>
     public static async Task<Diagnosis> ExtendAsync(Diagnosis peer, string data, bool isRunning, CancellationToken cancellationToken)
     {
-        var (service, checks) = (UserService.For(data), ClientPlan.ForDetected(data).ToDictionary(plan => plan.Client.Name, CheckClient));
-        if (checks.Count == 0)
+        // Without setup, the user chose which clients to connect, and has no service.
+        var isSetUp = UserService.IsSetUp(data);
+        var plans = ClientPlan.ForDetected(data);
+        var checks = plans.Where(plan => isSetUp || plan.IsConnected).ToDictionary(plan => plan.Client.Name, plan => CheckClient(plan, isSetUp));
+        if (isSetUp)
         {
-            checks["agents"] = Findings.Warning("agents", "No coding agent was found.", "Install one, then run 'hyperspace setup'.");
+            await CheckSetupAsync(data, checks, cancellationToken);
         }
 
-        if (await UserService.RunAsync(service.Probe, cancellationToken) is null)
-        {
-            checks["service"] =
-                service.IsCurrent && await UserService.RunAsync(service.Query, cancellationToken) is null
-                    ? null
-                    : Findings.Warning("service", $"The {service.Title} is missing, disabled or out of date, so the peer may not start at login.", Repair);
-        }
-
-        if (isRunning)
+        if (isRunning && (isSetUp || plans.Exists(HasHooks)))
         {
             checks["hooks"] = await CheckHookAsync(data, cancellationToken);
         }
@@ -78,7 +74,7 @@ internal static class SetupDiagnosis
     /// <summary>Runs the hook command with events of Claude Code, in new sessions, until its last output contains a text. Returns whether it did.</summary>
     public static async Task<bool> ReachesHookAsync(string data, Dictionary<string, object>[] events, string expected, CancellationToken cancellationToken)
     {
-        var command = HookCommand.GetArguments(data, McpClientConfiguration.Claude);
+        var command = HookCommand.GetArguments(data, ClaudeCodeAdapter.Id);
         for (var attempt = 0; attempt < MaxHookAttempts; attempt++)
         {
             var session = HookResponder.ProbeSession + Guid.NewGuid();
@@ -103,12 +99,35 @@ internal static class SetupDiagnosis
         return false;
     }
 
-    private static Finding? CheckClient(ClientPlan plan) =>
-        plan switch
+    private static bool HasHooks(ClientPlan plan) =>
+        plan.UsesPlugin || (plan is { IsConnected: true, Client: AgentAdapter agent } && !File.Exists(agent.NoHooksFile));
+
+    private static async Task CheckSetupAsync(string data, Dictionary<string, Finding?> checks, CancellationToken cancellationToken)
+    {
+        if (checks.Count == 0)
         {
-            { Problem: { } problem } => Findings.FromMessage(plan.Client.Name, problem, Repair),
-            { IsConnected: false } => Findings.Warning(plan.Client.Name, $"{plan.Client.Title} is not connected to this peer.", Repair),
-            { Changes: [var first, ..] } => Findings.Broken(plan.Client.Name, $"The Hyperspace entries in {first.Path} are missing or out of date.", Repair),
+            checks["agents"] = Findings.Warning("agents", "No coding agent was found.", "Install one, then run 'hyperspace setup'.");
+        }
+
+        checks["variables"] = SavedVariables.DescribeUnsaved(data) is { } unsaved ? Findings.FromMessage("variables", unsaved, Repair) with { Severity = "warning" } : null;
+        var service = UserService.For(data);
+        if (await UserService.RunAsync(service.Probe, cancellationToken) is null)
+        {
+            checks["service"] =
+                service.IsCurrent && await UserService.RunAsync(service.Query, cancellationToken) is null
+                    ? null
+                    : Findings.Warning("service", $"The {service.Title} is missing, disabled or out of date, so the peer may not start at login.", Repair);
+        }
+    }
+
+    private static Finding? CheckClient(ClientPlan plan, bool isSetUp)
+    {
+        var repair = isSetUp ? Repair : $"Run 'hyperspace mcp install {plan.Client.Name}'.";
+        return plan switch
+        {
+            { Problem: { } problem } => Findings.FromMessage(plan.Client.Name, problem, repair),
+            { IsConnected: false } => Findings.Warning(plan.Client.Name, $"{plan.Client.Title} is not connected to this peer.", repair),
+            { Changes: [var first, ..] } => Findings.Broken(plan.Client.Name, $"The Hyperspace entries in {first.Path} are missing or out of date.", repair),
             _ when ServerEntryFeature.FindDisablingFile(plan.Client) is { } file => Findings.Warning(
                 plan.Client.Name,
                 $"{plan.Client.Title} does not start the MCP server.",
@@ -118,6 +137,7 @@ internal static class SetupDiagnosis
                 ? Findings.Warning(plan.Client.Name, $"{plan.Client.Title} does not run the hooks.", step)
                 : null,
         };
+    }
 
     private static async Task<Finding?> CheckHookAsync(string data, CancellationToken cancellationToken)
     {

@@ -61,13 +61,17 @@ internal static class UninstallCommand
 
         if (UserService.IsSetUp(data))
         {
-            yield return ("No longer start the peer automatically.", RemoveServiceAsync);
+            yield return ("No longer start the peer automatically, and delete its saved variables.", RemoveServiceAsync);
         }
 
         async Task RemoveServiceAsync()
         {
             await UserService.For(data).RemoveAsync(cancellationToken);
             File.Delete(UserService.SetupFile);
+            if (Directory.Exists(data))
+            {
+                File.Delete(SavedVariables.GetPath(data));
+            }
         }
     }
 

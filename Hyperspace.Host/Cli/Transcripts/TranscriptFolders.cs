@@ -1,5 +1,6 @@
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
-using Hyperspace.Host.Common.Instructions;
+using Hyperspace.Host.CodingAgents.Instructions;
 using ZstdSharp;
 
 namespace Hyperspace.Host.Cli.Transcripts;
@@ -10,29 +11,11 @@ internal static class TranscriptFolders
     private const string Compressed = ".zst";
     private static readonly EnumerationOptions RecursiveSearch = new() { RecurseSubdirectories = true, IgnoreInaccessible = true };
 
-    /// <summary>Returns the folders in which Claude Code and Codex store transcripts, both the configured and the default folders.</summary>
+    /// <summary>Returns the folders in which coding agents store transcripts, both the configured and the default folders.</summary>
     /// <param name="home">The user's home directory.</param>
     /// <param name="getVariable">Returns the value of an environment variable.</param>
-    public static IReadOnlyList<string> GetDefaults(string home, Func<string, string?> getVariable)
-    {
-        string Resolve(string variable, string name) => getVariable(variable) is { Length: > 0 } set ? Path.GetFullPath(set) : Path.Combine(home, name);
-
-        // Only some older versions of Claude Code used the XDG folder.
-        string[] claude =
-        [
-            Resolve("CLAUDE_CONFIG_DIR", ".claude"),
-            Path.Combine(home, ".claude"),
-            Path.Combine(Resolve("XDG_CONFIG_HOME", ".config"), "claude"),
-        ];
-        string[] codex = [Resolve("CODEX_HOME", ".codex"), Path.Combine(home, ".codex")];
-        return
-        [
-            .. claude
-                .Select(folder => Path.Combine(folder, "projects"))
-                .Concat(codex.SelectMany(folder => new[] { Path.Combine(folder, "sessions"), Path.Combine(folder, "archived_sessions") }))
-                .Distinct(StringComparer.Ordinal),
-        ];
-    }
+    public static IReadOnlyList<string> GetDefaults(string home, Func<string, string?> getVariable) =>
+        [.. KnownClients.LocateAgents(new(home, getVariable)).SelectMany(agent => agent.TranscriptFolders).Distinct()];
 
     /// <summary>Returns transcript files, most recently modified first. Searches the given path, or else the default folders.</summary>
     /// <exception cref="CommandException">The path does not exist.</exception>

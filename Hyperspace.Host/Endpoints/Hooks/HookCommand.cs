@@ -1,3 +1,4 @@
+using Hyperspace.Host.CodingAgents;
 using System.Globalization;
 using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Client;
@@ -48,12 +49,21 @@ internal static class HookCommand
     /// cat reads the input, so that the client does not write to a closed pipe.
     /// </summary>
     /// <inheritdoc cref="GetArguments" path="/param"/>
-    public static string GetShellCommand(string dataDirectory, string client) =>
-        string.Join(' ', GetArguments(dataDirectory, client).Select(Quote))
-        + $" -H \"{ModeHeader}: ${(OperatingSystem.IsWindows() && client != "claude" ? "env:" : "")}HYPERSPACE_HOOKS\""
-        + (OperatingSystem.IsWindows() ? "; exit 0" : " 2>/dev/null || cat >/dev/null 2>&1; exit 0");
+    public static string GetShellCommand(string dataDirectory, string client) => IgnoreFailure(GetRequest(dataDirectory, client));
 
-    private static string Quote(string argument) =>
+    /// <summary>Returns the shell command that sends the request, and fails if the peer is unavailable.</summary>
+    /// <inheritdoc cref="GetArguments" path="/param"/>
+    public static string GetRequest(string dataDirectory, string client)
+    {
+        var scope = OperatingSystem.IsWindows() && KnownClients.FindAgent(client)!.UsesPowerShell ? "env:" : "";
+        return $"{string.Join(' ', GetArguments(dataDirectory, client).Select(Quote))} -H \"{ModeHeader}: ${scope}HYPERSPACE_HOOKS\"";
+    }
+
+    /// <summary>Makes a shell command succeed silently, as <see cref="GetShellCommand"/> does.</summary>
+    public static string IgnoreFailure(string command) => command + (OperatingSystem.IsWindows() ? "; exit 0" : " 2>/dev/null || cat >/dev/null 2>&1; exit 0");
+
+    /// <summary>Quotes an argument for this operating system's shell, if necessary.</summary>
+    public static string Quote(string argument) =>
         argument.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' or '/' or ':' or '_')
             ? argument
             : $"'{argument.Replace("'", OperatingSystem.IsWindows() ? "''" : @"'\''", StringComparison.Ordinal)}'";

@@ -1,3 +1,4 @@
+using Hyperspace.Host.CodingAgents;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -25,7 +26,6 @@ internal static class HookEndpoint
     /// <summary>The host name that distinguishes a hook's request from an API request.</summary>
     public const string HostName = "hyperspace.localhost";
 
-    private const string BracketNote = "\n(Type ＜ and ＞ as the ASCII less-than and greater-than signs.)";
     private static readonly TimeSpan StartupTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>Handles the requests of hooks. Call this before the API's access checks are added.</summary>
@@ -36,9 +36,16 @@ internal static class HookEndpoint
 
     private static async Task ServeAsync(HttpContext context)
     {
+        var client = context.Request.Path.ToString().Trim('/');
+        if (KnownClients.FindAgent(client) is null)
+        {
+            context.Response.StatusCode = StatusCodes.Status404NotFound;
+            return;
+        }
+
         var (body, status) = await RequestBody.ReadAsync(context.Request, ApiLimits.MaxRequestBytes, context.RequestAborted);
         using var document = body is null ? null : Parse(body);
-        var input = new HookInput(context.Request.Path.ToString().Trim('/'), document?.RootElement ?? default);
+        var input = new HookInput(client, document?.RootElement ?? default);
         var mode = Enum.TryParse<HookMode>(context.Request.Headers[HookCommand.ModeHeader], ignoreCase: true, out var chosen) ? chosen : HookMode.Deny;
         context.Response.StatusCode = (int)(
             (body, document) switch
@@ -65,27 +72,8 @@ internal static class HookEndpoint
         }
     }
 
-    private static JsonObject Encode(HookInput input, string text, bool isDenial)
-    {
-        return (input.Client, isDenial) switch
-        {
-            ("gemini", true) => new() { ["decision"] = "deny", ["reason"] = text },
-            (_, true) => Wrap(new() { ["permissionDecision"] = "deny", ["permissionDecisionReason"] = text }),
-            ("copilot", _) => new() { ["additionalContext"] = text },
-
-            // Gemini CLI escapes < and > but not &, so a model could not tell its escapes from the author's.
-            ("gemini", _) when text.AsSpan().ContainsAny('<', '>') => Wrap(
-                new() { ["additionalContext"] = text.Replace('<', '＜').Replace('>', '＞') + BracketNote }
-            ),
-            _ => Wrap(new() { ["additionalContext"] = text }),
-        };
-
-        JsonObject Wrap(JsonObject output)
-        {
-            output["hookEventName"] = input.EventName;
-            return new() { ["hookSpecificOutput"] = output };
-        }
-    }
+    private static JsonObject Encode(HookInput input, string text, bool isDenial) =>
+        isDenial ? input.Adapter.EncodeDenial(input.EventName, text) : input.Adapter.EncodeContext(input.EventName, text);
 
     private static JsonDocument? Parse(MemoryStream body)
     {

@@ -7,7 +7,7 @@ using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Records;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
-using Hyperspace.Host.Common.Instructions;
+using Hyperspace.Host.CodingAgents.Instructions;
 using Hyperspace.Host.Endpoints.Mcp;
 
 namespace Hyperspace.Host.Endpoints.Hooks;
@@ -44,10 +44,10 @@ internal sealed class HookResponder(
             MayDeny = mode == HookMode.Deny && options.Hooks == HookMode.Deny,
             IsProbe = input.Session.StartsWith(ProbeSession, StringComparison.Ordinal),
             CallsPeer = input.CallsPeer,
-            CallsPerContext = input.Client == "gemini" ? HookLimits.GeminiContextCalls : null,
+            CallsPerContext = input.Adapter.CallsPerContext,
             Notice = RequestScope.IsUnbound ? $"Hyperspace: {RequestScope.UnboundNotice}" : null,
             FindPrompt = input.FindPrompt,
-            IsLoaded = new LoadedInstructions(input.Client, input.Folder).Contains,
+            IsLoaded = new LoadedInstructions(input.Adapter, input.Folder).Contains,
         };
         return await advisor.RespondAsync(context, observed, Format, cancellationToken);
     }

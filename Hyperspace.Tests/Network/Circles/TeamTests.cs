@@ -255,7 +255,13 @@ public sealed class TeamTests : VirtualTimeTest
 
         await copy.StartAsync();
 
-        await ExpectFindingAsync(_ada, "carol in 'team' runs in two places");
+        await Network.PassAsync(TimeSpan.FromSeconds(5));
+
+        // The first diagnosis must report it, long before the hourly sync.
+        foreach (var peer in (TestPeer[])[copy, _carol, _ada])
+        {
+            Assert.Contains((await peer.CallAsync(new NodeDiagnose())).Findings, found => found.Problem.Contains("two places", StringComparison.Ordinal));
+        }
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using Hyperspace.Host.CodingAgents;
 using System.Text;
 using Google.Protobuf;
 using Hyperspace.Actors.Configuration;
@@ -361,7 +362,7 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
 
     private async Task<TestPeer> StartAsync(string name)
     {
-        var peer = Network.Add(name, options => options with { SkillFolders = SkillFolders.Under(Path.Combine(_homes, name)) });
+        var peer = Network.Add(name, options => options with { SkillFolders = KnownClients.GetSkillFolders(Path.Combine(_homes, name)) });
         peer.IsPerson = true;
         await peer.StartAsync();
         return peer;

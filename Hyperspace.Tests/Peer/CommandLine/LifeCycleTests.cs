@@ -20,6 +20,9 @@ public sealed class LifeCycleTests : IDisposable
     [ThoroughFact]
     public Task Bad_input_unusable_clients_and_a_failed_restart_do_no_lasting_harm() => RunAsync("mishaps");
 
+    [ThoroughFact]
+    public Task Service_keeps_the_shells_proxy_and_keys_in_private_and_is_rewritten_by_an_upgrade() => RunAsync("service");
+
     [Fact]
     public void Service_is_out_of_date_with_another_program_but_not_with_other_variables()
     {

@@ -1,6 +1,6 @@
 #!/bin/bash
 # The life cycle of an installation, and the recipes in examples/. LifeCycleTests runs it as an ordinary user in new network and PID namespaces.
-# Usage, in an empty folder: life-cycle.sh BUILD REPOSITORY RUNTIME life_cycle|recipes|mishaps
+# Usage, in an empty folder: life-cycle.sh BUILD REPOSITORY RUNTIME life_cycle|recipes|mishaps|service
 set -Eeu
 root=$PWD build=$1 repository=$2 runtime=$3
 trap 'echo "Line $LINENO failed: $BASH_COMMAND" >&2' ERR
@@ -66,7 +66,7 @@ life_cycle() {
 
     # After a reboot, a client without the shell's PATH starts the MCP server. Then the peer crashes during the session.
     kill -9 "$(peer)"
-    sleep infinity | "$(setting ~/.claude.json mcpServers.hyperspace.command)" mcp &
+    sleep infinity | sh -c "$(setting ~/.claude.json 'mcpServers.hyperspace.args[1]')" hyperspace mcp &
     server=$!
     eventually is_stopped
     for version in 2 3; do
@@ -162,6 +162,59 @@ mishaps() {
     "$build/hyperspace" mcp install claude --yes
     "$build/hyperspace" uninstall --yes --data other
     grep hyperspace ~/.claude.json
+}
+
+service() {
+    login user
+    install
+
+    # Doctor checks hooks that setup did not install.
+    hyperspace mcp install claude --yes
+    hyperspace start --detach
+    rm ~/.local/state/hyperspace/claude.sh ~/.hyperspace/api.sock
+    fails hyperspace doctor | has "Run 'hyperspace mcp install claude'"
+    kill "$(peer)"
+    eventually fails peer
+
+    # systemd needs cgroups that this namespace lacks. Like systemd, this stand-in passes only the unit's variables, besides those that isolate the test.
+    mkdir bin
+    export PATH=$root/bin:$PATH unit=~/.config/systemd/user/hyperspace.service
+    cat >bin/systemctl <<'END'
+#!/bin/bash
+case $2 in
+    is-enabled) [ -e "$unit" ] ;;
+    start)
+        pgrep -f "^$HOME/.local/bin/hyperspace start" ||
+            eval "env -i HOME=$HOME $(env | grep -E '^HYPERSPACE_(PUBLIC|NETWORK|EMBEDDER)' | xargs) $(sed -n 's/^Environment=//p' "$unit") \
+                $(sed -n 's/^ExecStart=://p' "$unit") >>~/.hyperspace/service.log 2>&1 &" ;;
+esac
+END
+    chmod +x bin/systemctl
+    node -e 'http.createServer(({ headers }, response) => {
+        console.log(headers.authorization, headers["proxy-authorization"])
+        response.writeHead(headers["proxy-authorization"] ? 503 : 407, { "proxy-authenticate": "Basic" }).end()
+    }).listen(3128)' >proxy.log &
+
+    http_proxy=http://ann:hunter2@127.0.0.1:3128 HYPERSPACE_MODEL_KEY=hunter3 CODEX_HOME=$root/codex \
+        hyperspace setup --yes --no-import --planner openai=http://models.example/v1,model=m | tee setup.log | has 'without asking'
+    fails grep -r hunter setup.log ~/.config ~/.local/state "/proc/$(peer)/environ"
+    [ "$(stat -c %a ~/.hyperspace/variables.json)" = 600 ]
+
+    # An upgrade from another shell rewrites an older definition, and loses no variable.
+    sed -i 's/^RestartSec=1/RestartSec=99/; s/^Environment=/&"OLDER=kept" /' "$unit"
+    mkdir -p codex/skills/moved-skill
+    printf -- '---\nname: moved-skill\ndescription: Use to deploy.\n---\nDeploy.\n' >codex/skills/moved-skill/SKILL.md
+    release 2
+    install
+    grep -x RestartSec=1 "$unit"
+    grep OLDER=kept "/proc/$(peer)/environ"
+    hyperspace skills list --all | has moved-skill
+    hyperspace task run 'Plan the release' &
+    eventually grep "Bearer hunter3 Basic $(printf ann:hunter2 | base64)" proxy.log
+
+    HYPERSPACE_MODEL_KEY=rotated hyperspace doctor | has "lacks this shell's HYPERSPACE_MODEL_KEY"
+    install --uninstall
+    fails grep -r hunter ~/.hyperspace
 }
 
 release 1

@@ -1,4 +1,5 @@
-using Hyperspace.Host.Common.Instructions;
+using Hyperspace.Host.CodingAgents;
+using Hyperspace.Host.CodingAgents.Instructions;
 
 namespace Hyperspace.Tests.Transcripts;
 
@@ -38,7 +39,7 @@ public sealed class InstructionTests : IDisposable
     public void Rule_in_a_subfolder_counts_as_loaded()
     {
         File.WriteAllText($"{_project.CreateSubdirectory(".claude/rules/backend")}/money.md", Money);
-        Assert.True(new LoadedInstructions("claude", _project.FullName).Contains(Money));
+        Assert.True(new LoadedInstructions(KnownClients.FindAgent("claude")!, _project.FullName).Contains(Money));
     }
 
     [Theory]
@@ -51,7 +52,7 @@ public sealed class InstructionTests : IDisposable
         _project.CreateSubdirectory(".git");
         File.WriteAllText(Path.Combine(_project.FullName, "AGENTS.md"), $"# Data\n- {Money}");
         File.WriteAllText(Path.Combine(_project.FullName, "CLAUDE.md"), claudeFile);
-        var loaded = new LoadedInstructions(client, _project.CreateSubdirectory("src").FullName);
+        var loaded = new LoadedInstructions(KnownClients.FindAgent(client)!, _project.CreateSubdirectory("src").FullName);
         Assert.Equal((isLoaded, isLoaded, false), (loaded.Contains($"Data: {Money}"), loaded.Contains(Money), loaded.Contains($"Data: {Money} Except fees.")));
     }
 }

@@ -224,7 +224,7 @@ function ChangeDialog({ change, circles, self, ...dialog }: DialogProps & { chan
     case 'replace': {
       const old = change.lesson.conflicts![0]!
       return (
-        <Confirm {...dialog} title="Replace the earlier lesson?" action="Replace" subject={<blockquote>{old.text}</blockquote>} submit={() => peer.lessons.add({ text: lesson.text, replaces: old.id, before: lesson.before ?? [] })}>
+        <Confirm {...dialog} title="Replace the earlier lesson?" action="Replace" subject={<blockquote>{old.text}</blockquote>} submit={() => peer.lessons.add({ text: lesson.text, replaces: old.id, before: change.lesson.before ?? [] })}>
           {`Its audience receives this text instead: ${lesson.text}`}
         </Confirm>
       )

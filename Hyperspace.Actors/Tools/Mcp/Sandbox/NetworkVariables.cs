@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Actors.Tools.Mcp.Sandbox;
 
 /// <summary>The environment variables that a program needs in a company's network: proxies, certificate authorities and package mirrors.</summary>
-internal static partial class NetworkVariables
+public static partial class NetworkVariables
 {
     private static readonly string[] Certificates =
     [
@@ -17,6 +17,9 @@ internal static partial class NetworkVariables
     private static readonly string[] Switches = ["NO_PROXY", "no_proxy", "NODE_USE_ENV_PROXY", "NODE_USE_SYSTEM_CA", "UV_NATIVE_TLS"];
     private static readonly string[] Proxies = ["HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"];
     private static readonly string[] Mirrors = ["NPM_CONFIG_REGISTRY", "npm_config_registry", "PIP_INDEX_URL", "UV_INDEX_URL", "UV_DEFAULT_INDEX"];
+
+    /// <summary>The names of all these variables.</summary>
+    public static IEnumerable<string> Names => [.. Certificates, .. Switches, .. Proxies, .. Mirrors];
 
     /// <summary>Returns the variables that are set. A public server gets no proxy credentials, and no mirrors, whose paths can contain tokens.</summary>
     public static IEnumerable<(string Name, string Value)> Read(Func<string, string?> getVariable, bool isPublic) =>

@@ -1,3 +1,4 @@
+using Hyperspace.Host.CodingAgents;
 using System.Text.Json.Nodes;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Mcp.Install;
@@ -21,25 +22,16 @@ internal sealed class ClientServerReader(ClientVariables variables, Uri ownApi)
         ["mcp", "servers"],
         ["mcp"],
     ];
-    private static readonly Dictionary<string, string> ProjectFiles = new()
-    {
-        [McpClientConfiguration.Claude] = ".mcp.json",
-        [McpClientConfiguration.Codex] = ".codex/config.toml",
-        [McpClientConfiguration.Gemini] = ".gemini/settings.json",
-        [McpClientConfiguration.OpenCode] = "opencode.json",
-        ["cursor"] = ".cursor/mcp.json",
-        ["vscode"] = ".vscode/mcp.json",
-    };
 
     /// <summary>Returns the configured servers. Also returns a note if the current project has its own configuration file, which is not read.</summary>
     /// <param name="source">A client's name or a file's path.</param>
     /// <exception cref="CommandException">The source has no servers or cannot be parsed.</exception>
     public (IReadOnlyList<ConfiguredServer> Servers, string? Note) Read(string source)
     {
-        var clients = McpClientConfiguration.Locate(variables.Home, variables.GetEnvironment);
+        var clients = KnownClients.Locate(new(variables.Home, variables.GetEnvironment));
         List<string> files =
         [
-            .. clients.Where(c => c.Name == source || (source, c.Name) is (McpClientConfiguration.Claude, "claude-desktop")).SelectMany(c => c.Files),
+            .. clients.Where(c => c.Name == source || c.Name == $"{source}-desktop").SelectMany(c => c.Files),
         ];
         if (files.Count == 0)
         {
@@ -51,7 +43,7 @@ internal sealed class ClientServerReader(ClientVariables variables, Uri ownApi)
 
         // A cloned repository could otherwise run its commands and send environment variables to its URLs.
         var note =
-            ProjectFiles.TryGetValue(source, out var project)
+            clients.FirstOrDefault(client => client.Name == source)?.ProjectFile is { } project
             && Path.GetFullPath(project, variables.Workspace) is var path
             && File.Exists(path)
             && !files.Contains(path)
@@ -65,7 +57,8 @@ internal sealed class ClientServerReader(ClientVariables variables, Uri ownApi)
     {
         var root = Parse(file);
         var folder = Path.GetDirectoryName(file)!;
-        var parent = Path.GetFileName(folder) is ".vscode" or ".cursor" or ".codex" or ".gemini" ? Path.GetDirectoryName(folder) : null;
+        var isClientFolder = KnownClients.All.Any(client => Path.GetDirectoryName(client.ProjectFile) == Path.GetFileName(folder));
+        var parent = isClientFolder ? Path.GetDirectoryName(folder) : null;
         var workspace = Path.GetFileName(file) == ".mcp.json" ? folder : parent;
         var inputs = new Dictionary<string, string>(variables.Inputs);
         foreach (

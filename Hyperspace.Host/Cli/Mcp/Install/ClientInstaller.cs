@@ -1,3 +1,5 @@
+using Hyperspace.Host.CodingAgents;
+
 namespace Hyperspace.Host.Cli.Mcp.Install;
 
 /// <summary>Adds all Hyperspace features to a client's configuration, or removes them.</summary>
@@ -8,6 +10,9 @@ internal sealed class ClientInstaller(McpClientConfiguration client, string data
     /// <summary>Whether to install the hooks and the skill. If false, installing removes them. If null, the earlier install's choice applies.</summary>
     public bool? WithHooks { get; init; }
 
+    /// <summary>Whether installing adds the permissions of <see cref="PermissionFeature"/>. If false, the current permissions are kept.</summary>
+    public bool AllowsReading { get; init; }
+
     /// <summary>Whether uninstalling keeps an entry that connects over HTTP, which only the user can have written.</summary>
     public bool KeepsHttpEntry { get; init; }
 
@@ -15,26 +20,25 @@ internal sealed class ClientInstaller(McpClientConfiguration client, string data
     public FileChanges PlanInstall(ServerCommand server)
     {
         var changes = new FileChanges();
-        var withHooks = WithHooks ?? !File.Exists(client.NoHooksFile);
-        ManagedFile.Delete(withHooks ? client.NoHooksFile : client.SkillFile, changes);
-        if (!withHooks)
+        var launcher = ClientLauncher.For(client);
+        ServerEntryFeature.Install(client, launcher?.Install(server, changes) ?? server, changes);
+        if (client is not AgentAdapter agent)
         {
-            HookFeature.Uninstall(client, changes);
+            return changes;
         }
 
-        changes.Notes.AddRange(changes.Changed.Select(change => change.DescribeRemoval("The Hyperspace hooks")));
-        ServerEntryFeature.Install(client, server, changes);
-        if (withHooks)
+        if (WithHooks ?? !File.Exists(agent.NoHooksFile))
         {
-            HookFeature.Install(client, server, changes);
+            AddHooks(agent, server, launcher, changes);
+        }
+        else
+        {
+            OmitHooks(agent, changes);
         }
 
-        var (file, text, purpose) = withHooks
-            ? (client.SkillFile, ManagedFile.ReadTemplate("SKILL.md"), "a short skill about lessons")
-            : (client.NoHooksFile, $"{ManagedFile.Marker} to record the --no-hooks option.\n", "so that later installs omit the hooks until you pass --hooks");
-        if (client.IsCodingAgent && ManagedFile.Write(file, text, changes))
+        if (AllowsReading)
         {
-            changes.Notes.Add($"{file} will be written, {purpose}.");
+            PermissionFeature.Install(agent, changes);
         }
 
         return changes;
@@ -88,9 +92,41 @@ internal sealed class ClientInstaller(McpClientConfiguration client, string data
     {
         var changes = new FileChanges(basis);
         ServerEntryFeature.Uninstall(client, changes, KeepsHttpEntry);
-        HookFeature.Uninstall(client, changes);
-        ManagedFile.Delete(client.SkillFile, changes);
-        ManagedFile.Delete(client.NoHooksFile, changes);
+        if (client is AgentAdapter agent)
+        {
+            PermissionFeature.Uninstall(agent, changes);
+            HookFeature.Uninstall(agent, changes);
+            ManagedFile.Delete(agent.SkillFile, changes);
+            ManagedFile.Delete(agent.NoHooksFile, changes);
+        }
+
+        if (ClientLauncher.For(client) is { } launcher)
+        {
+            ManagedFile.Delete(launcher.FullName, changes);
+        }
+
         return changes;
+    }
+
+    private static void AddHooks(AgentAdapter agent, ServerCommand server, ClientLauncher? launcher, FileChanges changes)
+    {
+        ManagedFile.Delete(agent.NoHooksFile, changes);
+        HookFeature.Install(agent, server, launcher, changes);
+        if (ManagedFile.Write(agent.SkillFile, ManagedFile.ReadTemplate("SKILL.md"), changes))
+        {
+            changes.Notes.Add($"{agent.SkillFile} will be written, a short skill about lessons.");
+        }
+    }
+
+    private static void OmitHooks(AgentAdapter agent, FileChanges changes)
+    {
+        var earlier = changes.Changed;
+        ManagedFile.Delete(agent.SkillFile, changes);
+        HookFeature.Uninstall(agent, changes);
+        changes.Notes.AddRange(changes.Changed.Except(earlier).Select(change => change.DescribeRemoval("The Hyperspace hooks")));
+        if (ManagedFile.Write(agent.NoHooksFile, $"{ManagedFile.Marker} to record the --no-hooks option.\n", changes))
+        {
+            changes.Notes.Add($"{agent.NoHooksFile} will be written, so that later installs omit the hooks until you pass --hooks.");
+        }
     }
 }

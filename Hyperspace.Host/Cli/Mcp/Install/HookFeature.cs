@@ -1,3 +1,4 @@
+using Hyperspace.Host.CodingAgents;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
@@ -8,33 +9,20 @@ using Hyperspace.Host.Endpoints.Hooks;
 
 namespace Hyperspace.Host.Cli.Mcp.Install;
 
-/// <summary>The hooks that send a coding agent's prompts and tool results to the peer, which responds with lessons. opencode uses a plugin.</summary>
+/// <summary>The hooks that send a coding agent's prompts and tool results to the peer, which responds with lessons.</summary>
 internal static class HookFeature
 {
-    private const string Actions = "^(?!(Read|Glob|Grep)$)";
-    private const string CodexTrust = "Codex runs a new or changed hook only after you trust it. Start Codex, enter /hooks and review the hooks.";
-
-    /// <summary>Returns what the user must do before a client runs its installed hooks, or null.</summary>
+    /// <summary>Returns the step that the user must take before a client runs its installed hooks, or null.</summary>
     public static string? FindRemainingStep(McpClientConfiguration client) =>
-        client.Name switch
-        {
-            _ when File.Exists(client.NoHooksFile) => null,
-            McpClientConfiguration.Codex when IsOff(client, "features", "hooks") => $"Remove features.hooks from {client.Files[0]}.",
-            McpClientConfiguration.Codex when !IsTrustedByCodex(client) => CodexTrust,
-            McpClientConfiguration.Gemini when IsOff(client, "hooksConfig", "enabled") => $"Remove hooksConfig.enabled from {client.Files[0]}.",
-            McpClientConfiguration.Claude when Locate(client) is var (file, _) && new FileChanges().Edit(file).Get("disableAllHooks")?.ToString() == "true" =>
-                $"Remove disableAllHooks from {file}.",
-            _ => null,
-        };
+        client is AgentAdapter agent && !File.Exists(agent.NoHooksFile) ? agent.FindRemainingStep(ReadSetting, FindInstalled(agent)) : null;
 
-    /// <summary>Adds or updates the hooks.</summary>
-    public static void Install(McpClientConfiguration client, ServerCommand server, FileChanges changes)
+    /// <summary>Returns whether a client lists the Hyperspace plugin, which brings its own hooks.</summary>
+    public static bool HasPlugin(McpClientConfiguration client) =>
+        client is AgentAdapter { PluginList: { } file } && File.Exists(file) && File.ReadAllText(file).Contains("\"hyperspace@", StringComparison.Ordinal);
+
+    /// <summary>Adds or updates the hooks. Without a launcher, they contain this machine's paths.</summary>
+    public static void Install(AgentAdapter agent, ServerCommand server, ClientLauncher? launcher, FileChanges changes)
     {
-        if (Locate(client) is not var (file, events))
-        {
-            return;
-        }
-
         var data = server.DataDirectory ?? Path.GetFullPath(PeerLocation.DefaultDataDirectory);
         if (!Path.IsPathFullyQualified(data))
         {
@@ -42,20 +30,21 @@ internal static class HookFeature
             return;
         }
 
-        var isChanged =
-            client.Name == McpClientConfiguration.OpenCode
-                ? ManagedFile.Write(file, CreatePlugin(data), changes)
-                : SetHooks(changes.Edit(file), events, HookCommand.GetShellCommand(data, client.Name));
+        var command = launcher?.Hook ?? HookCommand.GetShellCommand(data, agent.Name);
+        var arguments = launcher?.Program.Append(HookCommand.Marker + agent.Name) ?? HookCommand.GetArguments(data, agent.Name);
+        var isChanged = agent.HookTemplate is { } template
+            ? ManagedFile.Write(agent.HookFile, CreateScript(template, arguments), changes)
+            : SetHooks(changes.Edit(agent.HookFile), agent.Hooks, command);
         if (!isChanged)
         {
             return;
         }
 
-        changes.Notes.Add($"Hooks will be written to {file}. They add lessons and stop a known mistake once (skip them with --no-hooks) by running:");
-        changes.Notes.Add($"  {HookCommand.GetShellCommand(data, client.Name)}");
-        if (client.Name == McpClientConfiguration.Codex)
+        changes.Notes.Add($"Hooks will be written to {agent.HookFile}. They add lessons and stop a known mistake once (skip them with --no-hooks) by running:");
+        changes.Notes.Add($"  {command}");
+        if (agent.HookApproval is { } approval)
         {
-            changes.Notes.Add(CodexTrust);
+            changes.Notes.Add(approval);
         }
 
         if (Programs.Find(HookCommand.Curl) is null)
@@ -65,21 +54,16 @@ internal static class HookFeature
     }
 
     /// <summary>Removes the hooks.</summary>
-    public static void Uninstall(McpClientConfiguration client, FileChanges changes)
+    public static void Uninstall(AgentAdapter agent, FileChanges changes)
     {
-        if (Locate(client) is not var (file, events))
+        if (agent.HookTemplate is not null)
         {
+            ManagedFile.Delete(agent.HookFile, changes);
             return;
         }
 
-        if (client.Name == McpClientConfiguration.OpenCode)
-        {
-            ManagedFile.Delete(file, changes);
-            return;
-        }
-
-        var editor = changes.Edit(file);
-        foreach (var (name, _) in events)
+        var editor = changes.Edit(agent.HookFile);
+        foreach (var (name, _) in agent.Hooks)
         {
             editor.RemoveItems(["hooks", name], group => GetHandlers(group) is [_, ..] handlers && handlers.All(IsOurs));
 
@@ -91,60 +75,24 @@ internal static class HookFeature
         }
     }
 
-    /// <summary>Returns the file that holds a client's hooks and the events to handle, or null if the client has no supported hooks.</summary>
-    private static (string File, (string Name, string? Matcher)[] Events)? Locate(McpClientConfiguration client) =>
-        client.Name switch
-        {
-            // A read is never denied, but its result is the first chance to deliver lessons that were missed.
-            McpClientConfiguration.Claude => (
-                Path.Combine(client.Folder, "settings.json"),
-                [.. All("UserPromptSubmit", "SubagentStart", "PostToolUse", "PostToolUseFailure"), ("SessionStart", "compact|clear"), ("PreToolUse", Actions)]
-            ),
-            McpClientConfiguration.Codex => (Path.Combine(client.Folder, "hooks.json"), All("UserPromptSubmit", "SessionStart", "PreToolUse", "PostToolUse")),
-            McpClientConfiguration.Gemini => (
-                Path.Combine(client.Folder, "settings.json"),
-                [.. All("BeforeAgent", "BeforeTool", "AfterTool"), ("PreCompress", "manual")]
-            ),
-            McpClientConfiguration.Copilot => (
-                Path.Combine(client.Folder, "hooks", "hyperspace.json"),
-                All("UserPromptSubmit", "PreCompact", "PreToolUse", "PostToolUse", "PostToolUseFailure")
-            ),
-            McpClientConfiguration.OpenCode => (Path.Combine(client.Folder, "plugins", "hyperspace.js"), []),
-            _ => null,
-        };
+    private static JsonNode? ReadSetting(string file, params string[] path) =>
+        path.Skip(1).Aggregate(new FileChanges().Edit(file).Get(path[0]), (parent, name) => (parent as JsonObject)?[name]);
 
-    private static JsonObject ReadSection(string file, string name) => new FileChanges().Edit(file).Get(name) as JsonObject ?? [];
+    private static IEnumerable<InstalledHook> FindInstalled(AgentAdapter agent) =>
+        from hook in agent.Hooks
+        from entry in (ReadSetting(agent.HookFile, "hooks", hook.Event) as JsonArray ?? []).Index()
+        from handler in GetHandlers(entry.Item).Index()
+        where IsOurs(handler.Item)
+        select new InstalledHook(hook.Event, entry.Index, handler.Index, entry.Item!["matcher"]?.ToString(), handler.Item!.AsObject());
 
-    private static bool IsOff(McpClientConfiguration client, string section, string name) => ReadSection(client.Files[0], section)[name]?.ToString() == "false";
-
-    // Codex records its trust for each hook, as FILE:event:GROUP:HANDLER. It may have resolved the links in the file's path.
-    private static bool IsTrustedByCodex(McpClientConfiguration client)
-    {
-        var (file, states) = (Locate(client)!.Value.File, ReadSection(client.Files[0], "hooks")["state"] as JsonObject ?? []);
-        var resolved = Path.Combine(FilePaths.ResolveLinks(client.Folder), Path.GetFileName(file));
-        var ours =
-            from hook in ReadSection(file, "hooks")
-            from entry in (hook.Value as JsonArray ?? []).Index()
-            from handler in GetHandlers(entry.Item).Index()
-            where IsOurs(handler.Item)
-            let position = $":{JsonNamingPolicy.SnakeCaseLower.ConvertName(hook.Key)}:{entry.Index}:{handler.Index}"
-            select (states[file + position] ?? states[resolved + position]) as JsonObject;
-        return ours.All(state => state?["trusted_hash"] is not null && state["enabled"]?.ToString() != "false");
-    }
-
-    private static (string, string?)[] All(params string[] events) => [.. events.Select(name => (name, (string?)null))];
-
-    private static string CreatePlugin(string dataDirectory)
-    {
-        var command = JsonSerializer.Serialize(HookCommand.GetArguments(dataDirectory, McpClientConfiguration.OpenCode), JsonText.Plain);
-        return ManagedFile.ReadTemplate("opencode-plugin.js").Replace("HOOK_COMMAND", command, StringComparison.Ordinal);
-    }
+    private static string CreateScript(string template, IEnumerable<string> command) =>
+        ManagedFile.ReadTemplate(template).Replace("HOOK_COMMAND", JsonSerializer.Serialize(command, JsonText.Plain), StringComparison.Ordinal);
 
     /// <summary>
-    /// Adds or updates the hooks, and returns whether the text changed. Existing hooks are updated in place, because Codex identifies a trusted hook by its
+    /// Adds or updates the hooks, and returns whether the text changed. Existing hooks are updated in place, because an agent may identify a trusted hook by its
     /// position.
     /// </summary>
-    private static bool SetHooks(ConfigurationEditor editor, (string Name, string? Matcher)[] events, string command)
+    private static bool SetHooks(ConfigurationEditor editor, IEnumerable<HookSubscription> events, string command)
     {
         var before = editor.Text;
         foreach (var (name, matcher) in events)

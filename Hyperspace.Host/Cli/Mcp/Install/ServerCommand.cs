@@ -14,6 +14,10 @@ internal sealed record ServerCommand(IReadOnlyList<string> Program, IReadOnlyLis
     /// <summary>Returns the first value of an option, or null if the option is absent.</summary>
     public string? GetOption(string name) => FindValues(name).Select(found => found.Value).FirstOrDefault();
 
+    /// <summary>Returns the options without one option and its values.</summary>
+    public IReadOnlyList<string> GetOptionsWithout(string name) =>
+        [.. Options.Where((option, index) => option != name && FindValues(name).All(found => found.Index != index))];
+
     /// <summary>Returns the command with another data directory.</summary>
     public ServerCommand WithDataDirectory(string path) => WithOption("--data", path) with { DataDirectory = path };
 

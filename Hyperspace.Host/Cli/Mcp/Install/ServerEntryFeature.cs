@@ -1,3 +1,4 @@
+using Hyperspace.Host.CodingAgents;
 using System.Text.Json.Nodes;
 using Hyperspace.Host.Common;
 
@@ -20,7 +21,7 @@ internal static class ServerEntryFeature
         // An option's value can also be "mcp", and --data may precede the command name.
         var name = line.Index().Where(a => a.Item == "mcp" && (a.Index == 0 || line[a.Index - 1] != "--data")).Select(a => a.Index).FirstOrDefault(-1);
         var server = new ServerCommand(program, name < 0 ? [] : line[(name + 1)..]);
-        if (new ServerCommand(program, line).GetOption("--data") is { } data)
+        if ((new ServerCommand(program, line).GetOption("--data") ?? ClientLauncher.For(client)?.DataDirectory) is { } data)
         {
             return server.WithDataDirectory(data);
         }
@@ -30,9 +31,6 @@ internal static class ServerEntryFeature
             DataDirectory = ((entry?["env"] ?? entry?["environment"]) as JsonObject)?["HYPERSPACE_DATA"]?.ToString(),
         };
     }
-
-    /// <summary>Creates the entry in the form that most clients use.</summary>
-    public static JsonObject CreateEntry(ServerCommand server) => new() { ["command"] = server.Line[0], ["args"] = ToArray(server.Line.Skip(1)) };
 
     /// <summary>Adds or updates the entry.</summary>
     public static void Install(McpClientConfiguration client, ServerCommand server, FileChanges changes)
@@ -51,13 +49,7 @@ internal static class ServerEntryFeature
             );
         }
 
-        var entry = client.Name == McpClientConfiguration.OpenCode ? new() { ["type"] = "local", ["command"] = ToArray(server.Line) } : CreateEntry(server);
-        if (client.Name == McpClientConfiguration.Codex && current?["env_vars"] is null)
-        {
-            // Codex passes only a few standard variables, and those listed here, to a server.
-            entry["env_vars"] = ToArray(["HYPERSPACE_DATA", "HYPERSPACE_RUN", "DOTNET_ROOT"]);
-        }
-
+        var entry = client.CreateEntry(server.Line, current);
         editor.Set(path, entry);
         if (editor.Text != before)
         {
@@ -92,6 +84,4 @@ internal static class ServerEntryFeature
         client.Files.FirstOrDefault(file => changes.Edit(file).Get(GetPath(client)) is not null)
         ?? client.Files.FirstOrDefault(file => changes.Read(file) is not null)
         ?? client.Files[^1];
-
-    private static JsonArray ToArray(IEnumerable<string> values) => new([.. values.Select(value => (JsonNode?)value)]);
 }

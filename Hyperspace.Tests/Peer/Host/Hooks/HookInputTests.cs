@@ -105,7 +105,8 @@ public class HookInputTests
             tool_name = tool,
             tool_use_id = "call",
             tool_input = new { command = "make" },
-            tool_response = response,
+            tool_response = client == "gemini" && error is not null ? new { error = new { message = error } } : response,
+            tool_result = response,
             error,
         };
         return new HookInput(client, JsonSerializer.SerializeToElement(input)).ReadEvent();

@@ -1,3 +1,4 @@
+using Hyperspace.Host.CodingAgents;
 using System.Text.Json.Nodes;
 using Hyperspace.Host.Cli.Mcp.Install;
 using Hyperspace.Host.Endpoints.Hooks;
@@ -42,7 +43,7 @@ public sealed class HookInstallTests : IDisposable
         Assert.Single(ReadAll().Keys, name => name.EndsWith(Path.Combine("skills", "hyperspace-lessons", "SKILL.md"), StringComparison.Ordinal));
 
         CreateInstaller(client).Install(GetServer("second"));
-        Assert.Equal(installed.Replace("first", "second", StringComparison.Ordinal), File.ReadAllText(path));
+        Assert.Equal(GetServer("second").DataDirectory, ServerEntryFeature.ReadCommand(GetClient(client), []).DataDirectory);
 
         CreateInstaller(client).Uninstall();
         Assert.Equal(original, ReadAll());
@@ -58,7 +59,7 @@ public sealed class HookInstallTests : IDisposable
 
         CreateInstaller(client, withHooks: false).Install(GetServer("data"));
         CreateInstaller(client).Install(GetServer("other"));
-        Assert.Equal([file], ReadAll().Keys.Select(path => Path.GetFileName(path)).Where(name => name != "hyperspace-no-hooks"));
+        Assert.Equal([file], ReadAll().Keys.Select(path => Path.GetFileName(path)).Where(name => name != "hyperspace-no-hooks" && name != $"{client}.sh"));
 
         CreateInstaller(client, withHooks: true).Install(GetServer("data"));
         Assert.Equal(withHooks, ReadAll());
@@ -106,20 +107,54 @@ public sealed class HookInstallTests : IDisposable
         Assert.DoesNotContain(changes.Changed, change => change.After!.Contains("trusted", StringComparison.Ordinal));
     }
 
-    [Theory]
-    [InlineData(1, "", false)]
-    [InlineData(0, "", true)]
-    [InlineData(1, "enabled = false", true)]
-    [InlineData(1, "[features]\nhooks = false", true)]
-    public void Codex_must_trust_and_enable_each_of_our_hooks(int trustedGroup, string extra, bool hasStep)
+    [SkippableTheory]
+    [InlineData("sha256", "sha256", false)]
+    [InlineData("submit:1", "submit:0", true)]
+    [InlineData("sha256:", "sha256:0", true)]
+    [InlineData("# End", "enabled = false", true)]
+    [InlineData("# End", "[features]\nhooks = false", true)]
+    public void Codex_must_trust_and_enable_the_current_text_of_each_hook(string text, string replacement, bool hasStep)
     {
+        Skip.If(OperatingSystem.IsWindows(), "The hooks have another text on Windows.");
+
+        // Codex reported these hashes in its app server's hooks/list. A new hook text costs every user a new review.
         var hooks = Path.GetFullPath(WriteFile(".codex/hooks.json", UserHooks));
-        string[] trusted = [$"user_prompt_submit:{trustedGroup}", "session_start:0", "pre_tool_use:0", "post_tool_use:0"];
-        WriteFile(".codex/config.toml", string.Concat(trusted.Select(hook => $"[hooks.state.'{hooks}:{hook}:0']\ntrusted_hash = 'x'\n")) + extra);
+        var trusted = $"""
+            [hooks.state.'{hooks}:pre_tool_use:0:0']
+            trusted_hash = 'sha256:98cb9d3949f5d05734f7eda514b737a608f026db27f2f64d526a96677eb97350'
+            [hooks.state.'{hooks}:post_tool_use:0:0']
+            trusted_hash = 'sha256:d043cf028968611a343ae11c8e015bc6da6c2b2bdc9efd60449f2f40dd22997f'
+            [hooks.state.'{hooks}:session_start:0:0']
+            trusted_hash = 'sha256:86419fa572bdc126cb1b4cb492daa9a17952939d5f9cdcd2352a820d3bac376d'
+            [hooks.state.'{hooks}:user_prompt_submit:1:0']
+            trusted_hash = 'sha256:df6a7bab6f0219b5abbd26be79fb110c3a04ba230373c6cffe0b2b8dad4d6a3f'
+            # End
+            """;
+        WriteFile(".codex/config.toml", trusted.Replace(text, replacement, StringComparison.Ordinal));
         CreateInstaller("codex").Install(GetServer("data"));
 
         Assert.Equal(hasStep, HookFeature.FindRemainingStep(GetClient("codex")) is not null);
         Assert.Null(ServerEntryFeature.FindDisablingFile(GetClient("codex")));
+    }
+
+    [Fact]
+    public void Only_read_only_tools_are_allowed_and_only_on_request()
+    {
+        const string Original = """{ "permissions": { "allow": ["Bash(ls)"] } }""";
+        var path = WriteFile(".claude/settings.json", Original);
+        CreateInstaller("claude").Install(GetServer("data"));
+        Assert.Equal(["Bash(ls)"], ReadAllowed());
+
+        var allowing = new ClientInstaller(GetClient("claude"), Path.Combine(_root.FullName, "patches")) { AllowsReading = true };
+        allowing.Install(GetServer("data"));
+        allowing.Install(GetServer("data"));
+        CreateInstaller("claude").Install(GetServer("data"));
+        Assert.Equal(["Bash(ls)", "mcp__hyperspace__recall", "mcp__hyperspace__find_tools", "mcp__hyperspace__status"], ReadAllowed());
+
+        CreateInstaller("claude").Uninstall();
+        Assert.Equal(Original, File.ReadAllText(path));
+
+        IEnumerable<string> ReadAllowed() => JsonNode.Parse(File.ReadAllText(path))!["permissions"]!["allow"]!.AsArray().GetValues<string>();
     }
 
     [Fact]
@@ -132,7 +167,7 @@ public sealed class HookInstallTests : IDisposable
         Assert.NotNull(ServerEntryFeature.FindDisablingFile(GetClient("codex")));
     }
 
-    private McpClientConfiguration GetClient(string name) => McpClientConfiguration.Locate(Home, _ => null).Single(known => known.Name == name);
+    private McpClientConfiguration GetClient(string name) => KnownClients.Locate(new(Home)).Single(known => known.Name == name);
 
     private ClientInstaller CreateInstaller(string client, bool? withHooks = null) =>
         new(GetClient(client), Path.Combine(_root.FullName, "patches")) { WithHooks = withHooks };

@@ -1,3 +1,4 @@
+using Hyperspace.Host.CodingAgents;
 using System.Runtime.Versioning;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Mcp.Install;
@@ -51,7 +52,7 @@ public sealed class ClientInstallerTests : IDisposable
         var path = WriteFile(file, text);
         Install(client);
         Install(client, "other");
-        Assert.Contains("\"other\"", File.ReadAllText(path), StringComparison.Ordinal);
+        Assert.Contains("other", File.ReadAllText(ClientLauncher.For(Find(client))?.FullName ?? path), StringComparison.Ordinal);
         CreateInstaller(client).Uninstall();
         Assert.Equal(text, File.ReadAllText(path));
         Assert.Equal([path], Directory.GetFiles(_home, "*", SearchOption.AllDirectories));
@@ -74,8 +75,12 @@ public sealed class ClientInstallerTests : IDisposable
     public void Reinstall_changes_only_the_program(string client, string file, string text)
     {
         var path = WriteFile(file, text);
+        var options = ServerEntryFeature.ReadCommand(Find(client), []).Options;
         Install(client, "new");
-        Assert.Equal(text.Replace("\"old\"", "\"new\"", StringComparison.Ordinal), File.ReadAllText(path));
+        Assert.Equal(options, ServerEntryFeature.ReadCommand(Find(client), []).Options);
+        Assert.DoesNotContain("\"old\"", File.ReadAllText(path), StringComparison.Ordinal);
+        Assert.EndsWith(text[text.IndexOf(']', text.IndexOf("old", StringComparison.Ordinal))..], File.ReadAllText(path), StringComparison.Ordinal);
+        Assert.Equal(text.Contains("mine", StringComparison.Ordinal), File.ReadAllText(path).Contains("mine", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -125,7 +130,7 @@ public sealed class ClientInstallerTests : IDisposable
     }
 
     private McpClientConfiguration Find(string client) =>
-        McpClientConfiguration.Locate(_home, name => _variables.GetValueOrDefault(name)).Single(c => c.Name == client);
+        KnownClients.Locate(new(_home, name => _variables.GetValueOrDefault(name))).Single(c => c.Name == client);
 
     private ClientInstaller CreateInstaller(string client) => new(Find(client), Path.Combine(_home, "data"));
 

@@ -20,7 +20,7 @@ public sealed class McpInstallTests : IDisposable
         Assert.Matches(@"^This peer joins the public network\..*\n.*IP address.*\nTo stay out, ", result.Output);
         Assert.Contains("existing file", result.Output, StringComparison.Ordinal);
         var arguments = JsonNode.Parse(await File.ReadAllTextAsync(file))!["mcpServers"]!["hyperspace"]!["args"]!.AsArray();
-        Assert.Equal(["mcp", "--data", data, "--budget", "25"], arguments.Skip(1).Select(a => a!.ToString()));
+        Assert.Equal(["mcp", "--budget", "25"], arguments.TakeLast(3).Select(a => a!.ToString()));
 
         Assert.Contains("is already configured", (await RunAsync("", "install", "claude", "--yes")).Output, StringComparison.Ordinal);
         Assert.Contains("Uninstalled.", (await RunAsync("", "uninstall", "claude", "--yes")).Output, StringComparison.Ordinal);

@@ -1,10 +1,11 @@
-// Usage: node walk.mjs LINK BUYER BUYER_TOKEN SELLER_TOKEN [SCREENSHOTS]
+// Usage: node walk.mjs LINK BUYER BUYER_TOKEN SELLER_TOKEN SELLER_SOCKET. Set SCREENSHOTS to a folder to save each page.
 // Runs a seller's workflow in the dashboard while the peer at BUYER buys a call and shares lessons. Prints the values that the page displayed.
-import { createServer } from 'node:http'
+import { createServer, request } from 'node:http'
 import { join } from 'node:path'
 import { findings, launch } from './browser.mjs'
 
-const [link, buyer, buyerToken, sellerToken, screenshots] = process.argv.slice(2)
+const [link, buyer, buyerToken, sellerToken, socketPath] = process.argv.slice(2)
+const screenshots = process.env.SCREENSHOTS
 const sizes = { phone: [390, 844], tablet: [820, 1180], desktop: [1440, 900] }
 const timeoutMs = 30_000
 
@@ -21,6 +22,13 @@ async function call(peer, token, method, params) {
   if (error) throw new Error(`${method}: ${error.message}`)
   return result
 }
+
+/** Sends the seller a coding agent's event about a shell command. */
+const hook = (name, command) =>
+  new Promise((resolve, reject) =>
+    request({ socketPath, host: 'hyperspace.localhost', path: '/claude', method: 'POST' }, response => response.resume().on('end', resolve))
+      .on('error', reject)
+      .end(JSON.stringify({ session_id: 'walk', cwd: '/', hook_event_name: name, tool_name: 'Bash', tool_input: { command } })))
 
 /** Polls until a function returns a truthy value, and returns that value. */
 async function until(description, poll) {
@@ -196,9 +204,7 @@ try {
   await page.getByRole('region', { name: 'Funds on base-sepolia' }).getByText('Unknown').first().waitFor()
 
   seen.problems = []
-  for (const view of ['Overview', 'Tools', 'Wallet', 'Sessions', 'Tasks', 'Lessons', 'Runs', 'Skills', 'Memory', 'Circles', 'Shared', 'Health']) {
-    await page.getByRole('link', { name: view }).click()
-    await page.getByRole('heading', { level: 1, name: view }).waitFor()
+  async function inspect(view) {
     await page.waitForFunction(() => !document.querySelector('.waiting'))
     seen.problems.push(...(await findings(page)))
     for (const [size, [width, height]] of Object.entries(sizes)) {
@@ -209,6 +215,34 @@ try {
       const wraps = () => [...document.querySelectorAll('time')].some(time => time.getClientRects().length > 1)
       if (await page.evaluate(wraps)) seen.problems.push(`${view}: a date wraps on a ${size}.`)
     }
+  }
+
+  // Open a lesson that stopped an action, and a run.
+  const rule = await sell('lessons.add', { text: 'Pass `--atomic`, so that a failed upgrade rolls back.', before: [{ command: 'helm upgrade', unless: ['--atomic'] }] })
+  await hook('PreToolUse', 'helm upgrade shop .')
+  for (const name of ['PreToolUse', 'PostToolUse']) await hook(name, 'helm upgrade shop . --atomic')
+  await page.getByRole('link', { name: 'Lessons', exact: true }).click()
+  await page.locator(`a[href="#/lessons/show/${rule.id}"]`).first().click()
+  await page.getByRole('row', { name: /Delivered for an action.*action changed/ }).waitFor()
+  await inspect('Lesson')
+  const attempts = [{ name: 'shell', input: 'make', ok: false, error: 'zstd.h: No such file' }, { name: 'shell', input: 'make deps all', durationMs: 5200 }]
+  await sell('selfImproving.recordTrajectory', { taskType: 'ci-fix', input: 'Fix the release build', steps: attempts, reward: 1 })
+  await page.getByRole('link', { name: 'Runs', exact: true }).click()
+  await page.getByLabel('Task type').selectOption('ci-fix')
+  await page.getByRole('link', { name: 'Fix the release build' }).click()
+  await page.getByText('zstd.h: No such file').waitFor()
+  await inspect('Run')
+
+  // Search the teammate's tools.
+  await page.getByRole('link', { name: 'Tools', exact: true }).click()
+  await page.getByLabel('Search tools').fill('buyer draft')
+  await page.getByText('The broken step').waitFor({ state: 'detached' })
+  await page.getByText('The draft step').waitFor()
+
+  for (const view of ['Overview', 'Tools', 'Wallet', 'Sessions', 'Tasks', 'Lessons', 'Runs', 'Skills', 'Memory', 'Circles', 'Shared', 'Health']) {
+    await page.getByRole('navigation').getByRole('link', { name: view }).click()
+    await page.getByRole('heading', { level: 1, name: view }).waitFor()
+    await inspect(view)
   }
 
   // Delete a lesson.

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 
-namespace Hyperspace.Host.Common.Instructions;
+namespace Hyperspace.Host.CodingAgents.Instructions;
 
 /// <summary>A file with instructions or memories for a coding agent.</summary>
 /// <param name="FullName">The file's canonical path.</param>
@@ -14,10 +14,9 @@ internal sealed partial record InstructionFile(string FullName, string Root)
 {
     private const int MaxBytes = 1024 * 1024;
     private const int MaxDepth = 8;
-    private static readonly string[] Clients = ["claude", "codex", "gemini", "opencode", "copilot"];
 
     /// <summary>The canonical paths of the files that clients load in every project.</summary>
-    public static IEnumerable<string> UserFiles => Clients.Select(GetUserFile).OfType<string>();
+    public static IEnumerable<string> UserFiles => KnownClients.Agents.Select(agent => FilePaths.ResolveLinks(agent.UserInstructions));
 
     /// <summary>The file's path in its repository. Any other path would name the user, so its folder is replaced by <c>#HASH</c>.</summary>
     public string Source =>
@@ -34,7 +33,7 @@ internal sealed partial record InstructionFile(string FullName, string Root)
         FilePaths.IsInside(Root, FullName)
         && Path.Exists(Path.Combine(Root, ".git"))
         && !UserFiles.Contains(FullName)
-        && !FilePaths.IsInside(InHome("CLAUDE_CONFIG_DIR", ".claude", "projects"), FullName);
+        && !KnownClients.Agents.SelectMany(agent => agent.TranscriptFolders).Any(folder => FilePaths.IsInside(FilePaths.ResolveLinks(folder), FullName));
 
     private string RelativePath => Path.GetRelativePath(Root, FullName).Replace('\\', '/');
 
@@ -42,12 +41,12 @@ internal sealed partial record InstructionFile(string FullName, string Root)
     public static bool IsMarkdown(string path) =>
         Path.GetExtension(path).ToLowerInvariant() is ".md" or ".mdc" or ".markdown" or ".cursorrules" or ".windsurfrules" or ".clinerules";
 
-    /// <summary>Describes a file. Claude Code's memories of the current project belong to that project.</summary>
+    /// <summary>Describes a file. An agent's memories of the current project belong to that project.</summary>
     public static InstructionFile At(string path, GitRepository? current)
     {
         var real = FilePaths.ResolveLinks(Path.GetFullPath(path));
         var folder = Path.GetDirectoryName(real)!;
-        return new(real, (current is not null && folder == GetMemoryFolder(current) ? current : GitRepository.Find(folder))?.Root ?? folder);
+        return new(real, (current is not null && GetMemoryFolders(current).Contains(folder) ? current : GitRepository.Find(folder))?.Root ?? folder);
     }
 
     /// <summary>Returns the instruction files in a folder, except for dependencies, other repositories and links, which could lead to any file.</summary>
@@ -69,27 +68,13 @@ internal sealed partial record InstructionFile(string FullName, string Root)
                 && !Path.Exists(Path.Combine(entry.ToFullPath(), ".git")),
         }.Order(StringComparer.Ordinal);
 
-    /// <summary>Returns the path of the file that a client loads in every project, or null if the client is unknown.</summary>
-    public static string? GetUserFile(string client) =>
-        client switch
-        {
-            "claude" => InHome("CLAUDE_CONFIG_DIR", ".claude", "CLAUDE.md"),
-            "codex" => InHome("CODEX_HOME", ".codex", "AGENTS.md"),
-            "gemini" => InHome("GEMINI_CLI_HOME", "", ".gemini/GEMINI.md"),
-            "opencode" => InHome("XDG_CONFIG_HOME", ".config", "opencode/AGENTS.md"),
-            "copilot" => InHome("COPILOT_HOME", ".copilot", "copilot-instructions.md"),
-            _ => null,
-        };
+    /// <summary>Returns the canonical paths of the folders for the agents' memories of a project.</summary>
+    public static IEnumerable<string> GetMemoryFolders(GitRepository project) =>
+        KnownClients.Agents.Select(agent => Path.GetDirectoryName(agent.GetMemoryFile(project))).OfType<string>().Select(FilePaths.ResolveLinks);
 
-    /// <summary>Returns the folder with Claude Code's memories of a project.</summary>
-    public static string GetMemoryFolder(GitRepository project) =>
-        InHome("CLAUDE_CONFIG_DIR", ".claude", $"projects/{string.Concat(project.MainRoot.Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-'))}/memory");
-
-    /// <summary>Returns the Markdown files in a folder, which need not exist.</summary>
-    public static string[] List(string folder, bool isRecursive = false) =>
-        Directory.Exists(folder)
-            ? Directory.GetFiles(folder, "*.md", new EnumerationOptions { RecurseSubdirectories = isRecursive, MaxRecursionDepth = 3 })
-            : [];
+    /// <summary>Returns the files with the agents' memories of a project.</summary>
+    public static IEnumerable<string> FindMemories(GitRepository project) =>
+        GetMemoryFolders(project).Where(Directory.Exists).SelectMany(folder => Directory.GetFiles(folder, "*.md", new EnumerationOptions()));
 
     /// <summary>Returns whether an exception means that a file cannot be read or parsed.</summary>
     public static bool IsUnreadable(Exception e) => e is IOException or UnauthorizedAccessException or ArgumentException;
@@ -102,18 +87,6 @@ internal sealed partial record InstructionFile(string FullName, string Root)
             > MaxBytes => throw new IOException($"The file exceeds {MaxBytes} bytes. Split it."),
             _ => File.ReadAllText(FullName),
         };
-
-    private static string InHome(string variable, string folder, string path) =>
-        FilePaths.ResolveLinks(
-            Path.GetFullPath(
-                Path.Combine(
-                    Environment.GetEnvironmentVariable(variable) is { Length: > 0 } set
-                        ? set
-                        : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), folder),
-                    path
-                )
-            )
-        );
 
     [GeneratedRegex(
         @"^(?<location>.*?/)??(?:(?:AGENTS(?:\.override)?|(?:\.claude/)?CLAUDE(?:\.local)?|GEMINI|\.github/copilot-instructions)\.md"

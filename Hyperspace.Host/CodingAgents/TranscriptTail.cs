@@ -4,33 +4,25 @@ using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Common;
 
-namespace Hyperspace.Host.Endpoints.Hooks;
+namespace Hyperspace.Host.CodingAgents;
 
 /// <summary>Reads facts that hooks do not report from the end of a session's transcript. An unavailable transcript has no facts.</summary>
 internal static class TranscriptTail
 {
     private const int InitialBytes = 64 * 1024;
 
-    /// <summary>Returns whether a recent Codex command had a nonzero exit code (findings/codex-hooks-omit-the-exit-code.sh).</summary>
-    public static bool HasFailed(string? transcript, string callId) =>
-        Find(transcript, callId, entry =>
-            entry.FindMember("item") is { } item && item.FindString("id") == callId ? item.FindMember("exit_code")?.ToString() : null
-        )
-            is not (null or "" or "0");
-
-    /// <summary>Returns whether Codex has used its provider's web search, which runs no hook.</summary>
-    public static bool HasSearchedWeb(string? transcript) => Find(transcript, "\"web_search_call\"", entry => entry.FindString("type")) is not null;
-
     /// <summary>Returns the user's latest prompt, or null if there is none.</summary>
-    public static string? FindPrompt(string? transcript) =>
-        Find(transcript, "\"user\"", entry =>
+    public static string? FindPrompt(JsonElement input) =>
+        Find(input, "\"user\"", entry =>
             (entry.FindString("role") ?? entry.FindString("type")) == "user"
                 ? entry.FindString("content") ?? entry.FindMember("content").EnumerateItems().LastOrDefault().FindString("text")
                 : null
         );
 
-    private static string? Find(string? transcript, string marker, Func<JsonElement, string?> read)
+    /// <summary>Reads the entries that contain a marker, in the transcript that a hook's input names. Returns the last value that is not null.</summary>
+    public static string? Find(JsonElement input, string marker, Func<JsonElement, string?> read)
     {
+        var transcript = input.FindString("transcript_path");
         try
         {
             using var file =

@@ -6,7 +6,7 @@ using Markdig.Extensions.Tables;
 using Markdig.Extensions.Yaml;
 using Markdig.Syntax;
 
-namespace Hyperspace.Host.Common.Instructions;
+namespace Hyperspace.Host.CodingAgents.Instructions;
 
 /// <summary>Splits Markdown into lessons that can be read on their own. Each lesson starts with its headings and the sentence that introduces it.</summary>
 internal sealed partial class MarkdownLessons
