@@ -250,7 +250,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
         // The process handles signals itself and stops this host when necessary.
         builder.Services.AddSingleton<IHostLifetime, NoOpHostLifetime>();
-        if (TelemetrySettings.Read(Environment.GetEnvironmentVariable, _ => { }) is { IsEnabled: true } telemetry)
+        if (TelemetrySettings.Read(Terminal.GetVariable, _ => { }) is { IsEnabled: true } telemetry)
         {
             // Only the gateway exports the peer's metrics.
             TelemetryExport.AddTo(builder.Services, telemetry with { Metrics = null });

@@ -338,7 +338,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         DistributedContextPropagator.Current = new TraceparentOnlyPropagator();
         var builder = WebServer.CreateBuilder();
         log.AddTo(builder.Logging);
-        if (TelemetrySettings.Read(Environment.GetEnvironmentVariable, warnings.Add) is { IsEnabled: true } telemetry)
+        if (TelemetrySettings.Read(Terminal.GetVariable, warnings.Add) is { IsEnabled: true } telemetry)
         {
             TelemetryExport.AddTo(builder.Services, telemetry);
         }

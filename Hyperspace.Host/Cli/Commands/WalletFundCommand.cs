@@ -27,7 +27,7 @@ internal static class WalletFundCommand
                 var configured = await setup.ApplyAsync(cli, peer, null);
                 var address = EvmAddress.Checksummed(peer.Address.Span);
                 var status = configured.Status;
-                Console.Out.WriteLine(json ? ToJson("configured", address, configured, status) : TextLayout.Wrap(FormatInstructions(address, configured), Print.Width));
+                Terminal.Out.WriteLine(json ? ToJson("configured", address, configured, status) : TextLayout.Wrap(FormatInstructions(address, configured), Print.Width));
                 if (!status.HasTokens && !cli.Get(noWait))
                 {
                     var minimum = Invariant($"{WalletReport.ToTokens(ChainStatus.MinDepositMicro)} {configured.Chain.Token.Currency}");
@@ -48,7 +48,7 @@ internal static class WalletFundCommand
                     var message = configured.Status.HasTokens
                         ? $"The wallet already holds {balance}, and paid calls use it automatically."
                         : $"Received {balance}. Paid calls now use it automatically.";
-                    Console.Out.WriteLine(json ? ToJson("funded", address, configured, status) : TextLayout.Wrap(message, Print.Width));
+                    Terminal.Out.WriteLine(json ? ToJson("funded", address, configured, status) : TextLayout.Wrap(message, Print.Width));
                 }
             });
     }

@@ -130,7 +130,17 @@ internal static class HelpText
         var indent = Math.Min(MaxLabelWidth, rows.Max(row => row.Label.Length)) + 4;
         foreach (var (label, description) in rows)
         {
-            text.Append(label.Length > MaxLabelWidth ? $"  {label}{Environment.NewLine}{new string(' ', indent)}" : $"  {label}".PadRight(indent));
+            if (label.Length > MaxLabelWidth)
+            {
+                // A long list of choices wraps after a bar.
+                AppendWrapped(text.Append("  "), label.Length + 2 > width ? label.Replace("|", " | ", StringComparison.Ordinal) : label, 2, width);
+                text.Append(' ', indent);
+            }
+            else
+            {
+                text.Append($"  {label}".PadRight(indent));
+            }
+
             AppendWrapped(text, description, indent, width);
         }
     }

@@ -139,7 +139,7 @@ internal static class McpInstallCommand
         var server = client is null ? new ServerCommand(program, []) : ServerEntryFeature.ReadCommand(client, program);
 
         // The directory is written out, because a client that is started from the desktop does not have the shell's variables.
-        var needsDefault = client is not null || Environment.GetEnvironmentVariable("HYPERSPACE_DATA") is { Length: > 0 };
+        var needsDefault = client is not null || Terminal.GetVariable("HYPERSPACE_DATA") is { Length: > 0 };
         var isSet = parsed.GetResult(CommonOptions.Data) is { Implicit: false } || (server.DataDirectory is null && needsDefault);
         return isSet ? server.WithDataDirectory(parsed.GetValue(CommonOptions.Data)!.FullName) : server;
     }

@@ -1,4 +1,5 @@
 using Hyperspace.Client;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Options;
 
@@ -8,5 +9,5 @@ internal static class LocalToolsOption
     /// <summary>
     /// The caller's working directory, for tools that read files. Null if the working directory is the home directory or one of its ancestors.
     /// </summary>
-    public static string? WorkingFolder { get; } = HyperspaceClientOptions.WorkingFolder(Environment.CurrentDirectory, PeerLocation.HomeDirectory);
+    public static string? WorkingFolder { get; } = HyperspaceClientOptions.WorkingFolder(Terminal.Folder, PeerLocation.HomeDirectory);
 }

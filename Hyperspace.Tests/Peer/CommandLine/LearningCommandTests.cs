@@ -10,8 +10,8 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
     private const string TaskType = "greeting";
     private const string Stranger = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5";
 
-    // Other commands show the same data in more detail.
-    private static readonly string[] MethodsWithoutCommand = ["learning.playbook", "reputation.get", "selfImproving.preview"];
+    // Other commands show the same data in more detail. Only the dashboard lists events.
+    private static readonly string[] MethodsWithoutCommand = ["learning.playbook", "lessons.events", "reputation.get", "selfImproving.preview"];
 
     [ThoroughFact]
     public async Task Recorded_run_appears_in_the_context_and_the_curriculum()
@@ -58,7 +58,7 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
     {
         Assert.Equal(0, (await JsonAsync("rate", "-0.5", "--peer", Stranger))["gossiped"]!.GetValue<int>());
         var told = await TextAsync("reputation", Stranger);
-        Assert.Contains("ratings", told, StringComparison.Ordinal);
+        Assert.Matches(@"\+0\.00 -(?!0\.00)[\d.]+  .*rat(ed|ing)", told);
         var refused = await Cli.RunAsync(null, "rate", "1", "--request", "req_nobody", "--data", peer.DataDirectory);
         Assert.Equal((1, true), (refused.ExitCode, refused.Errors.StartsWith("INVALID_PARAMS: No receipt", StringComparison.Ordinal)));
     }
