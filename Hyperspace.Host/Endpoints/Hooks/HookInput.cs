@@ -77,7 +77,7 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
         if (Tool.StartsWith(Adapter.ToolPrefix, StringComparison.Ordinal))
         {
             var ids = LessonHeader().Matches($"{result.Error} {result.Response}").Select(match => match.Groups[1].Value);
-            return new HookEvent.LessonsReceived([.. ids], Tool[Adapter.ToolPrefix.Length..] is "report_outcome" or "remember" && !isError);
+            return new HookEvent.LessonsReceived([.. ids.Distinct()], Tool[Adapter.ToolPrefix.Length..] is "report_outcome" or "remember" && !isError);
         }
 
         // The start of a background command shows neither a failure nor a fix.
