@@ -1,4 +1,3 @@
-using Hyperspace.Host.CodingAgents;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Net.WebSockets;
@@ -12,6 +11,7 @@ using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Api;

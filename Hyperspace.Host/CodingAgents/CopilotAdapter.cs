@@ -34,7 +34,10 @@ internal sealed partial class CopilotAdapter(UserEnvironment user)
         var response = input.FindMember("tool_result");
         var text = response?.FindString("text_result_for_llm") ?? "";
         var footer = Footer().Match(text);
-        return new(response, input.FindString("error"), text[..^footer.Length]) { ExitCode = long.TryParse(footer.Groups["code"].Value, out var code) ? code : 0 };
+        return new(response, input.FindString("error"), text[..^footer.Length])
+        {
+            ExitCode = long.TryParse(footer.Groups["code"].Value, out var code) ? code : 0,
+        };
     }
 
     public override JsonObject EncodeContext(string? eventName, string text) => new() { ["additionalContext"] = text };

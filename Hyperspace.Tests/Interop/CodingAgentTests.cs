@@ -1,4 +1,3 @@
-using Hyperspace.Host.CodingAgents;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -10,6 +9,7 @@ using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Mcp.Install;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Host;

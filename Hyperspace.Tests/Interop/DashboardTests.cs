@@ -1,9 +1,9 @@
-using Hyperspace.Client;
 using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Evm;
+using Hyperspace.Client;
 using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Interop;
@@ -69,7 +69,15 @@ public sealed class DashboardTests : RealTimeTest
 
         var link = (await seller.CallAsync("dashboard.link", new { }))!["url"]!.GetValue<string>();
         var (buyerToken, sellerToken) = (await File.ReadAllTextAsync(buyer.TokenFile), await File.ReadAllTextAsync(seller.Process.TokenFile));
-        var seen = await NpmFolder.RunScriptAsync(Folder, "walk.mjs", link, buyer.Api.ToString(), buyerToken, sellerToken, LocalConnection.GetSocketPath(seller.DataDirectory));
+        var seen = await NpmFolder.RunScriptAsync(
+            Folder,
+            "walk.mjs",
+            link,
+            buyer.Api.ToString(),
+            buyerToken,
+            sellerToken,
+            LocalConnection.GetSocketPath(seller.DataDirectory)
+        );
         var expected = JsonNode.Parse(
             """
             {

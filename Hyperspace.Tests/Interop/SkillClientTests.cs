@@ -1,8 +1,8 @@
-using Hyperspace.Host.CodingAgents;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Records;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Tests.Network;
 using ModelContextProtocol.Client;
 using ModelContextProtocol.Protocol;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Circles;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Circles;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;

@@ -1,9 +1,9 @@
-using Hyperspace.Host.CodingAgents;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
 
@@ -19,7 +19,12 @@ internal static partial class SavedVariables
     public static List<string> FindUnsaved(string data)
     {
         var saved = Read(data);
-        return [.. GetNames(data).Union(saved.Keys).Where(name => Environment.GetEnvironmentVariable(name) is { } value && value != saved.GetValueOrDefault(name, ""))];
+        return
+        [
+            .. GetNames(data)
+                .Union(saved.Keys)
+                .Where(name => Environment.GetEnvironmentVariable(name) is { } value && value != saved.GetValueOrDefault(name, "")),
+        ];
     }
 
     /// <summary>Returns a warning if a peer that is set up would start without some of this shell's values, and otherwise null.</summary>

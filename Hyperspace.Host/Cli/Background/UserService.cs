@@ -47,7 +47,10 @@ internal sealed record UserService(
         static bool SetsVariables(string line) =>
             line.StartsWith("Environment", StringComparison.Ordinal) || line.StartsWith("  <key>EnvironmentVariables", StringComparison.Ordinal);
         var installed = File.ReadAllLines(DefinitionFile).Where(SetsVariables);
-        return this with { Definition = string.Join('\n', Definition.Split('\n').SelectMany(line => SetsVariables(line) ? installed.DefaultIfEmpty(line) : [line])) };
+        return this with
+        {
+            Definition = string.Join('\n', Definition.Split('\n').SelectMany(line => SetsVariables(line) ? installed.DefaultIfEmpty(line) : [line])),
+        };
     }
 
     /// <summary>Returns whether this user has set up a data directory.</summary>

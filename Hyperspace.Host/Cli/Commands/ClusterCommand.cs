@@ -105,14 +105,14 @@ internal static class ClusterCommand
     }
 
     internal static Table<ClusterProcess> CreateTable(DatabaseOptions? database) =>
-            new Table<ClusterProcess>($"No process is running on the database {database?.Url}. Start one with 'hyperspace start'.")
-                .Label("HOST", process => process.Host)
-                .Number("PID", process => process.Process)
-                .Label("STATE", process => process.State)
-                .Number("CALLS", process => process.Calls)
-                .Number("SERVED", process => process.Served)
-                .Label("SINCE", process => process.Since)
-                .Optional("LISTEN", process => process.Listen);
+        new Table<ClusterProcess>($"No process is running on the database {database?.Url}. Start one with 'hyperspace start'.")
+            .Label("HOST", process => process.Host)
+            .Number("PID", process => process.Process)
+            .Label("STATE", process => process.State)
+            .Number("CALLS", process => process.Calls)
+            .Number("SERVED", process => process.Served)
+            .Label("SINCE", process => process.Since)
+            .Optional("LISTEN", process => process.Listen);
 
     private static Task<IReadOnlyList<ClusterProcess>> AskPeerAsync(CommandContext cli) =>
         PeerLocation.Read(cli.Data) is null

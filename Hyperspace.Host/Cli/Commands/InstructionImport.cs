@@ -9,8 +9,8 @@ using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Transcripts;
-using Hyperspace.Host.Common;
 using Hyperspace.Host.CodingAgents.Instructions;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 

@@ -73,11 +73,8 @@ internal static class LessonFormatter
         return string.Join(
                 '\n',
                 page.Records.Select(r =>
-                    $"{r.Id[..PendingIdLength]}\n" + FormatItem(
-                        "",
-                        r.Text,
-                        [$"{r.Kind} by {NameAuthor(r.Author, r.AuthorName)}", $"circle {r.Audience}", OutsideText.GetLabel(r.Origin)]
-                    )
+                    $"{r.Id[..PendingIdLength]}\n"
+                    + FormatItem("", r.Text, [$"{r.Kind} by {NameAuthor(r.Author, r.AuthorName)}", $"circle {r.Audience}", OutsideText.GetLabel(r.Origin)])
                 )
             )
             + $"\n\nShowing {page.Records.Count} of {page.Total}. To decide, run 'hyperspace lessons approve ID' or 'hyperspace lessons takedown ID'."

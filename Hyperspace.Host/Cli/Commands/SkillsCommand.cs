@@ -1,10 +1,10 @@
-using Hyperspace.Host.CodingAgents;
 using System.CommandLine;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;

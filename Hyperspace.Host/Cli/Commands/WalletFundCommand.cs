@@ -27,7 +27,9 @@ internal static class WalletFundCommand
                 var configured = await setup.ApplyAsync(cli, peer, null);
                 var address = EvmAddress.Checksummed(peer.Address.Span);
                 var status = configured.Status;
-                Terminal.Out.WriteLine(json ? ToJson("configured", address, configured, status) : TextLayout.Wrap(FormatInstructions(address, configured), Print.Width));
+                Terminal.Out.WriteLine(
+                    json ? ToJson("configured", address, configured, status) : TextLayout.Wrap(FormatInstructions(address, configured), Print.Width)
+                );
                 if (!status.HasTokens && !cli.Get(noWait))
                 {
                     var minimum = Invariant($"{WalletReport.ToTokens(ChainStatus.MinDepositMicro)} {configured.Chain.Token.Currency}");

@@ -45,18 +45,17 @@ internal static class WalletSendCommand
     }
 
     public static Command CreateList() =>
-        new ApiCommand<WalletTransfers>("transfers", "List the wallet's transfers and debt payments with their status.").ShowsTable(
-CreateTable()        );
+        new ApiCommand<WalletTransfers>("transfers", "List the wallet's transfers and debt payments with their status.").ShowsTable(CreateTable());
 
     internal static Table<WalletTransfer> CreateTable() =>
-            new Table<WalletTransfer>("The wallet has sent no transfers.")
-                .Label("TO", transfer => transfer.To)
-                .Number("AMOUNT", transfer => Quantities.Money(transfer.Amount, transfer.Currency))
-                .Label("STATUS", transfer => transfer.Status)
-                .Label("ID", transfer => transfer.Id)
-                .Label("CREDITOR", transfer => PeerNames.Replace(transfer.Creditor ?? ""))
-                .Label("TRANSACTION", transfer => transfer.TransactionHash)
-                .Label("ERROR", transfer => transfer.Error);
+        new Table<WalletTransfer>("The wallet has sent no transfers.")
+            .Label("TO", transfer => transfer.To)
+            .Number("AMOUNT", transfer => Quantities.Money(transfer.Amount, transfer.Currency))
+            .Label("STATUS", transfer => transfer.Status)
+            .Label("ID", transfer => transfer.Id)
+            .Label("CREDITOR", transfer => PeerNames.Replace(transfer.Creditor ?? ""))
+            .Label("TRANSACTION", transfer => transfer.TransactionHash)
+            .Label("ERROR", transfer => transfer.Error);
 
     private static WalletChain SelectChain(WalletSummary wallet, string? name) =>
         wallet.Chains.FirstOrDefault(chain => name is null || chain.Chain.Equals(name, StringComparison.OrdinalIgnoreCase))

@@ -1,4 +1,3 @@
-using Hyperspace.Host.CodingAgents;
 using System.CommandLine;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
@@ -7,6 +6,7 @@ using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Mcp.Install;
 using Hyperspace.Host.Cli.Options;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Endpoints.Mcp;

@@ -1,7 +1,7 @@
-using Hyperspace.Host.CodingAgents;
 using System.CommandLine;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Common.Logging;

@@ -212,9 +212,7 @@ internal sealed class PracticeLoop(
         {
             var result = await EvaluateAsync($"with {name}", candidate);
             var isKept = result.Beats(current);
-            Print.Notices(
-                $"{(isKept ? "Keeping" : "Discarding")} {name}: {result.Passed} of {result.Tasks} passed, against {current.Passed}."
-            );
+            Print.Notices($"{(isKept ? "Keeping" : "Discarding")} {name}: {result.Passed} of {result.Tasks} passed, against {current.Passed}.");
             kept.AddRange(isKept ? candidate : []);
             return isKept ? result : null;
         }

@@ -1,8 +1,8 @@
-using Hyperspace.Host.CodingAgents;
-using Hyperspace.Host.Cli.Common;
 using Hyperspace.Client;
 using Hyperspace.Host.Cli.Background;
+using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Mcp.Install;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Setup;

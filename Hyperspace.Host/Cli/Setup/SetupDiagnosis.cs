@@ -1,4 +1,3 @@
-using Hyperspace.Host.CodingAgents;
 using System.Diagnostics;
 using System.Text.Json;
 using Hyperspace.Actors.Common;
@@ -10,6 +9,7 @@ using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Mcp.Install;
 using Hyperspace.Host.Cli.Options;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Endpoints.Hooks;
@@ -109,7 +109,12 @@ internal static class SetupDiagnosis
             checks["agents"] = Findings.Warning("agents", "No coding agent was found.", "Install one, then run 'hyperspace setup'.");
         }
 
-        checks["variables"] = SavedVariables.DescribeUnsaved(data) is { } unsaved ? Findings.FromMessage("variables", unsaved, Repair) with { Severity = "warning" } : null;
+        checks["variables"] = SavedVariables.DescribeUnsaved(data) is { } unsaved
+            ? Findings.FromMessage("variables", unsaved, Repair) with
+            {
+                Severity = "warning",
+            }
+            : null;
         var service = UserService.For(data);
         if (await UserService.RunAsync(service.Probe, cancellationToken) is null)
         {

@@ -1,6 +1,6 @@
 using Hyperspace.Host.CodingAgents;
-using Hyperspace.Host.Common;
 using Hyperspace.Host.CodingAgents.Instructions;
+using Hyperspace.Host.Common;
 using ZstdSharp;
 
 namespace Hyperspace.Host.Cli.Transcripts;

@@ -1,7 +1,7 @@
-using Hyperspace.Host.CodingAgents;
 using System.Globalization;
 using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Client;
+using Hyperspace.Host.CodingAgents;
 
 namespace Hyperspace.Host.Endpoints.Hooks;
 

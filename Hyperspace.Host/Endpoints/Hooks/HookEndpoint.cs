@@ -1,4 +1,3 @@
-using Hyperspace.Host.CodingAgents;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -8,6 +7,7 @@ using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections.Features;

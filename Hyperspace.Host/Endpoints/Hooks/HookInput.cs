@@ -1,8 +1,8 @@
-using Hyperspace.Host.CodingAgents;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.Hooks;

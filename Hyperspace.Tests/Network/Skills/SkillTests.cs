@@ -1,4 +1,3 @@
-using Hyperspace.Host.CodingAgents;
 using System.Text;
 using Google.Protobuf;
 using Hyperspace.Actors.Configuration;

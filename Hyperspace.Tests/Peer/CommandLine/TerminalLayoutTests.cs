@@ -1,5 +1,5 @@
-using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Tests.CommandLine;

@@ -1,7 +1,7 @@
-using Hyperspace.Host.CodingAgents;
 using System.Text.Json.Nodes;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Mcp.Install;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Mcp.Import;
@@ -29,10 +29,7 @@ internal sealed class ClientServerReader(ClientVariables variables, Uri ownApi)
     public (IReadOnlyList<ConfiguredServer> Servers, string? Note) Read(string source)
     {
         var clients = KnownClients.Locate(new(variables.Home, variables.GetEnvironment));
-        List<string> files =
-        [
-            .. clients.Where(c => c.Name == source || c.Name == $"{source}-desktop").SelectMany(c => c.Files),
-        ];
+        List<string> files = [.. clients.Where(c => c.Name == source || c.Name == $"{source}-desktop").SelectMany(c => c.Files)];
         if (files.Count == 0)
         {
             var file = Path.Combine(variables.Workspace, source);

@@ -1,7 +1,7 @@
-using Hyperspace.Host.CodingAgents;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Client;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Hooks;
 

@@ -1,9 +1,9 @@
-using Hyperspace.Host.CodingAgents;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Hooks;
 

@@ -1,5 +1,5 @@
-using Hyperspace.Host.CodingAgents;
 using System.Text.Json.Nodes;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Endpoints.Mcp;
 
 namespace Hyperspace.Host.Cli.Mcp.Install;

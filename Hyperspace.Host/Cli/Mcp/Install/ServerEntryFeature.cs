@@ -1,5 +1,5 @@
-using Hyperspace.Host.CodingAgents;
 using System.Text.Json.Nodes;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Mcp.Install;

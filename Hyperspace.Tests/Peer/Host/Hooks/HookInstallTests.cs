@@ -1,6 +1,6 @@
-using Hyperspace.Host.CodingAgents;
 using System.Text.Json.Nodes;
 using Hyperspace.Host.Cli.Mcp.Install;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Endpoints.Hooks;
 
 namespace Hyperspace.Tests.Host.Hooks;

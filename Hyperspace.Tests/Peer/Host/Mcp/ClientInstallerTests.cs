@@ -1,7 +1,7 @@
-using Hyperspace.Host.CodingAgents;
 using System.Runtime.Versioning;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Mcp.Install;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests.Host.Mcp;
