@@ -1,12 +1,27 @@
+import type { Finding } from '../../../sdk/typescript/src/api'
 import { useQuery } from '../data'
 import { bytes, duration, number } from '../format'
-import { QueryResult, Bar, Card, Status } from '../components'
+import { QueryResult, Bar, Card, Empty } from '../components'
 import { peer } from '../peer'
 
 const mebibyte = 1024 ** 2
 
+/** The items of a list of problems, each with its remedy. */
+export const Findings = ({ of }: { of: Finding[] }) => (
+  <>
+    {of.map(finding => (
+      <li key={finding.problem}>
+        <span class={`status ${finding.severity === 'broken' ? 'bad' : 'warn'}`}>{finding.part}</span> {finding.problem}
+        <p class="muted">{finding.remedy}</p>
+      </li>
+    ))}
+  </>
+)
+
 export function Health() {
   const health = useQuery(() => peer.node.health(), 0, 5000)
+  // A diagnosis contacts other machines, so it repeats early only if a component's health changes.
+  const diagnosis = useQuery(() => peer.node.diagnose(), health.data?.status ?? 'ok', 60_000)
   const info = useQuery(() => peer.node.info(), 0, 5000)
   return (
     <>
@@ -28,18 +43,15 @@ export function Health() {
         </Card>
       )}
       <div class="columns">
-        <Card title="Components" note={health.data && <Status of={health.data.status} />}>
-          <QueryResult of={health}>
-            {({ parts }) => (
-              <ul class="components">
-                {Object.entries(parts ?? {}).sort(([, a], [, b]) => Number(a.status === 'ok') - Number(b.status === 'ok')).map(([name, part]) => (
-                  <li key={name} class={part.reason ? 'wide' : ''}>
-                    {name} <Status of={part.status} />
-                    {part.reason && <p>{part.reason}</p>}
-                  </li>
-                ))}
-              </ul>
-            )}
+        <Card title="Problems">
+          <QueryResult of={diagnosis}>
+            {({ findings }) =>
+              findings.length > 0 ? (
+                <ul class="problems"><Findings of={findings} /></ul>
+              ) : (
+                <Empty title="None found">To check your coding agents too, run <code>hyperspace doctor</code>.</Empty>
+              )
+            }
           </QueryResult>
         </Card>
         <Card title="This peer">

@@ -3,6 +3,7 @@ import { Card, Figure, Money, Status } from '../components'
 import { type Query, useQuery } from '../data'
 import { amount, count, today } from '../format'
 import { peer } from '../peer'
+import { Findings } from './health'
 import { Evidence } from './evidence'
 
 /** Returns the balances of all counterparties. A positive balance is owed to this peer. */
@@ -31,12 +32,7 @@ export function Summary() {
       {findings.length + waiting.length + withheld + conflicting > 0 && (
         <Card title="Needs attention">
           <ul class="problems">
-            {findings.map(finding => (
-              <li key={finding.problem}>
-                <span class={`status ${finding.severity === 'broken' ? 'bad' : 'warn'}`}>{finding.part}</span> {finding.problem}
-                <p class="muted">{finding.remedy}</p>
-              </li>
-            ))}
+            <Findings of={findings} />
             {waiting[0] && (
               <li>
                 <Status of="input-required" /> <a href={`#/tasks/${waiting[0].taskId}`}>{count(waiting.length, 'task')} waiting for your answer</a>

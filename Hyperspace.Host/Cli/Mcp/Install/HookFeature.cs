@@ -89,7 +89,7 @@ internal static class HookFeature
         ManagedFile.ReadTemplate(template).Replace("HOOK_COMMAND", JsonSerializer.Serialize(command, JsonText.Plain), StringComparison.Ordinal);
 
     /// <summary>
-    /// Adds or updates the hooks, and returns whether the text changed. Existing hooks are updated in place, because an agent may identify a trusted hook by its
+    /// Adds or updates the hooks, and returns whether the text changed. Existing hooks are updated in place, because an agent may trust a hook by its
     /// position.
     /// </summary>
     private static bool SetHooks(ConfigurationEditor editor, IEnumerable<HookSubscription> events, string command)
