@@ -133,7 +133,7 @@ mishaps() {
     chmod a-w ~/.codex
     before=$(files)
     install
-    fails hyperspace join hscircle1Ck-g_K 2>&1 | has "'hscircle1***'"
+    fails hyperspace status hscircle1Ck-g_K 2>&1 | has "'hscircle1***'"
     fails hyperspace setup --yes hscircle1CkgK 2>&1 | has 'Copy the whole ticket'
     HYPERSPACE_WALLET_PASSWORD_FILE=$root/release/SHA256SUMS fails hyperspace setup --yes 2>&1 | has 'with --wallet-password-file'
     [ ! -e ~/.hyperspace ]
@@ -209,8 +209,8 @@ END
     grep -x RestartSec=1 "$unit"
     grep OLDER=kept "/proc/$(peer)/environ"
     hyperspace skills list --all | has moved-skill
-    hyperspace task run 'Plan the release' &
-    eventually grep "Bearer hunter3 Basic $(printf ann:hunter2 | base64)" proxy.log
+    fails hyperspace task plan 'Prepare the release'
+    grep "Bearer hunter3 Basic $(printf ann:hunter2 | base64)" proxy.log
 
     HYPERSPACE_MODEL_KEY=rotated hyperspace doctor | has "lacks this shell's HYPERSPACE_MODEL_KEY"
     install --uninstall
