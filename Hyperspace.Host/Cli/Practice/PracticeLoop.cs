@@ -243,7 +243,7 @@ internal sealed class PracticeLoop(
             }
         }
 
-        await Terminal.Error.WriteLineAsync(string.Join('\n', discarded.Select(reason => $"Discarded: {reason}").Append($"Candidate: {text ?? "none"}")));
+        Print.Notices(discarded.Select(reason => $"Discarded: {reason}").Append($"Candidate: {text ?? "none"}"));
         return text;
     }
 

@@ -7,6 +7,7 @@ using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Api;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Network;
