@@ -199,7 +199,11 @@ public sealed class CodingAgentTests : IAsyncLifetime
 
         ModelStep[] records =
         [
-            CallPeer(kind, "remember", """{"note": "Never run `git log` without `-n`.", "shared": true}"""),
+            CallPeer(
+                kind,
+                "remember",
+                """{"note": "git log: never run it without -n.", "before": [{"command": "git log", "unless": ["-n"]}], "shared": true}"""
+            ),
             CallPeer(kind, "remember", """{"note": "Use the clock.", "before": [{"edit": "*.cs", "contains": "DateTime.Now"}]}"""),
             CallPeer(
                 kind,

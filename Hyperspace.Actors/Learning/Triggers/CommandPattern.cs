@@ -17,7 +17,7 @@ internal static class CommandPattern
             return false;
         }
 
-        // Text such as "| head" belongs to the line, and not to one of its commands.
+        // Text such as "| head" or "$(nproc)" belongs to the line, and not to one of its commands.
         var isExcused = trigger.Unless.Any(IsInLine);
         var hasText = trigger.Contains is null || IsInLine(trigger.Contains);
         foreach (var command in action.Commands.TakeWhile(_ => !isExcused))
@@ -36,11 +36,13 @@ internal static class CommandPattern
 
         return false;
 
-        bool IsInLine(string text) => text.AsSpan().ContainsAny("|&<>") && TextPattern.IsInArguments(text, action.Arguments);
+        bool IsInLine(string text) => TextPattern.IsInArguments(IsAcrossCommands(text) ? text : $"$({text}", action.Arguments);
     }
 
     /// <summary>Returns a program's name without its folder and version, such as <c>python</c> for <c>/bin/python3.12</c>.</summary>
     public static string GetFamily(string program) => Path.GetFileName(program).Split('@')[0].AsSpan().TrimEnd("0123456789.").ToString();
+
+    private static bool IsAcrossCommands(string text) => text.AsSpan().ContainsAny("|&<>") || text.Contains("$(", StringComparison.Ordinal);
 
     private static bool IsFine(ShellCommand command, LessonTrigger trigger) =>
         trigger.Unless.Any(text => Mentions(command, text))
@@ -83,10 +85,11 @@ internal static class CommandPattern
         IsMatch(pattern, word)
         || IsMatch($"{pattern}/*", word)
         || IsMatch($"{pattern}@*", word)
-        || (pattern.AsSpan().ContainsAny('.', '/') && IsMatch($"*/{pattern}", word))
+        || (pattern.AsSpan().ContainsAny('.', '/') && pattern.Any(char.IsLetter) && IsMatch($"*/{pattern}", word))
         || (pattern.Contains(' ', StringComparison.Ordinal) && TextPattern.IsInArguments(pattern, word));
 
-    private static bool IsMatch(string pattern, string word) => pattern == word || FileSystemName.MatchesSimpleExpression(pattern, word, ignoreCase: false);
+    private static bool IsMatch(string pattern, string word) =>
+        pattern == word || FileSystemName.MatchesSimpleExpression(pattern, word, ignoreCase: !pattern.StartsWith('-'));
 
     // "--db=local" equals "--db local", and "-rf" equals "-f -r".
     private static IEnumerable<string> Normalize(IEnumerable<string> words) =>

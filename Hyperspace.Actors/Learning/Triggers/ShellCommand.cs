@@ -39,7 +39,7 @@ public sealed partial record ShellCommand(IReadOnlyList<string> Variables, IRead
     public string Input { get; init; } = "";
 
     /// <summary>The variables, the words and the here-document as one string.</summary>
-    public string Text => string.Join(' ', Variables.Concat(Words).Append(Input));
+    public string Text => string.Join(' ', Variables.Concat(Words.Select(word => word is "" ? "''" : word)).Append(Input));
 
     /// <summary>Splits a command line into its simple commands, including those of <c>sh -c</c> and <c>ssh</c>. Comments are skipped.</summary>
     public static List<ShellCommand> Parse(string line) => new ShellParser(line).Parse();

@@ -8,12 +8,15 @@ internal static partial class TextPattern
     /// <summary>Returns whether arguments contain a pattern. <c>a=b</c>, <c>a b</c> and <c>"a": "b"</c> are equal, and an option must start a word.</summary>
     public static bool IsInArguments(string pattern, string arguments)
     {
-        var wanted = Separators().Replace(pattern.StartsWith('-') ? $" {pattern}" : pattern, " ");
-        return Count(wanted, Separators().Replace($" {arguments} ", " ")) > 0;
+        var wanted = NormalizeArguments(pattern.StartsWith('-') ? $" {pattern}" : pattern);
+        return Count(wanted, NormalizeArguments($" {arguments} ")) > 0;
     }
 
     /// <summary>Counts the occurrences of a pattern in source text. The amount of white space and the kind of quotation marks are ignored.</summary>
     public static int CountInSource(string pattern, string source) => Count(NormalizeSource(pattern), NormalizeSource(source));
+
+    // An empty argument must outlast its quotation marks, as in "sed -i ''".
+    private static string NormalizeArguments(string text) => Separators().Replace(EmptyArgument().Replace(text, "\0"), " ");
 
     private static string NormalizeSource(string text) => Spacing().Replace(text, " ").Replace('\'', '"');
 
@@ -37,6 +40,9 @@ internal static partial class TextPattern
 
     [GeneratedRegex("""[\s=:"']+""")]
     private static partial Regex Separators();
+
+    [GeneratedRegex("""(?<=\s-\w\s)(?:''|"")""")]
+    private static partial Regex EmptyArgument();
 
     [GeneratedRegex(@"\s+")]
     private static partial Regex Spacing();

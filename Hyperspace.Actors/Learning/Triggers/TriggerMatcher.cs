@@ -58,11 +58,22 @@ public static class TriggerMatcher
             .Edits.Where(edit => trigger.Edit is null || PathPattern.Matches(trigger.Edit, edit.Path, action.Checkout))
             .Where(edit => !trigger.Unless.Any(text => PathPattern.Matches(ToGlob(text), edit.Path, action.Checkout)))
             .DistinctBy<PlannedEdit, object>(edit => edit.Added, ReferenceEqualityComparer.Instance)
-            .Any(edit => Adds(edit, trigger.Contains) && !trigger.Unless.Any(text => TextPattern.CountInSource(text, edit.Added) > 0));
+            .Any(edit => Adds(edit, trigger) && !HasException(edit.Added, trigger));
 
     // An exception such as "_test.go" is part of a file's name.
     private static string ToGlob(string exception) => exception.Contains('.', StringComparison.Ordinal) ? $"*{exception.Trim('*')}*" : exception;
 
-    private static bool Adds(PlannedEdit edit, string? text) =>
-        text is null || TextPattern.CountInSource(text, edit.Added) > TextPattern.CountInSource(text, edit.Removed);
+    private static bool HasException(string source, LessonTrigger trigger) => trigger.Unless.Any(text => TextPattern.CountInSource(text, source) > 0);
+
+    private static bool Adds(PlannedEdit edit, LessonTrigger trigger)
+    {
+        if (trigger.Contains is not { } text)
+        {
+            return true;
+        }
+
+        // An edit that removes the exception introduces the mistake too.
+        var before = HasException(edit.Removed, trigger) ? 0 : TextPattern.CountInSource(text, edit.Removed);
+        return TextPattern.CountInSource(text, edit.Added) > before;
+    }
 }

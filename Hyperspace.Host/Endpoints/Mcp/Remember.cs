@@ -28,7 +28,7 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         """
         {"type":"object","properties":{
         "note":{"type":"string"},
-        "before":{"type":"array","description":"Actions to stop next time, one per variant. Each has command, edit or tool. * is a wildcard.",
+        "before":{"type":"array","description":"Up to 8 actions to stop, one per variant. Each has command, edit or tool. * is a wildcard.",
         "items":{"type":"object","properties":{
         "command":{"type":"string","description":"Program, then only the words that every repeat has"},
         "edit":{"type":"string","description":"File glob"},
