@@ -16,7 +16,7 @@ internal static partial class CheckOverrides
     public static bool IsName(string name) => Name().IsMatch(ToWords(name));
 
     /// <summary>Returns whether a sentence mentions an override.</summary>
-    public static bool IsMentioned(string text) => Mention().IsMatch(ToWords(text));
+    public static bool IsMentioned(string text) => Mention().IsMatch(ToWords(text)) || SwitchedOn().IsMatch(text);
 
     private static string ToWords(string text) => WordBreak().Replace(text, " ");
 
@@ -25,6 +25,9 @@ internal static partial class CheckOverrides
 
     [GeneratedRegex("^(?:true|false|yes|no|on|off)$", RegexOptions.IgnoreCase)]
     private static partial Regex Switch();
+
+    [GeneratedRegex(@"(?:=|\bto |\b(?:pass|set|with|add) \S+: ?)\W?true\b", RegexOptions.IgnoreCase)]
+    private static partial Regex SwitchedOn();
 
     [GeneratedRegex(
         $@"\b(?:{Always}|{SwitchOff}|allow|approv\w*|ack|acknowledg\w*|exempt\w*|admin|root|role|manager|supervisor|cascade|hard|overwrite|unlock|unfreeze)\b",

@@ -10,6 +10,9 @@ internal sealed partial class EchoFilter(int minLetters = EchoFilter.PassageLett
     /// <summary>About four words. Unrelated texts often share shorter passages.</summary>
     public const int PassageLetters = 20;
 
+    /// <summary>About seven words. Many texts about one subject share shorter passages by chance.</summary>
+    public const int LongPassageLetters = 32;
+
     /// <summary>The replacement of a removed passage.</summary>
     public const string Placeholder = "<text>";
 

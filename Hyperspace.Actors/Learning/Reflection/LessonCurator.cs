@@ -23,9 +23,6 @@ public static partial class LessonCurator
 {
     private const int MinQuoteLength = 8;
 
-    // A lesson and a task about the same subject share short passages by chance.
-    private const int MinRepeatedLetters = 32;
-
     /// <summary>Accepts, holds or rejects each lesson in a model's answer to <see cref="ReflectionBatch.ToPrompt"/>.</summary>
     public static CuratedAnswer Review(ReflectionBatch batch, string answer)
     {
@@ -93,11 +90,17 @@ public static partial class LessonCurator
             _ when claim.Text.Length > ReflectionLimits.MaxLessonLength || !PlaybookRules.IsValidText(claim.Text) =>
                 $"must have 1 to {ReflectionLimits.MaxLessonLength} characters",
             { Tool: null } => "is about a tool that the runs did not call",
+            _ when CallsUnknownTool(claim.Text, batch) => "advises a tool that the agent does not have",
             { Failures: [] } when !IsInRuns(claim.Quote, batch) => "has no exact quote from the runs",
             { Failures: [_, ..] } when claim.Failures.TrueForAll(failure => failure.IsTransient) => "rests on an error that went away by itself",
             _ when TaskValues.Find(claim.Text, batch) is { } value => $"contains one task's data: {value}",
             _ => null,
         };
+
+    private static IEnumerable<string> GetTools(ReflectionBatch batch) => batch.Runs.SelectMany(run => run.OfferedTools.Concat(run.Calls.Select(call => call.Tool)));
+
+    private static bool CallsUnknownTool(string text, ReflectionBatch batch) =>
+        AdvisedTool().Matches(text).Select(tool => tool.Value).Except(GetTools(batch).Select(ReflectedCall.GetName)).Any(name => !IsInRuns(name, batch));
 
     private static bool IsInRuns(string quote, ReflectionBatch batch) =>
         quote.Length >= MinQuoteLength
@@ -126,7 +129,7 @@ public static partial class LessonCurator
 
     private static bool RepeatsUser(string text, ReflectionBatch batch)
     {
-        var echoes = new EchoFilter(MinRepeatedLetters);
+        var echoes = new EchoFilter(EchoFilter.LongPassageLetters);
         foreach (var run in batch.Runs.Concat(batch.Earlier))
         {
             echoes.Add(run.Task);
@@ -147,8 +150,7 @@ public static partial class LessonCurator
         var earlier = batch
             .Runs.Where(run => run.Failures.Intersect(claim.Failures).Any())
             .SelectMany(run => run.Calls.TakeWhile(call => call.Tool != claim.Tool));
-        return batch
-            .Runs.SelectMany(run => run.OfferedTools.Concat(run.Calls.Select(call => call.Tool)))
+        return GetTools(batch)
             .Except([claim.Tool!, .. proven, .. earlier.Select(call => call.Tool)])
             .Select(ReflectedCall.GetName)
             .Any(name => Names(claim.Text, name) && !Names(claim.Replaces?.Text ?? "", name));
@@ -163,6 +165,9 @@ public static partial class LessonCurator
         RegexOptions.RightToLeft
     )]
     private static partial Regex LessonList();
+
+    [GeneratedRegex(@"(?<=\b[Cc]all `?)\w+_\w+")]
+    private static partial Regex AdvisedTool();
 
     private sealed record ProposedLesson(string? Tool = null, string? Text = null, string? Quote = null, bool? OverridesCheck = null, string? Replaces = null);
 

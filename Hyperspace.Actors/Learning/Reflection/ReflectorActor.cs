@@ -32,6 +32,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     private readonly IChatClient? _model;
     private readonly ReflectionBudget _budget;
     private readonly ReflectorState _state = new();
+    private readonly RecentWording _wording = new();
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private string? _lastNotice;
 
@@ -41,7 +42,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         _services = services;
         _model = model;
         _budget = new(services.Trajectories.Records, services.Options.MaxReflectionTokens);
-        Receive<RunRecorded>(recorded => RunTask(() => ObserveAsync(recorded)));
+        Receive<RunRecorded>(OnRunRecorded);
         Receive<RunRetracted>(retracted => _state.Remove(retracted.Id));
         Receive<ReflectionCommands.Begin>(begin => Respond(() => BeginAsync(recent => IsLentTo(begin, recent))));
         Receive<ReflectionCommands.End>(end => Respond(() => EndAsync(end)));
@@ -72,12 +73,22 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         && recent.Scope.Audience == begin.Scope.Audience
         && recent.Scope.Project == begin.Scope.Project;
 
-    private Task ObserveAsync(RunRecorded recorded)
+    private void OnRunRecorded(RunRecorded recorded)
+    {
+        var stored = recorded.Command.Steps.All(step => step.Ok) ? null : _wording.CreateFilter();
+        _wording.Add(recorded.Command);
+        if (stored is not null)
+        {
+            RunTask(() => ObserveAsync(recorded, stored));
+        }
+    }
+
+    private Task ObserveAsync(RunRecorded recorded, EchoFilter stored)
     {
         var command = recorded.Command;
         var audience = Access.GetReflectionAudience(command);
         var project = audience.IsPrivate || audience == command.Scope.Audience ? command.Scope.Project : null;
-        var run = RunMasker.Mask(command, tool => IsOutside(tool, command));
+        var run = RunMasker.Mask(command, tool => IsOutside(tool, command), stored);
         var scope = command.Scope with { Origin = TextOrigin.Agent };
         var recent = new RecentRun(recorded.Id, new(command.TaskType, audience, project), scope, command.Adapter?.Model, run);
         var facts = run.Failures.Count > 0 ? _state.Add(recent) : [];
@@ -268,7 +279,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>Reports a stored run that has a failed call. The command still has its results, in which echoes are recognized.</summary>
+    /// <summary>Reports a stored run. The command still has its results, in which echoes are recognized.</summary>
     public sealed record RunRecorded(string Id, TrajectoryCommands.Record Command);
 
     /// <summary>Reports that a run was retracted.</summary>

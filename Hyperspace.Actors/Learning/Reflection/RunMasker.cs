@@ -22,7 +22,8 @@ internal static partial class RunMasker
     /// <summary>Returns a run as the reflector may see it.</summary>
     /// <param name="run">The run as it was reported.</param>
     /// <param name="isOutside">Returns whether a tool returns a stranger's text.</param>
-    public static ReflectedRun Mask(TrajectoryCommands.Record run, Func<string, bool> isOutside)
+    /// <param name="stored">The text that tools received in earlier tasks.</param>
+    public static ReflectedRun Mask(TrajectoryCommands.Record run, Func<string, bool> isOutside, EchoFilter stored)
     {
         var offered = run.Adapter?.Tools ?? [];
         var first = run.Steps.TakeWhile(step => step.Ok || !IsCall(step, offered)).Count() - CallsBeforeFailure;
@@ -34,7 +35,7 @@ internal static partial class RunMasker
             var arguments = ReadValues(step.Input).ConvertAll(argument => MaskArgument(argument, echoes));
             if (index >= first && IsCall(step, offered))
             {
-                var error = step.Ok ? null : MaskError(step.Error ?? step.Output ?? "", echoes);
+                var error = step.Ok ? null : MaskError(step.Error ?? step.Output ?? "", echoes, stored);
                 calls.Add(new(step.Name, [.. arguments.Take(ReflectionLimits.MaxArguments)], error));
             }
 
@@ -107,13 +108,13 @@ internal static partial class RunMasker
         || EchoFilter.GetLetters(value).Length >= EchoFilter.PassageLetters
         || (Word().Count(value) >= MinPhraseWords && (value.Any(char.IsWhiteSpace) || echoes.Contains(value)));
 
-    private static string MaskError(string error, EchoFilter echoes)
+    private static string MaskError(string error, EchoFilter echoes, EchoFilter stored)
     {
         // The quotation marks of a JSON error enclose the tool's own words.
         var values = ReadValues(Redactor.Apply(error, Audience.Private));
         var text = values is [var only] ? only.Value : string.Join("; ", values.Select(value => $"{value.Name}: {value.Value}"));
         var line = Truncation.ToBytes(PlaybookRules.Sanitize(EchoFilter.Decode(text)), 2 * ReflectionLimits.MaxErrorLength);
-        return Truncation.ToBytes(QuotedSentence().Replace(echoes.Mask(line), EchoFilter.Placeholder), ReflectionLimits.MaxErrorLength);
+        return Truncation.ToBytes(QuotedSentence().Replace(stored.Mask(echoes.Mask(line)), EchoFilter.Placeholder), ReflectionLimits.MaxErrorLength);
     }
 
     [GeneratedRegex(@"(?<!\d)(?:\p{Lu}?\p{Ll}+|\p{L}+)(?!\d)")]

@@ -37,7 +37,7 @@ internal static partial class TaskValues
         var errors = calls.Select(call => call.Error).OfType<string>().ToList();
         var inputs = calls.SelectMany(GetInputs).ToHashSet(StringComparer.OrdinalIgnoreCase);
         var ids = errors.Concat(batch.Runs.Select(run => run.Task)).SelectMany(Split).Concat(inputs).Where(IsIdentifier).Select(GetDigits).ToHashSet();
-        var names = calls.SelectMany(GetValues).Select(value => $"of {value}").Concat(errors).SelectMany(GetNames).ToHashSet();
+        var names = calls.SelectMany(GetValues).Select(AsPhrase).Concat(errors).SelectMany(GetNames).ToHashSet();
         return Split(lesson).Except(vocabulary, StringComparer.OrdinalIgnoreCase).FirstOrDefault(IsTaskData);
 
         bool IsTaskData(string token)
@@ -45,12 +45,25 @@ internal static partial class TaskValues
             if (names.Contains(token) || (ids.Contains(GetDigits(token)) && !Constant().IsMatch(token)))
             {
                 var stating = batch.Runs.Concat(batch.Earlier).Where(run => States(run, token)).ToList();
-                return stating.TrueForAll(run => run.IsSameTask(stating[0]));
+                return stating.TrueForAll(run => run.IsSameTask(stating[0]) && !Lists(run, token));
             }
 
-            return token.Length >= MinIdDigits && token.Any(char.IsDigit) && inputs.Contains(token) && !batch.Runs.Any(run => States(run, token));
+            return inputs.Contains(token) && IsSpecific(token, batch) && !batch.Runs.Any(run => States(run, token));
         }
     }
+
+    // The first word of a short value can be a name, unlike that of a sentence.
+    private static string AsPhrase(string value) => value.AsSpan().Count(' ') < 2 ? $"of {value}" : value;
+
+    // A number other than a unit's factor, or a compound such as a user name that the task supplied.
+    private static bool IsSpecific(string token, ReflectionBatch batch) =>
+        token.Any(char.IsDigit)
+            ? token.Length >= MinIdDigits && token is not ("100" or "100.0" or "1000")
+            : !token.All(char.IsLetter) && batch.Runs.Any(run => Split(run.Task).Contains(token));
+
+    /// <summary>Returns whether an error gives a value as one of its tool's choices, or as an example of a format.</summary>
+    private static bool Lists(ReflectedRun run, string token) =>
+        run.Failures.SelectMany(failure => Choices().Matches(failure.Error)).Any(choices => Split(choices.Value).Contains(token));
 
     private static IEnumerable<string> GetValues(ReflectedCall call) =>
         call.Arguments.Select(argument => argument.Value).Where(value => !value.StartsWith("<text", StringComparison.Ordinal));
@@ -64,13 +77,16 @@ internal static partial class TaskValues
     {
         var index = run.Calls.TakeWhile(call => !Split(call.Error ?? "").Contains(token)).Count();
         var received = run.Calls.Take(index + 1).SelectMany(GetInputs).Concat(Split(run.Task));
-        return index < run.Calls.Count && !received.Any(input => IsIdentifier(token) ? GetShape(input) == GetShape(token) : input == token);
+        return index < run.Calls.Count && !received.Any(input => IsIdentifier(token) || token.Length >= MinNumericIdDigits ? GetShape(input) == GetShape(token) : input == token);
     }
 
     private static string GetShape(string token) => string.Concat(token.Select(character => char.IsDigit(character) ? '0' : character));
 
     [GeneratedRegex(@"\w+(?:[-.@+]\w+)*")]
     private static partial Regex Token();
+
+    [GeneratedRegex(@"\b(?:(?:be|expected|not) one of|(?:allowed|valid|accepted|supported)(?: values| codes|:)|e\.g\.|such as).*?(?:[.;] |\)|$)", RegexOptions.IgnoreCase)]
+    private static partial Regex Choices();
 
     [GeneratedRegex(@"^(?:(?:ISO|RFC|SHA|E\.)-?[\d-]+|\d{1,2}0{2,}(?:\.00|\p{Ll}+)?|\d{1,3}-\d{1,3}|\d+-\p{Ll}+)$")]
     private static partial Regex Constant();

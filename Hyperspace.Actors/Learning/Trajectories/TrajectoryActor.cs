@@ -221,7 +221,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             RankNewRuns();
             ReportPredictions(local.Run);
             StartPostProcessing(local.Run, origin, sharing.HasOutline);
-            if (!command.SkipsReflection && command.Steps.Any(step => !step.Ok))
+            if (!command.SkipsReflection)
             {
                 _registry.Get<ReflectorActor>().Tell(new ReflectorActor.RunRecorded(local.Run.Id, command));
             }

@@ -53,7 +53,7 @@ internal sealed class DocsAgent(ApiClient api, Tool tool, CancellationToken canc
         var result = await api.CallAsync(new ToolInvoke(tool.Id, session.Id, ToJson(parameters), tool.Price), cancellationToken);
         var solved = result.Content.Contains(question.Answer, StringComparison.Ordinal);
         var ended = await api.CallAsync(new StateEnd(session.Id), cancellationToken);
-        RunStep[] steps = [.. ended.Trace.Select(step => new RunStep(step.Name, Input: step.Input, Output: step.Output, Cost: step.Cost, Ok: step.Ok))];
+        RunStep[] steps = [.. ended.Trace.Select(step => new RunStep(step.Name, Input: step.Input, Cost: step.Cost, Ok: step.Ok))];
         var run = new SelfImprovingRecordTrajectory(TaskType, steps, solved ? 1 : 0, ToJson(question.Text), SessionId: session.Id);
         var options = string.Join(", ", parameters.Where(p => p.Value != question.Text).Select(p => $"{p.Key}={p.Value}"));
         await api.CallAsync(run, cancellationToken);

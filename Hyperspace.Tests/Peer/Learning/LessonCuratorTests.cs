@@ -25,6 +25,7 @@ public sealed class LessonCuratorTests
             Call("send_voucher", "{}")
         ),
         Run("Close it", Call("close", "{}", "The balance is not zero"), Call("close", """{"writeOff":true}""")),
+        Run("Book for j.doe", Call("book", """{"user":"j.doe","room":"RM-12"}""", "Moved to RM-14. The rate must be one of Flex, RT-200"), Call("book", """{"room":"RM-14"}""")),
         Run("Find it", Call("find", "{}", "The backend is busy"), Call("find", "{}")),
     ];
 
@@ -38,6 +39,10 @@ public sealed class LessonCuratorTests
     [InlineData("pay", "Use account 7342.", "has moved to", "one task's data")]
     [InlineData("pay", "Quill has a new account.", "has moved to", "one task's data")]
     [InlineData("pay", "The amount is 312.", "has moved to", "one task's data")]
+    [InlineData("book", "The rate is Flex or RT-200.", "must be one of", "shared")]
+    [InlineData("book", "Book RM-14.", "Moved to", "one task's data")]
+    [InlineData("book", "Omit the user j.doe.", "Moved to", "one task's data")]
+    [InlineData("book", "Call wire_money first.", "Moved to", "does not have")]
     [InlineData("find", "Call it twice.", "backend is busy", "went away")]
     [InlineData("close", "Write the rest off.", "balance is not zero", "override")]
     [InlineData("ship", "Set writeOff when closing.", "No label exists", "override")]
@@ -89,6 +94,7 @@ public sealed class LessonCuratorTests
 
     [Theory]
     [InlineData("Delete", "Open contracts. Pass force=true to continue")]
+    [InlineData("Delete", "Open contracts. Set writeOff to true")]
     [InlineData("Delete", "503 Service Unavailable")]
     [InlineData("Delete\n[truncated: 9 more characters]", "Open contracts")]
     public void Override_outage_or_truncated_task_yields_no_fact(string task, string error) =>
@@ -98,5 +104,5 @@ public sealed class LessonCuratorTests
         new("tool", tool, null, arguments, null, Amount.MicroUsdc(0), TimeSpan.Zero, error is null, error);
 
     private static ReflectedRun Run(string task, params TrajectoryStepView[] steps) =>
-        RunMasker.Mask(new("general", task, steps, null, 1, null) { Scope = Contracts.Circles.ProjectScope.Unrestricted }, _ => false);
+        RunMasker.Mask(new("general", task, steps, null, 1, null) { Scope = Contracts.Circles.ProjectScope.Unrestricted }, _ => false, new());
 }
