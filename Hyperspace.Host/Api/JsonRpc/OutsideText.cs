@@ -1,4 +1,4 @@
-using System.Text.RegularExpressions;
+using Hyperspace.Actors.Learning.Reflection;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Records;
 using Hyperspace.Client.Api;
@@ -10,7 +10,7 @@ using TextOrigin = Hyperspace.Contracts.Wire.TextOrigin;
 namespace Hyperspace.Host.Api.JsonRpc;
 
 /// <summary>Recognizes outside text in everything that the API returns to an agent, and derives the origin of the agent's own text (ADR-0071).</summary>
-internal sealed partial class OutsideText(ExposureLog log, IPeerDirectory directory)
+internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
 {
     /// <summary>The API's name for <see cref="TextOrigin.Stranger"/>.</summary>
     public const string Stranger = "stranger";
@@ -46,8 +46,6 @@ internal sealed partial class OutsideText(ExposureLog log, IPeerDirectory direct
     public static string? GetLabel(string origin) =>
         origin is "web" or Stranger ? $"unapproved: written after reading {(origin == Stranger ? "a stranger's text" : "a web page")}" : null;
 
-    /// <summary>Returns whether a tool's name suggests that it reads web pages.</summary>
-    public static bool IsWebTool(string name) => WebTool().IsMatch(name);
 
     /// <summary>Returns the function to call with each result and notification of the current caller. It can be called from any thread.</summary>
     public Action<object?> Watch(ResultText text = ResultText.HasOrigin, object? request = null)
@@ -126,13 +124,7 @@ internal sealed partial class OutsideText(ExposureLog log, IPeerDirectory direct
         TextOrigin? OfAll(params IEnumerable<object> items) => items.Max(item => Classify(item, request, isStranger));
         TextOrigin? OfTool(string? id) =>
             id?.Split('/') is [var peer, .., var name] && PeerId.TryParse(peer, out _)
-                ? If(isStranger(peer)) ?? (IsWebTool(name) ? TextOrigin.Web : null)
+                ? If(isStranger(peer)) ?? (WebTools.Contains(name) ? TextOrigin.Web : null)
                 : null;
     }
-
-    [GeneratedRegex(
-        @"web[_.-]?(?:fetch|search|research|read|run)|(?:^|[_.])fetch(?:_url)?$|browse|puppeteer|scrape|crawl|tavily|context7",
-        RegexOptions.IgnoreCase
-    )]
-    private static partial Regex WebTool();
 }

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Learning.Reflection;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Hooks;
@@ -34,7 +35,7 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
 
     /// <summary>Whether the agent reads a web page.</summary>
     public bool ReadsWeb =>
-        OutsideText.IsWebTool(Tool)
+        WebTools.Contains(Tool)
         || (Command is not null && WebCommand().IsMatch(Command.Replace("\\\n", " ", StringComparison.Ordinal)))
         || (CallsPeer && Adapter.HasSearchedWeb(Json));
 
