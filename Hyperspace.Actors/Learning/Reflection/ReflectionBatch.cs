@@ -1,3 +1,4 @@
+using Hyperspace.Contracts;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -58,7 +59,7 @@ public sealed record ReflectionBatch(IReadOnlyList<ReflectedRun> Runs, IReadOnly
         var arguments = new JsonObject();
         foreach (var argument in call.Arguments)
         {
-            arguments[argument.Path] = argument.IsString ? argument.Value : JsonNode.Parse(argument.Value);
+            arguments[argument.Path] = argument.IsString ? argument.Value : StrictJson.ParseNode(argument.Value);
         }
 
         var json = new JsonObject { ["tool"] = call.Tool, ["arguments"] = arguments };

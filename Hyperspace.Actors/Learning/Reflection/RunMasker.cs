@@ -1,3 +1,4 @@
+using Hyperspace.Contracts;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Common;
@@ -60,10 +61,10 @@ internal static partial class RunMasker
 
         try
         {
-            using var json = JsonDocument.Parse(text);
+            using var json = StrictJson.Parse(text);
             return [.. Flatten(json.RootElement, json.RootElement.ValueKind == JsonValueKind.Object ? "" : "input")];
         }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        catch (JsonException)
         {
             return [new("input", text)];
         }

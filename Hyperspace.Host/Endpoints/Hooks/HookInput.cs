@@ -2,7 +2,6 @@ using Hyperspace.Actors.Learning.Reflection;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Hooks;
-using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 

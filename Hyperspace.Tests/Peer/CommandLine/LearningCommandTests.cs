@@ -75,6 +75,7 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
         var without = peer
             .Methods.Where(method => !Regex.IsMatch(sources, $"new (ApiCommand<)?{method.Request.Type.Name}[(>]"))
             .Select(method => method.Name)
+            .Except(["learning.beginReflection", "learning.endReflection"]) // Only middleware has a model to lend.
             .Where(name => Array.Exists(prefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal)));
         Assert.Equal(MethodsWithoutCommand, without.Order(StringComparer.Ordinal));
 

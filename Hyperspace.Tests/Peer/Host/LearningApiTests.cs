@@ -38,7 +38,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
         "INVALID_PARAMS",
         "learning.context"
     )]
-    [InlineData("selfImproving.query", """{"taskType":"api","limit":101}""", "INVALID_PARAMS", "limit")]
+    [InlineData("selfImproving.query", """{"taskType":"api","limit":1001}""", "INVALID_PARAMS", "limit")]
     [InlineData("learning.context", """{"taskType":"api","tokenBudget":0}""", "INVALID_PARAMS", "tokenBudget")]
     [InlineData("learning.context", """{"taskType":"api","limit":"many"}""", "INVALID_PARAMS", "limit")]
     [InlineData("learning.playbook", """{"taskType":7}""", "INVALID_PARAMS", "taskType")]
@@ -108,7 +108,11 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
         Assert.Equal(["Clear the cache of the runner.", "Pin the compiler."], all.Select(lesson => (string)lesson!["text"]!).Order(StringComparer.Ordinal));
         var page = await ResultAsync("lessons.list", ("taskType", "CI FIX"), ("offset", 1), ("status", "active"));
         Assert.Equal((2, all[1]!.ToJsonString()), ((int)page["total"]!, Assert.Single(page["lessons"]!.AsArray())!.ToJsonString()));
-        Assert.Equal(all[0]!.ToJsonString(), (await ResultAsync("lessons.get", ("id", ((string)all[0]!["id"]!)[..8]))).ToJsonString());
+        var details = await ResultAsync("lessons.get", ("id", ((string)all[0]!["id"]!)[..8]));
+
+        // A list omits the sources.
+        details["sources"] = null;
+        Assert.Equal(all[0]!.ToJsonString(), details.ToJsonString());
         Assert.Equal(1, (int)(await ResultAsync("lessons.list", ("taskType", "构建")))["total"]!);
         Assert.Equal(0, (int)(await ResultAsync("lessons.list", ("taskType", "ci-fix"), ("status", "replaced")))["total"]!);
         Assert.Equal(0, (int)(await ResultAsync("lessons.list", ("taskType", "ci-fix"), ("project", "another")))["total"]!);
