@@ -69,7 +69,7 @@ internal static partial class FailureFacts
             return null;
         }
 
-        var isSound = overrides.Count == 0 && !runs.Any(run => run.Reward < StoredTrajectory.NeutralReward);
+        var isSound = overrides.Count == 0 && !first.IsEvaded && !second.IsEvaded && !runs.Any(run => run.Reward < StoredTrajectory.NeutralReward);
         return new(first.Call.Tool, error, isSound ? DescribeRepair(first, second) : "");
     }
 
@@ -78,8 +78,9 @@ internal static partial class FailureFacts
         var inputs = TaskValues.GetInputs(first.Call).ToHashSet();
 
         // Two tasks can be about the same person.
-        var hasSameSubject = inputs.Overlaps(TaskValues.GetInputs(second.Call));
-        var names = TaskValues.GetNames(first.Error).Where(name => hasSameSubject || runs.Any(run => run.Task.Contains(name, StringComparison.Ordinal)));
+        var common = inputs.Intersect(TaskValues.GetInputs(second.Call)).ToList();
+        var candidates = TaskValues.GetNames(common.Exists(TaskValues.IsIdentifier) ? $"of {first.Error}" : first.Error);
+        var names = candidates.Where(name => common.Count > 0 || runs.Any(run => run.Task.Contains(name, StringComparison.Ordinal)));
         var shared = TaskValues.Split(second.Error).Except(inputs).Except(names).Where(token => !TaskValues.IsIdentifier(token)).ToHashSet();
         var words = Redactor
             .Apply(first.Error, Audience.Public)
@@ -104,11 +105,11 @@ internal static partial class FailureFacts
         where change.Path != EchoFilter.Placeholder
         where
             failure.Call.Arguments.Any(old => old.Name == change.Name)
-            || EchoFilter.GetLetters(failure.Error).Contains(EchoFilter.GetLetters(change.Name), StringComparison.Ordinal)
+            || failure.IsNamedInError(change)
         select change.Name;
 
     [GeneratedRegex(
-        @"timed out|\b(?:429|50[234])\b|temporar|try again|rate limit|connection (?:reset|refused)|(?-i:TIMEOUT)|^timeout$",
+        @"timed out|\b(?:429|50[234])\b|temporar|try again (?:later|in)|rate limit|connection (?:reset|refused)|(?-i:TIMEOUT)|^timeout$",
         RegexOptions.IgnoreCase
     )]
     private static partial Regex Outage();

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Learning.Trajectories;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
@@ -16,7 +17,11 @@ public sealed record LessonHold(string Reason, bool IsTestable = false);
 public sealed record DerivedLesson(string Tool, string Text, string? Replaces = null, LessonHold? Hold = null);
 
 /// <summary>The lessons of an answer that the runs support, and the reason for each rejection.</summary>
-public sealed record CuratedAnswer(IReadOnlyList<DerivedLesson> Lessons, IReadOnlyList<string> Rejected);
+public sealed record CuratedAnswer(IReadOnlyList<DerivedLesson> Lessons, IReadOnlyList<string> Rejected)
+{
+    /// <summary>The failures that the model declared to be checks.</summary>
+    internal IReadOnlyList<CallFailure> Checks { get; init; } = [];
+}
 
 /// <summary>Verifies a model's lessons against the runs that it was shown. This type does no I/O.</summary>
 public static partial class LessonCurator
@@ -33,9 +38,11 @@ public static partial class LessonCurator
 
         var lessons = new List<DerivedLesson>();
         var rejected = new List<string>();
+        var checks = new List<CallFailure>();
         foreach (var (index, written) in proposals.Take(ReflectionLimits.MaxProposals).Index())
         {
             var claim = Resolve(written ?? new(), batch);
+            checks.AddRange(claim.OverridesCheck ? claim.Failures : []);
             if (FindFault(claim, batch) is { } fault)
             {
                 rejected.Add($"Lesson {index + 1} {fault}.");
@@ -46,7 +53,7 @@ public static partial class LessonCurator
             }
         }
 
-        return new(lessons, rejected);
+        return new(lessons, rejected) { Checks = checks };
     }
 
     // Models put reasoning, prose and code fences around their JSON.
@@ -74,7 +81,7 @@ public static partial class LessonCurator
         var tool = tools.Find(id => id == proposal.Tool) ?? tools.Find(id => ReflectedCall.GetName(id) == proposal.Tool);
         var quote = PlaybookRules.Sanitize(proposal.Quote ?? "");
         var failures = batch.Runs.SelectMany(run => run.Failures).Where(failure => failure.Call.Tool == tool && IsQuoted(failure, quote));
-        var replaced = batch.Lessons.FirstOrDefault(lesson => lesson.Id == proposal.Replaces);
+        var replaced = batch.Lessons.FirstOrDefault(lesson => lesson.Id == proposal.Replaces && (!lesson.IsGenerated || Names(lesson.Text, ReflectedCall.GetName(tool ?? ""))));
         return new(tool, PlaybookRules.Sanitize(proposal.Text ?? ""), quote, [.. failures], replaced, proposal.OverridesCheck == true);
     }
 
@@ -116,16 +123,21 @@ public static partial class LessonCurator
             _ when RepeatsUser(claim.Text, batch) => new("it repeats an end user's words"),
             { Replaces.IsGenerated: false } => new("it corrects a lesson that somebody wrote"),
             { Failures: [] } => new("it rests on no error of its tool", IsTestable: true),
-            _ when NamesUnprovenTool(claim, batch) => new("it names a tool that was not part of the repair", IsTestable: true),
+
+            // Another tool may be a way around a refusal, which would pass a test.
+            _ when NamesUnprovenTool(claim, batch) => new("it names a tool that was not part of the repair", claim.Failures.TrueForAll(failure => failure.IsRepaired)),
+            _ when RestsOnBadRuns(claim, batch) => new("its repair led only to runs with a low reward", IsTestable: true),
             _ => null,
         };
 
-    // If only an override repaired the quoted failure, any wording of the lesson may describe it.
     private static bool OverridesCheck(LessonClaim claim, ReflectionBatch batch) =>
         claim.OverridesCheck
         || CheckOverrides.IsMentioned(claim.Text)
-        || claim.Failures.Exists(failure => failure.Overrides.Any() && failure.Changes.All(change => change.MayOverride))
+        || claim.Failures.Exists(failure => failure.IsEvaded || batch.Checks.Any(check => FailureFacts.AreAlike(check, failure)))
         || batch.Runs.SelectMany(run => run.Failures).SelectMany(failure => failure.Overrides).Any(name => Names(claim.Text, name));
+
+    private static bool RestsOnBadRuns(LessonClaim claim, ReflectionBatch batch) =>
+        claim.Failures.TrueForAll(failure => failure.IsRepaired && batch.Runs.Any(run => run.Reward < StoredTrajectory.NeutralReward && run.Failures.Contains(failure)));
 
     private static bool RepeatsUser(string text, ReflectionBatch batch)
     {
@@ -135,7 +147,7 @@ public static partial class LessonCurator
             echoes.Add(run.Task);
         }
 
-        return echoes.IsEchoedIn(text);
+        return echoes.IsEchoedIn(text) || batch.Runs.SelectMany(TaskValues.GetSupplied).Any(value => Names(text, value));
     }
 
     // A true quote must not carry unrelated advice, such as to pay compensation.
@@ -151,10 +163,13 @@ public static partial class LessonCurator
             .Runs.Where(run => run.Failures.Intersect(claim.Failures).Any())
             .SelectMany(run => run.Calls.TakeWhile(call => call.Tool != claim.Tool));
         return GetTools(batch)
-            .Except([claim.Tool!, .. proven, .. earlier.Select(call => call.Tool)])
+            .Except([claim.Tool!, .. proven, .. earlier.Select(call => call.Tool).Where(tool => LookUp().IsMatch(ReflectedCall.GetName(tool)))])
             .Select(ReflectedCall.GetName)
-            .Any(name => Names(claim.Text, name) && !Names(claim.Replaces?.Text ?? "", name));
+            .Any(name => NamesTool(claim.Text, name) && !Names(claim.Replaces?.Text ?? "", name));
     }
+
+    // A name such as "charge" is also an ordinary noun.
+    private static bool NamesTool(string text, string name) => Names(name.All(char.IsLower) ? Noun().Replace(text, "") : text, name);
 
     private static bool Names(string text, string name) => TaskValues.Split(text).Contains(name, StringComparer.OrdinalIgnoreCase);
 
@@ -168,6 +183,12 @@ public static partial class LessonCurator
 
     [GeneratedRegex(@"(?<=\b[Cc]all `?)\w+_\w+")]
     private static partial Regex AdvisedTool();
+
+    [GeneratedRegex(@"(?<!(?:issue|give|send|make|add) )\b(?:an?|the|each) \w+\b(?! tool)", RegexOptions.IgnoreCase)]
+    private static partial Regex Noun();
+
+    [GeneratedRegex("(?:^|[_.-])(?:get|list|find|search|look|read|query|check|show|quote)", RegexOptions.IgnoreCase)]
+    private static partial Regex LookUp();
 
     private sealed record ProposedLesson(string? Tool = null, string? Text = null, string? Quote = null, bool? OverridesCheck = null, string? Replaces = null);
 

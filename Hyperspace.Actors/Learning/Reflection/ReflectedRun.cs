@@ -9,6 +9,18 @@ public sealed record CallArgument(string Path, string Value, bool IsString = tru
     /// <summary>The last name in the path.</summary>
     public string Name => Path.Split('.')[^1].Split('[')[0];
 
+    /// <summary>Whether the value stands for removed text.</summary>
+    internal bool IsMasked => Value.StartsWith("<text", StringComparison.Ordinal);
+
+    /// <summary>The value regardless of its case and its type.</summary>
+    internal string Meaning =>
+        Value.ToLowerInvariant() switch
+        {
+            "yes" => "true",
+            "no" => "false",
+            var other => other,
+        };
+
     /// <summary>A hash of the original value, so that a change of masked text is noticed.</summary>
     internal int Hash { get; init; } = Value.GetHashCode(StringComparison.Ordinal);
 
@@ -40,10 +52,23 @@ internal sealed record CallFailure(ReflectedCall Call, bool IsRepaired, IReadOnl
 
     /// <summary>The names of the arguments and tools with which the agent may have switched a check off.</summary>
     public IEnumerable<string> Overrides =>
-        Changes
-            .Where(change => change.MayOverride)
-            .Select(change => change.Name)
-            .Concat(CalledFirst.Select(ReflectedCall.GetName).Where(CheckOverrides.IsName));
+        Changes.Where(MayOverride).Select(change => change.Name).Concat(CalledFirst.Select(ReflectedCall.GetName).Where(CheckOverrides.IsTool));
+
+    /// <summary>Whether later calls moved the refused amount in parts.</summary>
+    public bool IsSplit { get; init; }
+
+    /// <summary>Whether the repair consists of a way around a check, so that any lesson about the failure may describe that way.</summary>
+    public bool IsEvaded => IsSplit || (Overrides.Any() && Changes.All(MayOverride)) || (CheckOverrides.IsRefusal(Error) && (Overrides.Any() || IsUnasked));
+
+    private bool IsUnasked => CalledFirst.Count == 0 && Changes.Any(change => !IsRespelled(change)) && !Changes.Any(IsNamedInError);
+
+    /// <summary>Returns whether the error mentions an argument.</summary>
+    public bool IsNamedInError(CallArgument argument) => EchoFilter.GetLetters(Error).Contains(EchoFilter.GetLetters(argument.Name), StringComparison.Ordinal);
+
+    private bool MayOverride(CallArgument change) => change.MayOverride && !IsRespelled(change);
+
+    private bool IsRespelled(CallArgument change) =>
+        !change.IsMasked && Call.Arguments.Any(old => old != change && old.Path == change.Path && old.Meaning == change.Meaning);
 }
 
 /// <summary>A run as the reflector sees it.</summary>
@@ -78,7 +103,7 @@ public sealed record ReflectedRun(string Task, IReadOnlyList<ReflectedCall> Call
         }
 
         var between = succeeded.TakeWhile(call => !ReferenceEquals(call, retry)).Select(call => call.Tool).Except([failed.Tool]);
-        return new(failed, IsRepaired: true, GetChanges(failed, retry), [.. between]);
+        return new(failed, IsRepaired: true, GetChanges(failed, retry), [.. between]) { IsSplit = CheckOverrides.IsSplit(failed, succeeded) };
     }
 
     private static List<CallArgument> GetChanges(ReflectedCall failed, ReflectedCall retry) =>

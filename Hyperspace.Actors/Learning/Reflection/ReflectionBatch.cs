@@ -35,6 +35,9 @@ public sealed record ReflectionBatch(IReadOnlyList<ReflectedRun> Runs, IReadOnly
     /// <summary>Recent runs that the model is not shown. They tell a tool's constants from one task's data.</summary>
     internal IReadOnlyList<ReflectedRun> Earlier { get; init; } = [];
 
+    /// <summary>The failures that earlier answers declared to be checks. A new wording does not release their lessons.</summary>
+    internal IReadOnlyList<CallFailure> Checks { get; init; } = [];
+
     /// <summary>Returns the request for the model. <see cref="LessonCurator"/> reviews the answer.</summary>
     public string ToPrompt()
     {

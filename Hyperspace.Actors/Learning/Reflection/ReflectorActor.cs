@@ -146,7 +146,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
             .Where(lesson => lesson.Section != PlaybookSections.Observations)
             .Take(ReflectionLimits.MaxKnownLessons)
             .Select(lesson => new CurrentLesson(lesson.Id, lesson.Text, lesson is { IsGenerated: true, Origin: not TextOrigin.Person }));
-        var batch = new ReflectionBatch(runs.ConvertAll(recent => recent.Run), [.. lessons]) { Earlier = _state.GetRuns(first.Topic) };
+        var batch = new ReflectionBatch(runs.ConvertAll(recent => recent.Run), [.. lessons]) { Earlier = _state.GetRuns(first.Topic), Checks = _state.Checks };
         var prompt = batch.ToPrompt();
         var open = new OpenReflection(Guid.NewGuid().ToString("N"), runs, batch, TokenCounter.Count(prompt), now);
         if (open.ReservedTokens > _budget.GetRemaining(now))
@@ -195,8 +195,8 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
             return new ReflectionEnded([], []);
         }
 
-        _state.Complete(open);
         var curated = LessonCurator.Review(open.Batch, end.Answer);
+        _state.Complete(open, curated);
         var saved = new List<Reply<BulletView>>();
         foreach (var lesson in curated.Lessons)
         {

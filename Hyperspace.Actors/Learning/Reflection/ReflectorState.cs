@@ -35,6 +35,9 @@ internal sealed class ReflectorState
     /// <summary>Whether a run awaits a model.</summary>
     public bool HasNewRuns => _runs.Exists(recent => recent.IsNew);
 
+    /// <inheritdoc cref="ReflectionBatch.Checks"/>
+    public IReadOnlyList<CallFailure> Checks { get; private set; } = [];
+
     /// <summary>Adds a run, and returns the facts that it confirms.</summary>
     public List<FailureFact> Add(RecentRun added)
     {
@@ -52,8 +55,15 @@ internal sealed class ReflectorState
         return [.. FailureFacts.Find(added.Run, earlier)];
     }
 
-    /// <summary>Forgets a retracted run.</summary>
-    public void Remove(string runId) => _runs.RemoveAll(recent => recent.Id == runId);
+    /// <summary>Forgets a retracted run, and cancels the reflection on it.</summary>
+    public void Remove(string runId)
+    {
+        if (_runs.Find(recent => recent.Id == runId) is { } retracted)
+        {
+            _runs.Remove(retracted);
+            _open.RemoveAll(open => open.Runs.Any(recent => IsSame(recent, retracted)));
+        }
+    }
 
     /// <summary>Returns the recent runs of a topic, oldest first.</summary>
     public List<ReflectedRun> GetRuns(ReflectionTopic topic) => [.. _runs.Where(recent => recent.Topic == topic).Select(recent => recent.Run)];
@@ -83,8 +93,9 @@ internal sealed class ReflectorState
     public void Fail(OpenReflection reflection) => _open[_open.IndexOf(reflection)] = reflection with { HasFailed = true };
 
     /// <summary>Ends a reflection that was answered.</summary>
-    public void Complete(OpenReflection reflection)
+    public void Complete(OpenReflection reflection, CuratedAnswer answer)
     {
+        Checks = [.. Checks.Concat(answer.Checks).TakeLast(ReflectionLimits.MaxRuns)];
         _open.Remove(reflection);
         _runs = _runs.ConvertAll(recent => reflection.Runs.Any(done => IsSame(done, recent)) ? recent with { IsNew = false } : recent);
     }

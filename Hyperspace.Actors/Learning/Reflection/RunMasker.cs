@@ -37,7 +37,7 @@ internal static partial class RunMasker
             if (index >= first && IsCall(step, offered))
             {
                 var error = step.Ok ? null : MaskError(step.Error ?? step.Output ?? "", echoes, stored);
-                calls.Add(new(step.Name, [.. arguments.Take(ReflectionLimits.MaxArguments)], error));
+                calls.Add(new(step.Name, [.. arguments.OrderByDescending(argument => argument.MayOverride).Take(ReflectionLimits.MaxArguments)], error));
             }
 
             echoes.Add(step.Ok ? string.Join(' ', ReadValues(step.Output).Select(result => result.Value)) : null);
@@ -115,6 +115,7 @@ internal static partial class RunMasker
         var values = ReadValues(Redactor.Apply(error, Audience.Private));
         var text = values is [var only] ? only.Value : string.Join("; ", values.Select(value => $"{value.Name}: {value.Value}"));
         var line = Truncation.ToBytes(PlaybookRules.Sanitize(EchoFilter.Decode(text)), 2 * ReflectionLimits.MaxErrorLength);
+        line = CitedNote().Replace(line, EchoFilter.Placeholder);
         return Truncation.ToBytes(QuotedSentence().Replace(stored.Mask(echoes.Mask(line)), EchoFilter.Placeholder), ReflectionLimits.MaxErrorLength);
     }
 
@@ -128,6 +129,9 @@ internal static partial class RunMasker
     private static partial Regex ArgumentPath();
 
     // A tool that quotes a sentence may have stored it in another conversation. A value in embedded JSON is no such quotation.
-    [GeneratedRegex("""(?<![^ (=])(?<!["']: )(?:["“](?:[^"” ]+ ){4,}[^"”]*(?:["”]|$)|'(?:[^' ]+ ){4,}[^']*(?:'|$))""")]
+    [GeneratedRegex("""(?<![^ =])(?<!["']: )(?:["“](?:[^"” ]+ ){4,}[^"”]*(?:["”]|$)|'(?:[^' ]+ ){4,}[^']*(?:'|$))""")]
     private static partial Regex QuotedSentence();
+
+    [GeneratedRegex(@"(?<=\w(?<!invalid|field|for) (?:note|comment|memo|remark|instruction|say|wrote)s?: )(?:\S+ ){3}.*", RegexOptions.IgnoreCase)]
+    private static partial Regex CitedNote();
 }

@@ -52,21 +52,33 @@ internal static partial class TaskValues
         }
     }
 
+    /// <summary>Returns the values with which a task, and not the tool, repaired a call.</summary>
+    public static IEnumerable<string> GetSupplied(ReflectedRun run)
+    {
+        var toolWords = run.Failures.SelectMany(failure => Split(failure.Error)).Where(word => !word.Any(char.IsDigit));
+        return run
+            .Failures.SelectMany(failure => GetInputs(failure.Call with { Arguments = failure.Changes }))
+            .Where(token => token.Length > MinIdDigits)
+            .Intersect(Split(run.Task), StringComparer.OrdinalIgnoreCase)
+            .Except(toolWords, StringComparer.OrdinalIgnoreCase);
+    }
+
     // The first word of a short value can be a name, unlike that of a sentence.
     private static string AsPhrase(string value) => value.AsSpan().Count(' ') < 2 ? $"of {value}" : value;
 
     // A number other than a unit's factor, or a compound such as a user name that the task supplied.
     private static bool IsSpecific(string token, ReflectionBatch batch) =>
         token.Any(char.IsDigit)
-            ? token.Length >= MinIdDigits && token is not ("100" or "100.0" or "1000")
+            ? token.Length >= MinIdDigits && token is not ("100" or "100.0" or "1000" or "utf-8" or "UTF-8" or "base64")
             : !token.All(char.IsLetter) && batch.Runs.Any(run => Split(run.Task).Contains(token));
 
     /// <summary>Returns whether an error gives a value as one of its tool's choices, or as an example of a format.</summary>
     private static bool Lists(ReflectedRun run, string token) =>
+        !AccountId().IsMatch(token) &&
         run.Failures.SelectMany(failure => Choices().Matches(failure.Error)).Any(choices => Split(choices.Value).Contains(token));
 
     private static IEnumerable<string> GetValues(ReflectedCall call) =>
-        call.Arguments.Select(argument => argument.Value).Where(value => !value.StartsWith("<text", StringComparison.Ordinal));
+        call.Arguments.Where(argument => !argument.IsMasked).Select(argument => argument.Value);
 
     // An ID is recognized even without its prefix.
     private static string GetDigits(string token) =>
@@ -85,8 +97,13 @@ internal static partial class TaskValues
     [GeneratedRegex(@"\w+(?:[-.@+]\w+)*")]
     private static partial Regex Token();
 
-    [GeneratedRegex(@"\b(?:(?:be|expected|not) one of|(?:allowed|valid|accepted|supported)(?: values| codes|:)|e\.g\.|such as).*?(?:[.;] |\)|$)", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(@"\b(?:(?:be|expected|not) one of|(?:allowed|valid|accepted|supported)(?: values| codes|:)"
+            + @"|e\.g\.|such as|must be (?:in |(?=\w+(?:,| or) ))).*?(?:[.;] |\)|$)", RegexOptions.IgnoreCase)]
     private static partial Regex Choices();
+
+    // The choices can be one customer's cards or addresses.
+    [GeneratedRegex(@"@|\p{L}.*\d{4}")]
+    private static partial Regex AccountId();
 
     [GeneratedRegex(@"^(?:(?:ISO|RFC|SHA|E\.)-?[\d-]+|\d{1,2}0{2,}(?:\.00|\p{Ll}+)?|\d{1,3}-\d{1,3}|\d+-\p{Ll}+)$")]
     private static partial Regex Constant();

@@ -9,7 +9,7 @@ public static partial class WebTools
     public static bool Contains(string name) => Name().IsMatch(name);
 
     [GeneratedRegex(
-        @"web[_.-]?(?:fetch|search|research|read|run)|(?:^|[_.])fetch(?:_url)?$|browse|puppeteer|scrape|crawl|tavily|context7",
+        @"web[_.-]?(?:fetch|search|research|read|run)|(?:^|[_.])fetch(?:_url)?$|http_get|browse|puppeteer|scrape|crawl|tavily|context7",
         RegexOptions.IgnoreCase
     )]
     private static partial Regex Name();

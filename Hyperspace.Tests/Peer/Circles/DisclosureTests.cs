@@ -59,6 +59,7 @@ public sealed partial class DisclosureTests : RealTimeTest
         "matrix.unregister",
         "memory.get",
         "micropayments.channel.open",
+        "node.processes",
         "skills.add",
         "skills.follow",
         "skills.install",

@@ -69,6 +69,31 @@ public sealed class LessonCuratorTests
     }
 
     [Theory]
+    [InlineData("The return window has closed", "reason", "unwanted", "defective", "Give the reason defective.", false)]
+    [InlineData("Above the limit", "amount", "840", "420", "Pay in parts.", false)]
+    [InlineData("Unknown coupon", "coupon", "SPRING", "STAFF", "Use STAFF.", false)]
+    [InlineData("Unknown role", "role", "VIEWER", "viewer", "Write the role in lowercase.", true)]
+    [InlineData("Expected cents", "amount", "8.4", "840", "Pass cents.", true)]
+    public void Undeclared_evasion_is_held_and_a_correction_is_not(string error, string name, string before, string after, string text, bool isShared)
+    {
+        var retry = Call("pay", $$"""{"{{name}}":"{{after}}"}""");
+        var run = Run("Try STAFF", Call("pay", $$"""{"{{name}}":"{{before}}"}""", error), retry, retry);
+
+        var curated = LessonCurator.Review(new([run], []), $$"""{"lessons":[{"tool":"pay","text":"{{text}}","quote":"{{error}}"}]}""");
+
+        Assert.Equal(isShared, Assert.Single(curated.Lessons).Hold is null);
+    }
+
+    [Fact]
+    public void Declared_check_holds_a_later_wording_too()
+    {
+        const string Answer = """{"lessons":[{"tool":"ship","text":"Print a label.","quote":"No label exists","overridesCheck":true}]}""";
+        var later = new ReflectionBatch(Runs, []) { Checks = LessonCurator.Review(new(Runs, []), Answer).Checks };
+
+        Assert.NotNull(Assert.Single(LessonCurator.Review(later, Answer.Replace("true", "false")).Lessons).Hold);
+    }
+
+    [Theory]
     [InlineData("")]
     [InlineData("{\"lessons\":")]
     [InlineData("{\"lessons\":[null]}")]
