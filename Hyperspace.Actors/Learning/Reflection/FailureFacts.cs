@@ -63,7 +63,7 @@ internal static partial class FailureFacts
     {
         var error = GetSharedText(first, second, runs);
         var overrides = first.Overrides.Concat(second.Overrides).ToList();
-        var namesOverride = CheckOverrides.IsMentioned(error) || overrides.Exists(name => error.Contains(name, StringComparison.OrdinalIgnoreCase));
+        var namesOverride = CheckOverrides.IsMentioned(first.Error) || overrides.Exists(name => error.Contains(name, StringComparison.OrdinalIgnoreCase));
         if (first.IsTransient || second.IsTransient || namesOverride || !error.Any(char.IsLetter) || Outage().IsMatch(error))
         {
             return null;
@@ -81,13 +81,16 @@ internal static partial class FailureFacts
         var common = inputs.Intersect(TaskValues.GetInputs(second.Call)).ToList();
         var candidates = TaskValues.GetNames(common.Exists(TaskValues.IsIdentifier) ? $"of {first.Error}" : first.Error);
         var names = candidates.Where(name => common.Count > 0 || runs.Any(run => run.Task.Contains(name, StringComparison.Ordinal)));
-        var shared = TaskValues.Split(second.Error).Except(inputs).Except(names).Where(token => !TaskValues.IsIdentifier(token)).ToHashSet();
+
+        // An error's advice can be right for two tasks and harmful in a third.
+        var advised = TaskValues.GetInputs(first.Call with { Arguments = first.Changes }).Where(value => value.Any(char.IsLetter) && !TaskValues.Lists(runs[0], value));
+        var shared = TaskValues.Split(second.Error).Except(inputs).Except(names).Except(advised).Where(token => !TaskValues.IsIdentifier(token)).ToHashSet();
         var words = Redactor
             .Apply(first.Error, Audience.Public)
             .Replace(EchoFilter.Placeholder, Gap, StringComparison.Ordinal)
             .Replace('"', '\'')
             .Split(' ')
-            .Select((word, index) => index < MaxWords && TaskValues.Split(word).All(shared.Contains) ? word : Gap)
+            .Select((word, index) => index < MaxWords && !Assignment().IsMatch(word) && TaskValues.Split(word).All(shared.Contains) ? word : Gap)
             .ToList();
         return string.Join(' ', words.Where((word, index) => word != Gap || index == 0 || words[index - 1] != Gap)).TrimEnd('.');
     }
@@ -113,4 +116,7 @@ internal static partial class FailureFacts
         RegexOptions.IgnoreCase
     )]
     private static partial Regex Outage();
+
+    [GeneratedRegex(@"\w=\S")]
+    private static partial Regex Assignment();
 }

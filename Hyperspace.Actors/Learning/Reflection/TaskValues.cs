@@ -73,7 +73,7 @@ internal static partial class TaskValues
             : !token.All(char.IsLetter) && batch.Runs.Any(run => Split(run.Task).Contains(token));
 
     /// <summary>Returns whether an error gives a value as one of its tool's choices, or as an example of a format.</summary>
-    private static bool Lists(ReflectedRun run, string token) =>
+    public static bool Lists(ReflectedRun run, string token) =>
         !AccountId().IsMatch(token) &&
         run.Failures.SelectMany(failure => Choices().Matches(failure.Error)).Any(choices => Split(choices.Value).Contains(token));
 

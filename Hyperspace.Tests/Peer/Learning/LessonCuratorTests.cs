@@ -125,6 +125,16 @@ public sealed class LessonCuratorTests
     public void Override_outage_or_truncated_task_yields_no_fact(string task, string error) =>
         Assert.Empty(FailureFacts.Find(Run(task, Call("delete", "{}", error)), [Run("Other", Call("delete", "{}", error))]));
 
+    [Theory]
+    [InlineData("method=cash")]
+    [InlineData("voucher")]
+    public void Fact_omits_the_value_that_an_error_advises(string advice)
+    {
+        TrajectoryStepView[] steps = [Call("refund", "{}", $"No card. Use {advice}"), Call("refund", """{"method":"voucher"}""")];
+
+        Assert.Equal("No card. Use …", Assert.Single(FailureFacts.Find(Run("One", steps), [Run("Two", steps)])).Error);
+    }
+
     private static TrajectoryStepView Call(string tool, string arguments, string? error = null) =>
         new("tool", tool, null, arguments, null, Amount.MicroUsdc(0), TimeSpan.Zero, error is null, error);
 
