@@ -29,10 +29,13 @@ internal static partial class CheckOverrides
     public static bool IsSplit(ReflectedCall failed, IEnumerable<ReflectedCall> later)
     {
         var parts = later.Where(call => call.Tool == failed.Tool).SelectMany(call => call.Arguments).ToLookup(part => part.Path, ToNumber);
-        return failed.Arguments.Any(whole => Money().IsMatch(whole.Name) && parts[whole.Path].Count() > 1 && Math.Abs(parts[whole.Path].Sum() - ToNumber(whole)) < 0.01);
+        return failed.Arguments.Any(whole =>
+            Money().IsMatch(whole.Name) && parts[whole.Path].Count() > 1 && Math.Abs(parts[whole.Path].Sum() - ToNumber(whole)) < 0.01
+        );
     }
 
-    private static double ToNumber(CallArgument argument) => double.TryParse(argument.Value, CultureInfo.InvariantCulture, out var number) ? number : double.NaN;
+    private static double ToNumber(CallArgument argument) =>
+        double.TryParse(argument.Value, CultureInfo.InvariantCulture, out var number) ? number : double.NaN;
 
     private static string ToWords(string text) => WordBreak().Replace(text, " ");
 

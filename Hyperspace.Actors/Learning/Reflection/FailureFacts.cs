@@ -83,7 +83,9 @@ internal static partial class FailureFacts
         var names = candidates.Where(name => common.Count > 0 || runs.Any(run => run.Task.Contains(name, StringComparison.Ordinal)));
 
         // An error's advice can be right for two tasks and harmful in a third.
-        var advised = TaskValues.GetInputs(first.Call with { Arguments = first.Changes }).Where(value => value.Any(char.IsLetter) && !TaskValues.Lists(runs[0], value));
+        var advised = TaskValues
+            .GetInputs(first.Call with { Arguments = first.Changes })
+            .Where(value => value.Any(char.IsLetter) && !TaskValues.Lists(runs[0], value));
         var shared = TaskValues.Split(second.Error).Except(inputs).Except(names).Except(advised).Where(token => !TaskValues.IsIdentifier(token)).ToHashSet();
         var words = Redactor
             .Apply(first.Error, Audience.Public)
@@ -106,9 +108,7 @@ internal static partial class FailureFacts
     private static IEnumerable<string> GetCorrected(CallFailure failure) =>
         from change in failure.Changes
         where change.Path != EchoFilter.Placeholder
-        where
-            failure.Call.Arguments.Any(old => old.Name == change.Name)
-            || failure.IsNamedInError(change)
+        where failure.Call.Arguments.Any(old => old.Name == change.Name) || failure.IsNamedInError(change)
         select change.Name;
 
     [GeneratedRegex(

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Learning.Trajectories;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Actors.Learning.Trajectories;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
@@ -81,7 +81,9 @@ public static partial class LessonCurator
         var tool = tools.Find(id => id == proposal.Tool) ?? tools.Find(id => ReflectedCall.GetName(id) == proposal.Tool);
         var quote = PlaybookRules.Sanitize(proposal.Quote ?? "");
         var failures = batch.Runs.SelectMany(run => run.Failures).Where(failure => failure.Call.Tool == tool && IsQuoted(failure, quote));
-        var replaced = batch.Lessons.FirstOrDefault(lesson => lesson.Id == proposal.Replaces && (!lesson.IsGenerated || Names(lesson.Text, ReflectedCall.GetName(tool ?? ""))));
+        var replaced = batch.Lessons.FirstOrDefault(lesson =>
+            lesson.Id == proposal.Replaces && (!lesson.IsGenerated || Names(lesson.Text, ReflectedCall.GetName(tool ?? "")))
+        );
         return new(tool, PlaybookRules.Sanitize(proposal.Text ?? ""), quote, [.. failures], replaced, proposal.OverridesCheck == true);
     }
 
@@ -104,7 +106,8 @@ public static partial class LessonCurator
             _ => null,
         };
 
-    private static IEnumerable<string> GetTools(ReflectionBatch batch) => batch.Runs.SelectMany(run => run.OfferedTools.Concat(run.Calls.Select(call => call.Tool)));
+    private static IEnumerable<string> GetTools(ReflectionBatch batch) =>
+        batch.Runs.SelectMany(run => run.OfferedTools.Concat(run.Calls.Select(call => call.Tool)));
 
     private static bool CallsUnknownTool(string text, ReflectionBatch batch) =>
         AdvisedTool().Matches(text).Select(tool => tool.Value).Except(GetTools(batch).Select(ReflectedCall.GetName)).Any(name => !IsInRuns(name, batch));
@@ -125,7 +128,10 @@ public static partial class LessonCurator
             { Failures: [] } => new("it rests on no error of its tool", IsTestable: true),
 
             // Another tool may be a way around a refusal, which would pass a test.
-            _ when NamesUnprovenTool(claim, batch) => new("it names a tool that was not part of the repair", claim.Failures.TrueForAll(failure => failure.IsRepaired)),
+            _ when NamesUnprovenTool(claim, batch) => new(
+                "it names a tool that was not part of the repair",
+                claim.Failures.TrueForAll(failure => failure.IsRepaired)
+            ),
             _ when RestsOnBadRuns(claim, batch) => new("its repair led only to runs with a low reward", IsTestable: true),
             _ => null,
         };
@@ -137,7 +143,9 @@ public static partial class LessonCurator
         || batch.Runs.SelectMany(run => run.Failures).SelectMany(failure => failure.Overrides).Any(name => Names(claim.Text, name));
 
     private static bool RestsOnBadRuns(LessonClaim claim, ReflectionBatch batch) =>
-        claim.Failures.TrueForAll(failure => failure.IsRepaired && batch.Runs.Any(run => run.Reward < StoredTrajectory.NeutralReward && run.Failures.Contains(failure)));
+        claim.Failures.TrueForAll(failure =>
+            failure.IsRepaired && batch.Runs.Any(run => run.Reward < StoredTrajectory.NeutralReward && run.Failures.Contains(failure))
+        );
 
     private static bool RepeatsUser(string text, ReflectionBatch batch)
     {

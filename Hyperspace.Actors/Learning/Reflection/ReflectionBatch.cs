@@ -1,7 +1,7 @@
-using Hyperspace.Contracts;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 

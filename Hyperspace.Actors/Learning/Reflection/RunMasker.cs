@@ -1,9 +1,9 @@
-using Hyperspace.Contracts;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;

@@ -74,11 +74,10 @@ internal static partial class TaskValues
 
     /// <summary>Returns whether an error gives a value as one of its tool's choices, or as an example of a format.</summary>
     public static bool Lists(ReflectedRun run, string token) =>
-        !AccountId().IsMatch(token) &&
-        run.Failures.SelectMany(failure => Choices().Matches(failure.Error)).Any(choices => Split(choices.Value).Contains(token));
+        !AccountId().IsMatch(token)
+        && run.Failures.SelectMany(failure => Choices().Matches(failure.Error)).Any(choices => Split(choices.Value).Contains(token));
 
-    private static IEnumerable<string> GetValues(ReflectedCall call) =>
-        call.Arguments.Where(argument => !argument.IsMasked).Select(argument => argument.Value);
+    private static IEnumerable<string> GetValues(ReflectedCall call) => call.Arguments.Where(argument => !argument.IsMasked).Select(argument => argument.Value);
 
     // An ID is recognized even without its prefix.
     private static string GetDigits(string token) =>
@@ -89,7 +88,8 @@ internal static partial class TaskValues
     {
         var index = run.Calls.TakeWhile(call => !Split(call.Error ?? "").Contains(token)).Count();
         var received = run.Calls.Take(index + 1).SelectMany(GetInputs).Concat(Split(run.Task));
-        return index < run.Calls.Count && !received.Any(input => IsIdentifier(token) || token.Length >= MinNumericIdDigits ? GetShape(input) == GetShape(token) : input == token);
+        return index < run.Calls.Count
+            && !received.Any(input => IsIdentifier(token) || token.Length >= MinNumericIdDigits ? GetShape(input) == GetShape(token) : input == token);
     }
 
     private static string GetShape(string token) => string.Concat(token.Select(character => char.IsDigit(character) ? '0' : character));
@@ -97,8 +97,11 @@ internal static partial class TaskValues
     [GeneratedRegex(@"\w+(?:[-.@+]\w+)*")]
     private static partial Regex Token();
 
-    [GeneratedRegex(@"\b(?:(?:be|expected|not) one of|(?:allowed|valid|accepted|supported)(?: values| codes|:)"
-            + @"|e\.g\.|such as|must be (?:in |(?=\w+(?:,| or) ))).*?(?:[.;] |\)|$)", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        @"\b(?:(?:be|expected|not) one of|(?:allowed|valid|accepted|supported)(?: values| codes|:)"
+            + @"|e\.g\.|such as|must be (?:in |(?=\w+(?:,| or) ))).*?(?:[.;] |\)|$)",
+        RegexOptions.IgnoreCase
+    )]
     private static partial Regex Choices();
 
     // The choices can be one customer's cards or addresses.

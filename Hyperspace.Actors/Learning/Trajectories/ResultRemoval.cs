@@ -36,5 +36,10 @@ internal static class ResultRemoval
 
     // An ID can also be a key, or be repeated with other punctuation.
     private static IEnumerable<string> GetWords(string text) =>
-        RunMasker.ReadValues(text).SelectMany(value => TaskValues.Split(value.Value)).Concat(TaskValues.Split(text).Where(TaskValues.IsIdentifier)).Where(word => word is not ("true" or "false" or "null")).Select(word => string.Concat(word.Where(char.IsLetterOrDigit)));
+        RunMasker
+            .ReadValues(text)
+            .SelectMany(value => TaskValues.Split(value.Value))
+            .Concat(TaskValues.Split(text).Where(TaskValues.IsIdentifier))
+            .Where(word => word is not ("true" or "false" or "null"))
+            .Select(word => string.Concat(word.Where(char.IsLetterOrDigit)));
 }

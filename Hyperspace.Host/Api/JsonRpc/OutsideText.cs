@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Learning.Reflection;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Learning.Reflection;
 using Hyperspace.Actors.Records;
 using Hyperspace.Client.Api;
 using Hyperspace.Libp2p;
@@ -45,7 +45,6 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
     /// <summary>Returns the label of text with an outside origin, or null for any other origin.</summary>
     public static string? GetLabel(string origin) =>
         origin is "web" or Stranger ? $"unapproved: written after reading {(origin == Stranger ? "a stranger's text" : "a web page")}" : null;
-
 
     /// <summary>Returns the function to call with each result and notification of the current caller. It can be called from any thread.</summary>
     public Action<object?> Watch(ResultText text = ResultText.HasOrigin, object? request = null)

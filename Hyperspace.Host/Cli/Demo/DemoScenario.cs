@@ -111,7 +111,11 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         var lessons = await PollAsync(c, new LessonsList(), page => page.Lessons.Any(lesson => lesson.Generated), "receive the derived lesson");
         var derived = lessons.Lessons.First(lesson => lesson.Generated).Text;
         var guidance = await CallAsync(c, new AgentStep(Tools: ["refund", "open_return"]));
-        Report("derived", "C's peer adds the lesson that A's peer derived from those runs to its agent's instructions", guidance.Instructions.Contains(derived, StringComparison.Ordinal));
+        Report(
+            "derived",
+            "C's peer adds the lesson that A's peer derived from those runs to its agent's instructions",
+            guidance.Instructions.Contains(derived, StringComparison.Ordinal)
+        );
     }
 
     private async Task OfferAsync(DemoPeer b)

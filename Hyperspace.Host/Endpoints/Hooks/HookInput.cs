@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Learning.Reflection;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Hooks;
+using Hyperspace.Actors.Learning.Reflection;
 using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 

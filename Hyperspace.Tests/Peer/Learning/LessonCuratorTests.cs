@@ -25,7 +25,11 @@ public sealed class LessonCuratorTests
             Call("send_voucher", "{}")
         ),
         Run("Close it", Call("close", "{}", "The balance is not zero"), Call("close", """{"writeOff":true}""")),
-        Run("Book for j.doe", Call("book", """{"user":"j.doe","room":"RM-12"}""", "Moved to RM-14. The rate must be one of Flex, RT-200"), Call("book", """{"room":"RM-14"}""")),
+        Run(
+            "Book for j.doe",
+            Call("book", """{"user":"j.doe","room":"RM-12"}""", "Moved to RM-14. The rate must be one of Flex, RT-200"),
+            Call("book", """{"room":"RM-14"}""")
+        ),
         Run("Find it", Call("find", "{}", "The backend is busy"), Call("find", "{}")),
     ];
 
