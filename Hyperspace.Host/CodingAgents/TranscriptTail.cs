@@ -38,7 +38,8 @@ internal static class TranscriptTail
 
         string? FindIn(FileStream file, int maxBytes)
         {
-            var (tail, text) = (new byte[Math.Min(file.Length, maxBytes)], Encoding.UTF8.GetBytes(marker));
+            var tail = new byte[Math.Min(file.Length, maxBytes)];
+            var text = Encoding.UTF8.GetBytes(marker);
             file.Seek(-tail.Length, SeekOrigin.End);
             file.ReadExactly(tail);
             string? latest = null;

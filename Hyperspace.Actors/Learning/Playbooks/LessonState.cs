@@ -73,7 +73,8 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     {
         var next = histories.ToLookup(history => history.Subject);
         _changed.UnionWith(next.Concat(_outcomes).Select(lesson => lesson.Key).Where(id => today != _today || !next[id].SequenceEqual(_outcomes[id])));
-        (_outcomes, _today) = (next, today);
+        _outcomes = next;
+        _today = today;
     }
 
     /// <summary>Sets the policies by circle ID. Also call this method after the directory has changed.</summary>
@@ -96,7 +97,8 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     /// <summary>Returns the lessons that may have changed since the last call.</summary>
     public CatalogChange TakeChanges()
     {
-        var (upserted, removed) = (new List<CatalogEntry>(), new List<string>());
+        var upserted = new List<CatalogEntry>();
+        var removed = new List<string>();
         foreach (var id in _changed)
         {
             if (Find(id) is { } entry)
@@ -138,7 +140,9 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     /// <summary>Returns a lesson, or null if it is unknown or the user has deleted it.</summary>
     public LessonEntry? Find(string id)
     {
-        var (reports, votes, corrections) = (GetReports(id), GetVotes(id), SelectReports(Get(ReplacesKey + id)));
+        var reports = GetReports(id);
+        var votes = GetVotes(id);
+        var corrections = SelectReports(Get(ReplacesKey + id));
         corrections.RemoveAll(correction =>
             correction.HeldReason is not null || (correction.HeldFor is not null && reports.Exists(report => !report.Audience.IsPrivate))
         );
@@ -161,31 +165,42 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
 
         // A correction that replaces nothing yet is its author's vote against the lesson.
         var ratings = CountVotes(lesson, remaining.Count > 0 ? remaining : reports, [.. votes, .. replacement is null ? corrections : []]);
-        var (helpful, wrong) = ((ulong)ratings.Count(rating => rating.Helpful > 0), (ulong)ratings.Count(rating => rating.Wrong > 0));
         var isDoubted = votes.Exists(vote => vote.Audience.IsPrivate && vote.Vote!.Verdict == LessonVerdict.Wrong) && reports.Exists(IsOwn);
-        var isOutvoted = wrong > helpful && !isRestored;
-        var tests = GetTests(GetAudiences(lesson), votes);
-        var observed = new LessonEvidence(lesson with { Tests = tests }, _outcomes[id], directory, self, _today);
+        var audiences = GetAudiences(lesson);
+        var applicable = votes.FindAll(vote => vote.Audience.IsPrivate || audiences.Contains(vote.Audience));
         lesson = lesson with
+        {
+            Ratings = ratings,
+            Tests = GetTests(audiences, votes),
+            IsCompatible = applicable.Exists(vote => vote.Vote!.IsCompatible),
+            IsConfirmedByPerson = applicable.Exists(vote => vote.Vote!.IsConfirmedByPerson),
+            ReplacedBy = replacement?.LessonId,
+        };
+        return new LessonEntry(entry.TaskType, Judge(lesson, isDoubted, isRestored));
+    }
+
+    /// <summary>Scores a lesson by its ratings and outcomes, and demotes or withholds it unless an admin has restored it.</summary>
+    private BulletView Judge(BulletView lesson, bool isDoubted, bool isRestored)
+    {
+        var helpful = (ulong)lesson.Ratings.Count(rating => rating.Helpful > 0);
+        var wrong = (ulong)lesson.Ratings.Count(rating => rating.Wrong > 0);
+        var isOutvoted = wrong > helpful && !isRestored;
+        var observed = new LessonEvidence(lesson, _outcomes[lesson.Id], directory, self, _today);
+        var judged = lesson with
         {
             Helpful = lesson.Helpful + helpful,
             Harmful = lesson.Harmful + wrong,
             Score = PlaybookRules.GetScore(lesson.Helpful + helpful + observed.Support, lesson.Harmful + (isRestored ? 0 : wrong) + observed.Doubt),
-            Ratings = ratings,
-            Tests = tests,
             Observed = observed.Effect,
             IsDisputed = isOutvoted || (isDoubted && !isRestored),
-            IsCompatible = votes.Exists(vote => vote.Vote!.IsCompatible && (vote.Audience.IsPrivate || GetAudiences(lesson).Contains(vote.Audience))),
-            IsConfirmedByPerson = votes.Exists(vote =>
-                vote.Vote!.IsConfirmedByPerson && (vote.Audience.IsPrivate || GetAudiences(lesson).Contains(vote.Audience))
-            ),
-            ReplacedBy = replacement?.LessonId,
-            Status =
-                replacement is not null ? LessonStatus.Replaced
-                : isOutvoted && wrong >= PlaybookRules.MinVotesToDemote ? LessonStatus.Demoted
-                : lesson.Status,
+            Status = lesson.ReplacedBy switch
+            {
+                not null => LessonStatus.Replaced,
+                null when isOutvoted && wrong >= PlaybookRules.MinVotesToDemote => LessonStatus.Demoted,
+                null => lesson.Status,
+            },
         };
-        return new LessonEntry(entry.TaskType, lesson.Withhold(observed.GetWithheldReason(isRestored)));
+        return judged.Withhold(observed.GetWithheldReason(isRestored));
     }
 
     /// <summary>Returns the audiences in which a lesson was reported.</summary>

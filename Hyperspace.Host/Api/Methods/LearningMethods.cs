@@ -213,10 +213,8 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
         var audience = directory.GetAudienceName(reflected.Audience);
 
         // Lessons are also private if their run is, even though a circle exists.
-        var hint =
-            reflected.Bullets.Any(bullet => bullet.HeldFor is not null) ? OutsideText.HeldNotice
-            : actors.Scope.Confine(actors.Scope.Audience).IsPrivate ? GetHint(request.Audience, audience)
-            : null;
+        var privacyHint = actors.Scope.Audience.IsPrivate ? GetHint(request.Audience, audience) : null;
+        var hint = reflected.Bullets.Any(bullet => bullet.HeldFor is not null) ? OutsideText.HeldNotice : privacyHint;
         return new Dto.RecordedLessons(
             ApiResults.MapAll(reflected.Bullets, ToApi),
             audience,

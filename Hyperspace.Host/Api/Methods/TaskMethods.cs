@@ -151,10 +151,12 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             return new TaskSharing(actors.Scope.Private, IncludesResults: true, request.Reward);
         }
 
-        var audience =
-            workers is { IsPublic: false } ? workers
-            : directory.GetSharingAudience(actors.Scope, shareMode) is { IsPrivate: false } shared ? shared
-            : null;
+        var audience = workers switch
+        {
+            { IsPublic: false } => workers,
+            _ when directory.GetSharingAudience(actors.Scope, shareMode) is { IsPrivate: false } shared => shared,
+            _ => null,
+        };
         var includesResults = audience is not null && (audience.IsPrivate || directory.FindCircle(audience) is { SharesResults: true });
         return new TaskSharing(audience, includesResults, request.Reward);
     }
@@ -252,15 +254,26 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
     // The ID is derived, so that two callers or a retry never pay for the remaining steps twice.
     private static TaskId GetSuccessorId(TaskId task) => new(DeriveTaskId($"resume\n{task}"));
 
-    private static Refusal? ValidateResume(TaskView task) =>
-        task.Steps.FirstOrDefault(step => step.IsDenied) is { } denied
-            ? new Refusal(
+    private static Refusal? ValidateResume(TaskView task)
+    {
+        if (task.Steps.FirstOrDefault(step => step.IsDenied) is { } denied)
+        {
+            return new Refusal(
                 ErrorCodes.OperationDenied,
                 $"Task {task.Id} cannot be resumed, because the approval in step '{denied.Id}' was denied. Start a new task."
-            )
-        : task.Status is not (WorkStatus.Failed or WorkStatus.Canceled)
-            ? new Refusal(ErrorCodes.Conflict, $"Only a failed or canceled task can be resumed. The status of task {task.Id} is {FormatStatus(task.Status)}.")
-        : null;
+            );
+        }
+
+        if (task.Status is not (WorkStatus.Failed or WorkStatus.Canceled))
+        {
+            return new Refusal(
+                ErrorCodes.Conflict,
+                $"Only a failed or canceled task can be resumed. The status of task {task.Id} is {FormatStatus(task.Status)}."
+            );
+        }
+
+        return null;
+    }
 
     private async Task<Dto.TaskResult> WaitAsync(TaskView task, INotificationSink? client, CancellationToken cancellationToken)
     {

@@ -29,17 +29,18 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
     public static async Task<List<InstructionImport>> PlanAsync(string data, ImportLog log, string? path, string? audience, CancellationToken cancellationToken)
     {
         var current = GitRepository.Find(Terminal.Folder);
-        var paths =
-            path is null
-                ?
-                [
-                    .. InstructionFile.FindIn(current?.Root ?? ".", current is not null),
-                    .. InstructionFile.UserFiles,
-                    .. current is null ? [] : InstructionFile.FindMemories(current),
-                ]
-            : Directory.Exists(path) ? InstructionFile.FindIn(path, isRecursive: true)
-            : InstructionFile.IsMarkdown(path) ? [path]
-            : [];
+        var paths = path switch
+        {
+            null =>
+            [
+                .. InstructionFile.FindIn(current?.Root ?? ".", current is not null),
+                .. InstructionFile.UserFiles,
+                .. current is null ? [] : InstructionFile.FindMemories(current),
+            ],
+            _ when Directory.Exists(path) => InstructionFile.FindIn(path, isRecursive: true),
+            _ when InstructionFile.IsMarkdown(path) => [path],
+            _ => [],
+        };
         var plans = new List<InstructionImport>();
         foreach (var project in paths.Where(File.Exists).Select(file => InstructionFile.At(file, current)).Distinct().GroupBy(file => file.Root))
         {

@@ -54,7 +54,8 @@ internal sealed class PracticeLoop(
     {
         _heldOut = tasks.Count > 0 ? tasks : (await ProposeAsync(BatchSize)).Tasks;
         RequireTasks(_heldOut, PracticeTask.MinCount / 2);
-        var (without, with) = (await EvaluateAsync("without the lesson", []), await EvaluateAsync("with the lesson", [PracticePrompts.Lesson(lesson.Text)]));
+        var without = await EvaluateAsync("without the lesson", []);
+        var with = await EvaluateAsync("with the lesson", [PracticePrompts.Lesson(lesson.Text)]);
         await api.CallAsync(new LessonsRecordTest(lesson.Id, with.Tasks, with.Passed, without.Passed), cancellationToken);
         return new PracticeReport(without, with, with.Beats(without) ? [lesson.Id] : [], [], session.Runs);
     }
@@ -66,7 +67,8 @@ internal sealed class PracticeLoop(
         RequireTasks(tasks, PracticeTask.MinCount);
         (_training, _heldOut) = PracticeTask.Split(tasks);
         await LoadGuidanceAsync();
-        var (before, batches) = (await EvaluateAsync("before", []), _training.Chunk(BatchSize).ToList());
+        var before = await EvaluateAsync("before", []);
+        var batches = _training.Chunk(BatchSize).ToList();
         var current = before;
         for (_round = 1; _round <= rounds; _round++)
         {
@@ -256,7 +258,8 @@ internal sealed class PracticeLoop(
     private async Task<string> RecordAsync(Rollout run, string? evidence)
     {
         var failed = run.Repairs is null ? null : await RecordAsync(run.Repairs, null);
-        var (input, output) = (JsonSerializer.SerializeToElement(run.Task.Text), JsonSerializer.SerializeToElement(run.Result.Answer));
+        var input = JsonSerializer.SerializeToElement(run.Task.Text);
+        var output = JsonSerializer.SerializeToElement(run.Result.Answer);
         var check = new RunStep("check", Kind: "practice", Thought: evidence, Ok: run.Reward > 0);
         var record = new SelfImprovingRecordTrajectory(tag, [check], run.Reward, input, output, Repairs: failed, PrivateTaskType: true);
         return (await api.CallAsync(record, cancellationToken)).TrajectoryId;

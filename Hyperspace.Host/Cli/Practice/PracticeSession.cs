@@ -46,7 +46,8 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
     /// <param name="work">The work, which calls <see cref="RunAsync"/>.</param>
     public async Task ServeAsync(string data, object subject, Func<Task> work)
     {
-        var (folder, now) = (new DirectoryInfo(Path.Combine(data, HostFiles.Practice)), RealTime.Clock.GetUtcNow());
+        var folder = new DirectoryInfo(Path.Combine(data, HostFiles.Practice));
+        var now = RealTime.Clock.GetUtcNow();
         PrivateFiles.CreateDirectory(folder.FullName);
         folder.GetFiles().Where(file => now - file.LastWriteTimeUtc > MaxIdleTime).ToList().ForEach(file => file.Delete());
 
@@ -60,8 +61,10 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
                 RandomAccess.Write(file, started, 0);
             }
 
-            (StartedAt, Runs) = (DateTimeOffset.FromUnixTimeMilliseconds(BitConverter.ToInt64(started)), (int)RandomAccess.GetLength(file) - started.Length);
-            (_taskType, _saveCount) = ("practice-" + Hash(path, StartedAt), () => RandomAccess.SetLength(file, started.Length + Runs));
+            StartedAt = DateTimeOffset.FromUnixTimeMilliseconds(BitConverter.ToInt64(started));
+            Runs = (int)RandomAccess.GetLength(file) - started.Length;
+            _taskType = "practice-" + Hash(path, StartedAt);
+            _saveCount = () => RandomAccess.SetLength(file, started.Length + Runs);
             Print.Notices($"{(Runs > 0 ? $"Resuming after {Runs} runs" : "Starting")}. The limit is {maxRuns} runs of the agent.");
             using var stop = new CancellationTokenSource();
             var worker = new TaskWorker(data, new RecursiveServe(_taskType, AtOnce: WorkerSlots, Audience: Private), ExecuteAsync, TextWriter.Null);
@@ -85,12 +88,18 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
     /// <exception cref="CommandException">The limit was reached, or a command failed. Runs that are in flight finish first.</exception>
     public async Task<AgentResult[]> RunAsync(string phase, IReadOnlyList<AgentRequest> requests, CancellationToken cancellationToken)
     {
-        var (results, done) = (new AgentResult[requests.Count], 0);
+        var results = new AgentResult[requests.Count];
+        var done = 0;
         var options = new ParallelOptions { MaxDegreeOfParallelism = atOnce, CancellationToken = cancellationToken };
         await Parallel.ForAsync(0, requests.Count, options, async (i, _) =>
         {
             results[i] = await GetResultAsync(requests[i], cancellationToken);
-            var verdict = results[i].Passed is { } passed ? (passed ? "passed" : "failed") : "done";
+            var verdict = results[i].Passed switch
+            {
+                true => "passed",
+                false => "failed",
+                null => "done",
+            };
             Print.Notices($"[{Runs}/{maxRuns} runs] {phase}, {Interlocked.Increment(ref done)} of {requests.Count}: {verdict}");
         });
         return results;
@@ -130,7 +139,8 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
         }
 
         _pending[key] = request;
-        var (plan, timeout) = (new TaskPlan([new TaskStep("run", _taskType, Tries: 1)]), (int)(agent.Timeout + CopyTimeout).TotalMilliseconds);
+        var plan = new TaskPlan([new TaskStep("run", _taskType, Tries: 1)]);
+        var timeout = (int)(agent.Timeout + CopyTimeout).TotalMilliseconds;
         var run = new RecursiveRun(JsonSerializer.SerializeToElement(key), Plan: plan, Budget: 0m, TimeoutMs: timeout, Share: false, IdempotencyKey: key);
         var task = await api.CallAsync(run with { Audience = Private }, cancellationToken);
         return task.Status == "completed"

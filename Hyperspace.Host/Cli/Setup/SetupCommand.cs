@@ -47,11 +47,24 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             .WithSettings(PeerSettings.All, isHidden: true)
             .WithHandler(
                 (parsed, cancellationToken) =>
-                    parsed.GetValue(CommonOptions.Json)
-                        ? throw CommandException.Usage("setup prints no JSON. Check its exit code, or run 'hyperspace doctor --json'.")
-                    : !parsed.GetValue(Refresh) ? new SetupCommand(parsed, parsed.GetValue(CommonOptions.Data)!.FullName, cancellationToken).RunAsync()
-                    : UserService.DataDirectory is { } data ? new SetupCommand(parsed, data, cancellationToken).RefreshAsync()
-                    : Task.FromResult(0)
+                {
+                    if (parsed.GetValue(CommonOptions.Json))
+                    {
+                        throw CommandException.Usage("setup prints no JSON. Check its exit code, or run 'hyperspace doctor --json'.");
+                    }
+
+                    if (!parsed.GetValue(Refresh))
+                    {
+                        return new SetupCommand(parsed, parsed.GetValue(CommonOptions.Data)!.FullName, cancellationToken).RunAsync();
+                    }
+
+                    if (UserService.DataDirectory is { } data)
+                    {
+                        return new SetupCommand(parsed, data, cancellationToken).RefreshAsync();
+                    }
+
+                    return Task.FromResult(0);
+                }
             );
 
     private async Task<int> RunAsync()
@@ -170,11 +183,20 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         }
     }
 
-    private PeerOptions ReadUnattended(Settings settings) =>
-        settings.ReadDatabase()?.Cluster is not null ? throw CommandException.Usage("A cluster cannot run as a per-user service. Use 'hyperspace start'.")
-        : settings.PasswordFile is null && IdentityStore.IsWalletEncrypted(data)
-            ? throw new CommandException($"The wallet is encrypted, so the peer cannot start unattended. Run setup with {PeerSettings.PasswordFile.Option}.")
-        : settings.Read().Options;
+    private PeerOptions ReadUnattended(Settings settings)
+    {
+        if (settings.ReadDatabase()?.Cluster is not null)
+        {
+            throw CommandException.Usage("A cluster cannot run as a per-user service. Use 'hyperspace start'.");
+        }
+
+        if (settings.PasswordFile is null && IdentityStore.IsWalletEncrypted(data))
+        {
+            throw new CommandException($"The wallet is encrypted, so the peer cannot start unattended. Run setup with {PeerSettings.PasswordFile.Option}.");
+        }
+
+        return settings.Read().Options;
+    }
 
     private void PrintPlan(PeerOptions options, UserService? service, List<ClientPlan> clients, bool isJoining)
     {
@@ -201,9 +223,12 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         [
             $"The circle sees the name '{options.DisplayName}' (--name), and the lessons, runs and shared notes that your agents record in its repositories.",
             "Their work in other repositories stays private. 'hyperspace shared' lists everything that was sent.",
-            options.Share == ShareMode.None ? "Peers outside the circle receive no runs and no outlines of runs."
-            : options.Share == ShareMode.Outlines ? "Other peers can receive outlines of runs, without your text. To prevent that, pass --share none."
-            : "Anyone can read the runs and lessons that belong to no circle, because of --share public.",
+            options.Share switch
+            {
+                ShareMode.None => "Peers outside the circle receive no runs and no outlines of runs.",
+                ShareMode.Outlines => "Other peers can receive outlines of runs, without your text. To prevent that, pass --share none.",
+                _ => "Anyone can read the runs and lessons that belong to no circle, because of --share public.",
+            },
             .. new NetworkNotice(data).Describe(options.JoinsNetwork ? options.Network : NetworkMode.Off),
             "The wallet is empty and no tool is public until you change that. Lessons need neither.",
         ];
@@ -264,10 +289,12 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
     private async Task<Circle?> EnterCircleAsync(ApiClient api, string? ticket)
     {
         var before = await api.CallAsync(new CircleList(), cancellationToken);
-        string[] command =
-            ticket is not null ? ["join", ticket]
-            : before is [] ? ["create", parsed.GetValue(CommonOptions.Circle) ?? DefaultCircle]
-            : [];
+        string[] command = ticket switch
+        {
+            not null => ["join", ticket],
+            null when before is [] => ["create", parsed.GetValue(CommonOptions.Circle) ?? DefaultCircle],
+            null => [],
+        };
 
         // A rebuilt container still has its expired ticket in the environment.
         var isRequired = parsed.GetValue(Ticket) is not null || before.All(circle => circle.Role == "removed");

@@ -65,11 +65,20 @@ internal static class SetupDiagnosis
     }
 
     /// <summary>Returns the reason that no hook can reach a running peer, or null.</summary>
-    public static Finding? CheckHookRequirements(string data) =>
-        Programs.Find(HookCommand.Curl) is null ? Findings.Broken("hooks", "curl was not found, so hooks deliver no lessons.", "Install curl.")
-        : !File.Exists(LocalConnection.GetSocketPath(data))
-            ? Findings.Broken("hooks", "The peer has no socket for hooks.", "Check 'hyperspace logs', and restart the peer.")
-        : null;
+    public static Finding? CheckHookRequirements(string data)
+    {
+        if (Programs.Find(HookCommand.Curl) is null)
+        {
+            return Findings.Broken("hooks", "curl was not found, so hooks deliver no lessons.", "Install curl.");
+        }
+
+        if (!File.Exists(LocalConnection.GetSocketPath(data)))
+        {
+            return Findings.Broken("hooks", "The peer has no socket for hooks.", "Check 'hyperspace logs', and restart the peer.");
+        }
+
+        return null;
+    }
 
     /// <summary>Runs the hook command with events of Claude Code, in new sessions, until its last output contains a text. Returns whether it did.</summary>
     public static async Task<bool> ReachesHookAsync(string data, Dictionary<string, object>[] events, string expected, CancellationToken cancellationToken)

@@ -26,7 +26,8 @@ internal sealed partial class MarkdownLessons
     /// <exception cref="ArgumentException">The document is nested too deeply.</exception>
     public MarkdownLessons(string markdown, string location)
     {
-        var (headings, section) = (new List<(int Level, string Text)> { (0, location) }, new List<Block>());
+        var headings = new List<(int Level, string Text)> { (0, location) };
+        var section = new List<Block>();
         foreach (var block in Markdown.Parse(_markdown = TagLine().Replace(markdown, "${code}"), Pipeline))
         {
             if (block is YamlFrontMatterBlock header)
@@ -82,10 +83,8 @@ internal sealed partial class MarkdownLessons
         var passage = "";
         foreach (var block in blocks)
         {
-            var (text, isIntroduced) = (
-                Render(block),
-                passage.EndsWith(':') || (block is ListBlock && passage is [.., not '.'] and { Length: < MinRuleLength })
-            );
+            var text = Render(block);
+            var isIntroduced = passage.EndsWith(':') || (block is ListBlock && passage is [.., not '.'] and { Length: < MinRuleLength });
             var joined = Join(passage, text ?? "");
 
             // Steps, rows and examples depend on their neighbours. The rules of a plain list do not.
@@ -103,10 +102,12 @@ internal sealed partial class MarkdownLessons
             }
 
             // A rule still holds without its example.
-            var lead =
-                !isIntroduced || (text is null && IsRule(passage)) ? ""
-                : passage.Length <= MaxLeadLength ? passage
-                : SentenceEnd().Split(passage)[^1];
+            var lead = "";
+            if (isIntroduced && (text is not null || !IsRule(passage)))
+            {
+                lead = passage.Length <= MaxLeadLength ? passage : SentenceEnd().Split(passage)[^1];
+            }
+
             Pack(context, passage[..^lead.Length].TrimEnd(':'));
             (passage, Skipped) = text is null ? ("", Skipped + 1) : (Join(lead, text), Skipped);
             if (block is ContainerBlock parts and not TableRow && (block is ListBlock || !Fits(context + passage)))
@@ -121,7 +122,8 @@ internal sealed partial class MarkdownLessons
 
     private void Pack(string context, string passage)
     {
-        var (text, topic) = ("", Join(context + SentenceEnd().Split(passage)[0], "… "));
+        var text = "";
+        var topic = Join(context + SentenceEnd().Split(passage)[0], "… ");
         foreach (var piece in SentenceEnd().Split(passage).Where(sentence => sentence.Any(char.IsLetterOrDigit) && !sentence.EndsWith(':')))
         {
             if (!Fits(context + piece))
@@ -157,17 +159,26 @@ internal sealed partial class MarkdownLessons
     private static string? RenderCode(string code, string language)
     {
         var lines = code.Replace("\\\n", " ", StringComparison.Ordinal).Split('\n').Select(PlaybookRules.Sanitize).Where(line => line.Length > 0).ToList();
-        return language is "mermaid" || code.AsSpan().ContainsAnyInRange('─', '▼') ? null
-            : language is "sh" or "bash" or "shell" or "zsh" or "console" or "powershell"
-                ? lines
-                    .Select(line =>
-                        line[0] == '#' ? $"{line.Trim('#', ' ', ':', '.')}:"
-                        : line.Split(" # ", 2) is [var command, var remark] ? $"`{command}` ({remark})."
-                        : $"`{line}`."
-                    )
-                    .Aggregate("", Join)
-            : code.Length <= MaxCodeLength ? $"`{string.Join(" ⏎ ", lines)}`"
-            : null;
+        if (language is "mermaid" || code.AsSpan().ContainsAnyInRange('─', '▼'))
+        {
+            return null;
+        }
+
+        if (language is "sh" or "bash" or "shell" or "zsh" or "console" or "powershell")
+        {
+            return lines
+                .Select(line =>
+                    line switch
+                    {
+                        ['#', ..] => $"{line.Trim('#', ' ', ':', '.')}:",
+                        _ when line.Split(" # ", 2) is [var command, var remark] => $"`{command}` ({remark}).",
+                        _ => $"`{line}`.",
+                    }
+                )
+                .Aggregate("", Join);
+        }
+
+        return code.Length <= MaxCodeLength ? $"`{string.Join(" ⏎ ", lines)}`" : null;
     }
 
     private string GetSource(Block block) => _markdown.Substring(block.Span.Start, Math.Clamp(block.Span.Length, 0, _markdown.Length - block.Span.Start));
