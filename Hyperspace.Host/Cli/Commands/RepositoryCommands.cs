@@ -21,8 +21,7 @@ internal static class RepositoryCommands
         );
 
     public static Command CreateAdd() =>
-        new ApiCommand<CircleAddRepository>("add-repo", "Let all members' coding agents share their work in a repository.")
-            .Option(r => r.Folder, help: "A folder in the repository.", parse: path => Path.GetFullPath(path, Terminal.Folder), initial: ".")
+        new ApiCommand<CircleAddRepository>("add-repo", "Let all members' coding agents share their work in this repository.")
             .With(r => r.Separate)
             .Runs((cli, request) => cli.ShowAsync(request, added => Describe(added, request.Folder)));
 

@@ -37,11 +37,12 @@ public sealed class LessonsCommandTests(PeerProcessFixture peer) : RealTimeTest,
     [Theory]
     [InlineData("", "", "Only a person")]
     [InlineData("1", "1", "Only a person")]
-    [InlineData("1", "", "not in a Git repository")]
+    [InlineData("1", "", "has no circle")]
     public async Task Command_without_a_terminal_is_a_persons_only_with_the_grant_and_outside_an_agent(string grant, string agent, string error)
     {
         var variables = new Dictionary<string, string> { ["HYPERSPACE_APPROVE"] = grant, ["AI_AGENT"] = agent };
-        Assert.Matches(error, (await Cli.RunAsync(variables, "circle", "add-repo", "--folder", peer.DataDirectory, "--data", peer.DataDirectory)).Errors);
+        using var git = new Circles.GitFolders();
+        Assert.Matches(error, (await Cli.RunInAsync(git.Create("shop"), variables, "circle", "add-repo", "--data", peer.DataDirectory)).Errors);
     }
 
     [ThoroughFact]
