@@ -68,6 +68,7 @@ public sealed partial class DisclosureTests : RealTimeTest
         "token.revoke",
         "models.remove",
         "models.sell",
+        "node.processes",
         "recursive.answer",
         "recursive.cancel",
         "recursive.complete",
