@@ -7,10 +7,10 @@ namespace Hyperspace.Client.Api;
 public sealed record CircleRepositories : IRequest<IReadOnlyList<CircleRepository>>;
 
 /// <summary>Adds a repository to the circle, so that all members' coding agents share their work in it. Only a person can call this method.</summary>
-/// <param name="Folder">The absolute path of a folder in a clone of the repository.</param>
+/// <param name="Folder">The absolute path of a folder in a clone of the repository. Defaults to the caller's project folder.</param>
 /// <param name="Separate">Whether to list it as a new project although it shares its history with a listed one, as a copy of a template does.</param>
 [Method("circle.addRepository", Allow.Owner, ResultText.Trusted), Repeatable]
-public sealed record CircleAddRepository([MaxLength(4096)] string Folder, bool Separate = false) : IRequest<CircleRepository>;
+public sealed record CircleAddRepository([MaxLength(4096)] string? Folder = null, bool Separate = false) : IRequest<CircleRepository>;
 
 /// <summary>Removes a repository from the circle, and returns the remaining ones. Text that was already shared stays shared.</summary>
 /// <param name="Name">A project's name, or one of its addresses.</param>

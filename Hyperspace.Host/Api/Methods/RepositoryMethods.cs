@@ -32,8 +32,9 @@ internal sealed class RepositoryMethods(RepositoryLists repositories, IPeerDirec
     private async Task<Dto.CircleRepository> AddAsync(Dto.CircleAddRepository request)
     {
         RequestScope.Caller.RequirePerson();
-        var repository = GitRepository.Find(request.Folder)
-            ?? throw JsonRpcException.BadParams($"{request.Folder} is not in a Git repository. To share it, run 'hyperspace circle use NAME --folder DIR'.");
+        var folder = RequestScope.Caller.Folder ?? throw JsonRpcException.BadParams("Pass 'folder', the absolute path of the repository.");
+        var repository = GitRepository.Find(folder)
+            ?? throw JsonRpcException.BadParams($"{folder} is not in a Git repository. To share it, run 'hyperspace circle use NAME --folder DIR'.");
         var circle = GetCircle();
         var added = await repositories.AddAsync(circle.Audience, repository, request.Separate);
         if (added.IsRefused)
@@ -41,7 +42,7 @@ internal sealed class RepositoryMethods(RepositoryLists repositories, IPeerDirec
             throw JsonRpcException.FromRefusal(added.Refusal);
         }
 
-        if (directory.Projects.Resolve(request.Folder).Audience != circle.Audience)
+        if (directory.Projects.Resolve(folder).Audience != circle.Audience)
         {
             RequestScope.Notice = $"This clone still has another audience. To change that, run 'hyperspace circle use {circle.Name} --folder .' in it.";
         }

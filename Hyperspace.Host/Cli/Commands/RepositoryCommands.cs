@@ -23,7 +23,7 @@ internal static class RepositoryCommands
     public static Command CreateAdd() =>
         new ApiCommand<CircleAddRepository>("add-repo", "Let all members' coding agents share their work in this repository.")
             .With(r => r.Separate)
-            .Runs((cli, request) => cli.ShowAsync(request, added => Describe(added, request.Folder)));
+            .Shows(Describe);
 
     public static Command CreateRemove() =>
         new ApiCommand<CircleRemoveRepository>("remove-repo", "Stop sharing coding agents' work in a repository.").Runs(
@@ -46,16 +46,16 @@ internal static class RepositoryCommands
         var canAnswer = mayAsk && ApiClient.User == CallerKind.Person && !Terminal.IsInputRedirected && circle != PeerDirectoryExtensions.PrivateName;
         if (canAnswer && repository?.Name is { } name && await Confirmation.AskAsync($"Share your agents' work in {name} with '{circle}'?", cancellationToken))
         {
-            Print.Lines(Describe(await api.CallAsync(new CircleAddRepository(repository.Root), cancellationToken), repository.Root));
+            Print.Lines(Describe(await api.CallAsync(new CircleAddRepository(repository.Root), cancellationToken)));
             return;
         }
 
         Print.Lines("Your agents share only their work in the circle's repositories. To add one, run 'hyperspace circle add-repo' in it.");
     }
 
-    private static string Describe(CircleRepository added, string folder)
+    private static string Describe(CircleRepository added)
     {
-        var name = GitRepository.Find(folder)?.Name;
+        var name = GitRepository.Find(Terminal.Folder)?.Name;
         var link = name == added.Project ? "" : $" It is linked to {added.Project}. If it is another project, run 'hyperspace circle add-repo --separate'.";
         return $"Added {name} to the circle '{added.Circle}'. Members' coding agents now share their work in it.{link}";
     }
