@@ -202,7 +202,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         lesson.Value.Origin = GetOrigin(old.Origin);
         lesson.Value.Location = old.Location;
         lesson.Value.HeldReason = GetHeldReason(state.GetReports(old.Id)[0]);
-        return Report(lesson.Value, old.HeldFor is { } held && scope.Origin != TextOrigin.Person ? [held] : audiences, add.TrajectoryId);
+        var inheritsHold = scope.Origin != TextOrigin.Person && add.Audience is not { IsPrivate: true };
+        return Report(lesson.Value, old.HeldFor is { } held && inheritsHold ? [held] : audiences, add.TrajectoryId);
     }
 
     // A shorthand belongs to its text, so a correction neither inherits nor overrides one.

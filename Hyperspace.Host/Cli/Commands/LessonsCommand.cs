@@ -110,8 +110,9 @@ internal static class LessonsCommand
     private static async Task EditAsync(CommandContext cli, LessonsAdd request)
     {
         var old = await cli.CallAsync(new LessonsGet(request.Replaces!));
-        var correction = new LessonsAdd(request.Text, Replaces: old.Id, Audience: old.Audience, Before: request.Before);
-        await ShareAsync(cli, correction, correction with { TaskType = old.TaskType, Tools = old.Tools, Before = request.Before ?? old.Before }, FormatSaved);
+        var correction = new LessonsAdd(request.Text, Replaces: old.Id, Audience: old.HeldFor is null ? old.Audience : null, Before: request.Before);
+        var content = correction with { Audience = old.Audience, TaskType = old.TaskType, Tools = old.Tools, Before = request.Before ?? old.Before };
+        await ShareAsync(cli, correction, content, FormatSaved);
     }
 
     private static async Task PublishAsync(CommandContext cli, LessonsPublish request)

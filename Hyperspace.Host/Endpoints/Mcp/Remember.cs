@@ -120,7 +120,8 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         }
 
         ValidateAudience($"Lesson {id}", old.Audience, "Call report_outcome with this ID in 'wrong' and the correction in 'lessons'");
-        var add = new LessonsAdd(text, Replaces: old.Id, Tools: Caller.Lessons.FindNamedTools(text, old.Tools), Audience: old.Audience);
+        var audience = old.HeldFor is null ? old.Audience : null;
+        var add = new LessonsAdd(text, Replaces: old.Id, Tools: Caller.Lessons.FindNamedTools(text, old.Tools), Audience: audience);
         var lesson = await run.Api.CallAsync(add with { Before = args.Before }, cancellationToken);
         run.MarkShown([lesson.Id]);
         return $"Lesson {LessonText.Shorten(lesson.Id)} replaces lesson {LessonText.Shorten(old.Id)}. {lesson.Stops}{lesson.Redacted?.Insert(0, " ")} "

@@ -90,6 +90,16 @@ public sealed class CallerTests : VirtualTimeTest, IDisposable
         Assert.Equal("team", (await _ada.CallAsync(new LessonsGet(held.Id))).Audience);
     }
 
+    [Fact]
+    public async Task Explicitly_private_correction_of_a_held_lesson_is_not_held_for_the_circle()
+    {
+        var agent = CreateAgent();
+        await agent.CallAsync(_read);
+        var held = await agent.CallAsync(new LessonsAdd("Use make."));
+        Assert.Equal("team", held.HeldFor);
+        Assert.True(await agent.CallAsync(new LessonsAdd("Secret.", Replaces: held.Id, Audience: "private")) is { Audience: "private", HeldFor: null });
+    }
+
     private static MemoryStore CreateNote(string? audience) => new(JsonSerializer.SerializeToElement(Guid.NewGuid()), Shared: true, Audience: audience);
 
     private static async Task AssertRefusedAsync<T>(TestCaller caller, IRequest<T> request) =>
