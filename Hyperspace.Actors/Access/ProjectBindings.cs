@@ -96,7 +96,9 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
             places.Insert(0, start);
         }
 
-        if (places.Find(place => place.Audience != scope.Audience || !(place.IsListed || place.Kind == ScopeKind.Bound)) is { } unlisted)
+        // A repository takes precedence, because a lesson about a network tool can leave from a plain folder.
+        var outside = places.Where(place => place.Audience != scope.Audience || !(place.IsListed || place.Kind == ScopeKind.Bound));
+        if (outside.MaxBy(place => place.Checkout is not null) is { } unlisted)
         {
             return scope with { IsConfined = true, UnlistedCheckout = unlisted.Checkout, RelatedProject = unlisted.RelatedProject };
         }

@@ -61,13 +61,15 @@ public sealed record AgentAction(string Tool, string Arguments)
         var current = workingDirectory ?? "";
         foreach (var edit in Edits)
         {
-            yield return Path.GetDirectoryName(Path.Combine(current, edit.Path)) ?? current;
+            yield return Path.GetDirectoryName(Path.Combine(current, ExpandHome(edit.Path))) ?? current;
         }
 
         foreach (var command in Commands)
         {
             if (command.Words is ["cd" or "pushd", .., var folder])
             {
+                // A subshell, 'cd -' or 'popd' may have undone the earlier changes.
+                yield return Path.Combine(workingDirectory ?? "", ExpandHome(folder));
                 current = Path.Combine(current, ExpandHome(folder));
                 yield return current;
             }
@@ -79,7 +81,9 @@ public sealed record AgentAction(string Tool, string Arguments)
     }
 
     private static string ExpandHome(string path) =>
-        path.Split('/', 2) is ["~" or "$HOME", var rest] ? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), rest) : path;
+        path.Split('/', 2) is ["~" or "$HOME" or "${HOME}", .. var rest]
+            ? Path.Combine([Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), .. rest])
+            : path;
 
     private static void Flatten(string name, JsonElement value, StringBuilder lines)
     {

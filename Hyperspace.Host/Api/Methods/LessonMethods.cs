@@ -53,14 +53,7 @@ internal sealed class LessonMethods(
                     return new Dto.Retraction(ApiResults.MapAll(retracted.Audiences, directory.GetAudienceName));
                 }
             ),
-            ApiMethod.Create(
-                async (Dto.LessonsPublish request, CancellationToken ct) =>
-                {
-                    var lesson = await lessons.ResolveAsync(request.Id, ct);
-                    var audience = directory.ResolveAudience(request.Audience);
-                    return await AskForLessonAsync(new LessonCommands.Publish(lesson.TaskType, lesson.Id, audience), request.Audience, ct);
-                }
-            ),
+            ApiMethod.Create((Dto.LessonsPublish request, CancellationToken ct) => PublishAsync(request, ct)),
         ];
 
     private async Task<Dto.Lesson> AddAsync(Dto.LessonsAdd request, CancellationToken cancellationToken)
@@ -86,6 +79,21 @@ internal sealed class LessonMethods(
         }
 
         return await AskForLessonAsync(add, request.Audience, cancellationToken);
+    }
+
+    private async Task<Dto.Lesson> PublishAsync(Dto.LessonsPublish request, CancellationToken cancellationToken)
+    {
+        var entry = await lessons.ResolveAsync(request.Id, cancellationToken);
+        var audience = directory.ResolveAudience(request.Audience);
+
+        // The agent's present folder says nothing about where a private lesson was learned.
+        if (RequestScope.Caller.IsCodingAgent && entry.Lesson.Audience.IsPrivate)
+        {
+            const string Message = "Nothing was shared: only a person can publish a private lesson. Ask the user to do it in their own terminal.";
+            throw JsonRpcException.FromRefusal(new(Contracts.ErrorCodes.OperationDenied, Message));
+        }
+
+        return await AskForLessonAsync(new LessonCommands.Publish(entry.TaskType, entry.Id, audience), request.Audience, cancellationToken);
     }
 
     private async Task<Dto.Lesson> ConfirmAsync(string id, CancellationToken cancellationToken)

@@ -26,6 +26,10 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
     /// <summary>The agent's working directory, or null if it is unknown.</summary>
     public string? Folder => Json.FindString("cwd") is { } path && Path.IsPathFullyQualified(path) ? path : null;
 
+    /// <summary>The folder in which the tool runs, or null if it is unknown. A shell tool can name a folder other than <see cref="Folder"/>.</summary>
+    public string? ToolFolder =>
+        Command is not null && (Arguments.FindString("workdir") ?? Arguments.FindString("dir_path")) is { } path ? Path.Combine(Folder ?? "", path) : Folder;
+
     /// <summary>The client's name for the event, which the response must repeat.</summary>
     public string? EventName => Json.FindString("hook_event_name");
 

@@ -87,6 +87,37 @@ public sealed class RepositoryTests : VirtualTimeTest, IDisposable
     }
 
     [Theory]
+    [InlineData("shop", "make", "src", "team")]
+    [InlineData("shop", "make", "../jobs", "private")]
+    [InlineData("shop", "(cd src && make); (cd ../jobs && make)", null, "private")]
+    [InlineData("shop", "echo text > ~/JOBS/letter.md", null, "private")]
+    [InlineData("taxes", "cd ../shop", null, "private")]
+    public async Task Work_elsewhere_counts_however_the_shell_got_there(string start, string command, string? workdir, string audience)
+    {
+        await ListAsync(_ada, "shop");
+        var jobs = Path.GetRelativePath(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), _git.Create("jobs"));
+        var agent = CreateAgent(Directory.CreateDirectory(_git[start]).FullName);
+        await agent.HookAsync("PreToolUse", command.Replace("JOBS", jobs, StringComparison.Ordinal), workdir);
+        Assert.Equal(audience, await agent.WithHooksAsync(WriteAsync));
+        Assert.Equal(audience, await agent.WithHooksAsync(shell => WriteAsync(shell with { Folder = _git["shop"] })));
+    }
+
+    [Fact]
+    public async Task Agent_in_a_listed_repository_shares_neither_a_lesson_nor_a_skill_from_an_unlisted_one()
+    {
+        await ListAsync(_ada, "shop");
+        var lesson = await CreateAgent(_git.Create("jobs")).CallAsync(new LessonsAdd("Secret."));
+        var agent = CreateAgent(_git["shop"]);
+        await AssertRefusedAsync(agent, new LessonsPublish(lesson.Id, "team"), "only a person");
+        Assert.Equal("team", (await _bob.CallAsPersonAsync(new LessonsPublish(lesson.Id, "team"))).Audience);
+
+        var skill = Directory.CreateDirectory(_git["jobs/apply"]).FullName;
+        File.WriteAllText(Path.Combine(skill, "SKILL.md"), "---\nname: apply\ndescription: Applies for a job.\n---\nWrite a letter.\n");
+        await AssertRefusedAsync(agent, new SkillsAdd(skill, Audience: "team"), "Nothing was shared");
+        Assert.Equal("private", (await agent.CallAsync(new SkillsAdd(skill))).Audience);
+    }
+
+    [Theory]
     [InlineData("--no-tags")]
     [InlineData("--depth=1")]
     public async Task Known_checkout_keeps_its_project_when_its_remote_changes_and_a_new_clone_in_its_folder_does_not(string option)

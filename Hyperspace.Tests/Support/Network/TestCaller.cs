@@ -50,7 +50,7 @@ internal sealed record TestCaller(TestPeer Peer, string User, string Folder = ""
     }
 
     /// <summary>Sends one of Claude Code's hook events about a shell command, and returns the peer's text.</summary>
-    public Task<string> HookAsync(string name, string command = "")
+    public Task<string> HookAsync(string name, string command = "", string? workdir = null)
     {
         var fields = new
         {
@@ -58,7 +58,7 @@ internal sealed record TestCaller(TestPeer Peer, string User, string Folder = ""
             session_id = Session,
             cwd = Folder,
             tool_name = "Bash",
-            tool_input = new { command },
+            tool_input = new { command, workdir },
         };
         var input = new HookInput("claude", JsonSerializer.SerializeToElement(fields));
         return Peer.Network.RunAsync(Peer.Get<HookResponder>().RespondAsync(input, input.ReadEvent()!, HookMode.Deny, default));
