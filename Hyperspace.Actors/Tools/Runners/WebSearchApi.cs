@@ -45,7 +45,14 @@ internal static class WebSearchApi
         }
 
         // MediaWiki omits "query" when there are no results.
-        if (root.ValueKind == JsonValueKind.Object && root.TryGetProperty("query", out var query) && query.TryGetProperty("pages", out var pages))
+        var query = root.GetPropertyOrDefault("query");
+        var pages = query.GetPropertyOrDefault("pages");
+        if (query.ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Object) || pages.ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Array))
+        {
+            throw new InvalidDataException("\"query\" must be an object, and its \"pages\" must be an array.");
+        }
+
+        if (pages.ValueKind == JsonValueKind.Array)
         {
             return ToHits(pages.EnumerateArray().OrderBy(page => page.GetClampedInt32("index", int.MaxValue, int.MaxValue)), "fullurl", "");
         }

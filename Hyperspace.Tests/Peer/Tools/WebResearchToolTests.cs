@@ -13,6 +13,11 @@ public sealed class WebResearchToolTests : IDisposable
     public void Dispose() => _pages.Dispose();
 
     [Theory]
+    [InlineData("""{"query":"zebras"}""")]
+    [InlineData("""{"batchcomplete":"","query":{"pages":{"9":{}}}}""")]
+    public void Search_response_of_another_shape_is_rejected(string json) => Assert.Throws<InvalidDataException>(() => WebSearchApi.ParseResponse(json));
+
+    [Theory]
     [InlineData("/w/api.php")]
     [InlineData("/search?language=en")]
     public async Task Best_pages_are_read_and_cited(string path)
