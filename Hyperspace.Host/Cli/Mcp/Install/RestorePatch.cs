@@ -29,16 +29,19 @@ internal sealed record RestorePatch(string Hash, int Prefix, int Suffix, byte[] 
         PrivateFiles.Write(GetPath(dataDirectory, file), JsonSerializer.SerializeToUtf8Bytes(patch));
     }
 
-    /// <summary>Returns a file's original text, or null if no patch was stored or the file has changed since.</summary>
+    /// <summary>Returns a file's original text, or null if no valid patch was stored or the file has changed since.</summary>
     public static string? Restore(string dataDirectory, string file, string uninstalled)
     {
-        var path = GetPath(dataDirectory, file);
-        if (!File.Exists(path) || JsonSerializer.Deserialize<RestorePatch>(File.ReadAllBytes(path)) is not { } patch || patch.Hash != ComputeHash(uninstalled))
+        var from = Encoding.UTF8.GetBytes(uninstalled);
+        if (
+            Read(GetPath(dataDirectory, file)) is not { Prefix: >= 0, Suffix: >= 0, Middle: not null } patch
+            || patch.Prefix > from.Length - patch.Suffix
+            || patch.Hash != ComputeHash(uninstalled)
+        )
         {
             return null;
         }
 
-        var from = Encoding.UTF8.GetBytes(uninstalled);
         byte[] original = [.. from[..patch.Prefix], .. patch.Middle, .. from[^patch.Suffix..]];
         return Encoding.UTF8.GetString(original);
     }
@@ -49,6 +52,19 @@ internal sealed record RestorePatch(string Hash, int Prefix, int Suffix, byte[] 
         if (GetPath(dataDirectory, file) is var path && File.Exists(path))
         {
             File.Delete(path);
+        }
+    }
+
+    private static RestorePatch? Read(string path)
+    {
+        try
+        {
+            return File.Exists(path) ? JsonSerializer.Deserialize<RestorePatch>(File.ReadAllBytes(path)) : null;
+        }
+        catch (JsonException)
+        {
+            // The uninstalled file is valid without the patch.
+            return null;
         }
     }
 

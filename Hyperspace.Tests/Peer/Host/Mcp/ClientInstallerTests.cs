@@ -41,6 +41,22 @@ public sealed class ClientInstallerTests : IDisposable
     }
 
     [Theory]
+    [InlineData("}", "")]
+    [InlineData("\"Prefix\":1", "\"Prefix\":-1")]
+    [InlineData("\"Prefix\":1", "\"Prefix\":2147483647")]
+    [InlineData("\"Suffix\":1", "\"Suffix\":-1")]
+    [InlineData("\"Suffix\":1", "\"Suffix\":2")]
+    [InlineData("Middle", "Other")]
+    public void Damaged_restore_patch_is_ignored(string intact, string damaged)
+    {
+        RestorePatch.Save(_home, "a.json", "{}", "{ }");
+        Assert.Equal("{ }", RestorePatch.Restore(_home, "a.json", "{}"));
+        var path = Assert.Single(Directory.GetFiles(Path.Combine(_home, HostFiles.InstallPatches)));
+        File.WriteAllText(path, File.ReadAllText(path).Replace(intact, damaged, StringComparison.Ordinal));
+        Assert.Null(RestorePatch.Restore(_home, "a.json", "{}"));
+    }
+
+    [Theory]
     [InlineData("claude", ".claude.json", "{\n  \"a\": \"😀\",\n  \"mcpServers\": {}\n}")]
     [InlineData("claude", ".claude.json", "{}")]
     [InlineData("cursor", ".cursor/mcp.json", "")]
