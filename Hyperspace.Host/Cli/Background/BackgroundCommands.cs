@@ -19,6 +19,12 @@ internal static class BackgroundCommands
     {
         if (Path.Combine(data, ApiPort.StandbyFileName) is var standby && File.Exists(standby))
         {
+            // After a crash, the process id may belong to another program, and the API port to the leader.
+            if (!DataDirectoryLock.IsHeld(data))
+            {
+                throw new CommandException($"No peer is running on {data}. The cluster follower that used this directory has already exited.");
+            }
+
             // A follower forwards API calls to the leader, so node.stop would stop the leader.
             var process = await File.ReadAllTextAsync(standby, cancellationToken);
             throw new CommandException(

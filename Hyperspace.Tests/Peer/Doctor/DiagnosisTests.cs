@@ -6,6 +6,7 @@ using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.Health;
+using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p.Keys;
@@ -212,6 +213,18 @@ public sealed class DiagnosisTests : IAsyncLifetime
             Assert.Single(await DiagnoseAsync(Options())).Problem,
             StringComparison.Ordinal
         );
+    }
+
+    [Fact]
+    public async Task Stop_names_the_process_of_a_follower_only_while_it_holds_the_lock()
+    {
+        await File.WriteAllTextAsync(Path.Combine(_directory.FullName, ApiPort.StandbyFileName), "4242");
+        var crashed = await Assert.ThrowsAsync<CommandException>(() => BackgroundCommands.StopAsync(_directory.FullName, default));
+        Assert.StartsWith("No peer is running", crashed.Message, StringComparison.Ordinal);
+
+        using var held = DataDirectoryLock.Acquire(_directory.FullName);
+        var running = await Assert.ThrowsAsync<CommandException>(() => BackgroundCommands.StopAsync(_directory.FullName, default));
+        Assert.Contains("terminate process 4242", running.Message, StringComparison.Ordinal);
     }
 
     [Fact]
