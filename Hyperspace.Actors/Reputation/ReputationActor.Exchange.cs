@@ -16,6 +16,7 @@ namespace Hyperspace.Actors.Reputation;
 /// </summary>
 internal sealed partial class ReputationActor
 {
+    private static readonly TimeSpan AuthorsTimeout = TimeSpan.FromSeconds(30);
     private PublishedRatings _published = PublishedRatings.Empty;
     private RecordFeed? _storedRatings;
     private IDisposable? _publicRatings;
@@ -25,7 +26,7 @@ internal sealed partial class ReputationActor
         var self = Self;
         _storedRatings = _exchange.Records.Subscribe([EnvelopeTypes.Rating], self.DeliverAsync);
         _publicRatings = _exchange.Subscribe([EnvelopeTypes.Rating], (records, token) => self.DeliverAsync(new MergeRatings(records), token));
-        _currentTrust.PrefetchRequested = providers => ReadAsync(providers, isRequested: false).LogFailure(Log, "fetch ratings");
+        _currentTrust.PrefetchRequested = providers => ReadAsync(self, providers, isRequested: false).LogFailure(Log, "fetch ratings");
     }
 
     private void OnRecordsChanged(RecordChanges changes)
@@ -69,11 +70,21 @@ internal sealed partial class ReputationActor
     }
 
     private void OnGet(ReputationCommands.Get get) =>
-        Task.WhenAll(_storedRatings!.WaitAsync(), ReadAsync(PeerId.TryParse(get.PeerId, out _) ? [get.PeerId] : [], isRequested: true))
+        Task.WhenAll(_storedRatings!.WaitAsync(), ReadAsync(Self, PeerId.TryParse(get.PeerId, out _) ? [get.PeerId] : [], isRequested: true))
             .PipeTo(Self, Sender, () => new Explain(get.PeerId));
 
-    // Runs outside the actor, and therefore only reads the immutable state.
-    private async Task ReadAsync(IReadOnlyList<string> payees, bool isRequested)
+    private void OnGetTrustedAuthors()
+    {
+        var authors = _directory
+            .TrustedPeers.Union(_state.Peers.Keys, StringComparer.Ordinal)
+            .Where(peer => _directory.GetRelation(peer) != PeerRelation.Member && _currentTrust.GetEarnedWeight(peer) > 0)
+            .OrderByDescending(_currentTrust.GetEarnedWeight)
+            .Take(ReputationLimits.MaxFetchedAuthors);
+        Sender.Tell(new TrustedAuthors([.. authors]));
+    }
+
+    // Runs outside the actor, and therefore must not read its state.
+    private async Task ReadAsync(IActorRef self, IReadOnlyList<string> payees, bool isRequested)
     {
         var records = await ReadSubjectsAsync(payees, ReputationLimits.MinFetchInterval).ConfigureAwait(false);
 
@@ -81,12 +92,8 @@ internal sealed partial class ReputationActor
         var sizes = records.AggregateBy(record => Ratings.ReadVerified(record)!.Ratee, 0, (bytes, record) => bytes + record.Bytes.Length);
         if (sizes.Any(size => size.Value > ReputationLimits.MaxFetchBytesPerKey - Ratings.MaxBytes))
         {
-            var authors = _directory
-                .TrustedPeers.Union(_state.Peers.Keys, StringComparer.Ordinal)
-                .Where(peer => _directory.GetRelation(peer) != PeerRelation.Member && _currentTrust.GetEarnedWeight(peer) > 0)
-                .OrderByDescending(_currentTrust.GetEarnedWeight)
-                .Take(ReputationLimits.MaxFetchedAuthors);
-            await ReadSubjectsAsync(authors.Select(author => Ratings.ByAuthor + author), ReputationLimits.RefreshInterval).ConfigureAwait(false);
+            var authors = await self.AskAsync<TrustedAuthors>(new GetTrustedAuthors(), AuthorsTimeout).ConfigureAwait(false);
+            await ReadSubjectsAsync(authors.PeerIds.Select(author => Ratings.ByAuthor + author), ReputationLimits.RefreshInterval).ConfigureAwait(false);
         }
 
         Task<IReadOnlyList<SignedEnvelope>> ReadSubjectsAsync(IEnumerable<string> subjects, TimeSpan maxAge) =>
@@ -94,4 +101,8 @@ internal sealed partial class ReputationActor
     }
 
     private sealed record Explain(string PeerId);
+
+    private sealed record GetTrustedAuthors;
+
+    private sealed record TrustedAuthors(IReadOnlyList<string> PeerIds);
 }

@@ -98,6 +98,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         Command<SnapshotDue>(_ => SaveDeferredEvidence(ActorRefs.Nobody));
         Command<MergeRatings>(batch => OnRatings(batch.Records.Select(Ratings.ReadVerified), () => Sender.Tell(Akka.Done.Instance)));
         Command<RecordChanges>(OnRecordsChanged);
+        Command<GetTrustedAuthors>(_ => OnGetTrustedAuthors());
         Command<Explain>(explain =>
         {
             UpdateTrust();
