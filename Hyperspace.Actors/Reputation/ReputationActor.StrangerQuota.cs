@@ -27,10 +27,10 @@ internal sealed partial class ReputationActor
     private void PersistWithinQuota(IReadOnlyList<IReputationEvent> events, Action onApplied)
     {
         var entries = events.Sum(CountStrangerEntries);
-        if (_strangerWrites < ReputationLimits.MaxStrangerWrites && _strangerEntries + entries <= ReputationLimits.MaxStoredStrangerEntries)
+        if (entries > 0 && _strangerWrites < ReputationLimits.MaxStrangerWrites && _strangerEntries + entries <= ReputationLimits.MaxStoredStrangerEntries)
         {
-            _strangerEntries = _strangerEntries + entries;
-            _strangerWrites = _strangerWrites + Math.Sign(entries);
+            _strangerEntries += entries;
+            _strangerWrites++;
         }
         else if (entries > 0)
         {
@@ -73,7 +73,7 @@ internal sealed partial class ReputationActor
         // The empty event gives the snapshot a sequence number of its own.
         PersistFor(replyTo, new ReplaysUpdated("", [], _time.GetUtcNow()), _ =>
         {
-            SaveSnapshot(CreateSnapshot());
+            SaveSnapshot(BeginSnapshot());
             ReplyAfterSnapshots(replyTo);
         });
     }
@@ -91,7 +91,8 @@ internal sealed partial class ReputationActor
         }
     }
 
-    private ReputationSnapshot CreateSnapshot()
+    /// <summary>Resets the quota and counts a snapshot as pending. The caller must save the returned snapshot.</summary>
+    private ReputationSnapshot BeginSnapshot()
     {
         _strangerEntries = 0;
         _strangerWrites = 0;

@@ -278,7 +278,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     private void Apply(IReputationEvent e)
     {
         _state = _state.Apply(e);
-        SaveSnapshotEvery(EventsPerSnapshot, CreateSnapshot);
+        SaveSnapshotEvery(EventsPerSnapshot, BeginSnapshot);
     }
 
     private void ScheduleTrustUpdate()
