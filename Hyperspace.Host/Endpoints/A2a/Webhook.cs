@@ -42,12 +42,17 @@ internal sealed record Webhook(string TaskId, string Id, string Url, string? Tok
             throw new A2aException(A2aError.InvalidParams, "Invalid webhook 'url': expected an http:// or https:// URL with a public or loopback address.");
         }
 
-        return new[] { hook.Id, hook.Url, hook.Token, hook.Scheme, hook.Credentials }.All(text =>
-            text is null || (text.Length <= MaxFieldLength && !text.Any(char.IsControl))
-        )
-            ? hook
-            : throw new A2aException(A2aError.InvalidParams, $"Each webhook field must be a single line of at most {MaxFieldLength} characters.");
+        string?[] fields = [hook.Id, hook.Url, hook.Token, hook.Scheme, hook.Credentials];
+        if (fields.OfType<string>().Any(text => text.Length > MaxFieldLength || text.Any(char.IsControl)))
+        {
+            throw new A2aException(A2aError.InvalidParams, $"Each webhook field must be a single line of at most {MaxFieldLength} characters.");
+        }
+
+        return hook;
     }
+
+    /// <summary>Identifies the webhook without its token, its credentials or its URL, which may also contain a secret.</summary>
+    public override string ToString() => $"Webhook {Id} of task {TaskId}";
 
     /// <summary>Converts the webhook to its A2A JSON representation.</summary>
     public JsonObject ToJson()

@@ -179,6 +179,10 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     }
 
     [Fact]
+    public void Printed_webhook_has_no_secrets() =>
+        Assert.DoesNotContain("secret", new Webhook("t", "w", "https://example.org/secret", "secret", "Bearer", "secret").ToString(), StringComparison.Ordinal);
+
+    [Fact]
     public async Task Only_the_agent_card_is_readable_without_a_token()
     {
         using var stranger = new HttpClient { BaseAddress = peer.Api };
