@@ -17,6 +17,14 @@ internal static class SqlitePageScanner
     private const int MinLocalBytes = ((PageBytes - 12) * 32 / 255) - 23;
     private const int MaxRowBytes = 1024 * 1024;
 
+    private const int LogHeaderBytes = 32;
+    private const int LogSaltOffset = 16;
+    private const int FrameHeaderBytes = 24;
+    private const int FrameBytes = FrameHeaderBytes + PageBytes;
+    private const int FramePageCountOffset = 4;
+    private const int FrameSaltOffset = 8;
+    private const int SaltBytes = 8;
+
     /// <summary>Returns each readable row's integers, strings, byte arrays and nulls. The write-ahead log is first copied into the closed file.</summary>
     public static IEnumerable<object?[]> ReadRows(string path)
     {
@@ -39,11 +47,16 @@ internal static class SqlitePageScanner
     // A frame holds a page's number, the page count if it ends a commit, the log's salt, a checksum and the page. Frames with another salt are stale.
     private static void ApplyLog(SafeFileHandle file, byte[] log)
     {
-        var frames = log.Skip(32).Chunk(24 + PageBytes).TakeWhile(f => f.Length == 24 + PageBytes && f.AsSpan(8, 8).SequenceEqual(log.AsSpan(16, 8))).ToList();
+        var frames = log.Skip(LogHeaderBytes)
+            .Chunk(FrameBytes)
+            .TakeWhile(frame => frame.Length == FrameBytes && frame.AsSpan(FrameSaltOffset, SaltBytes).SequenceEqual(log.AsSpan(LogSaltOffset, SaltBytes)))
+            .ToList();
+        var lastCommit = frames.FindLastIndex(frame => BinaryPrimitives.ReadUInt32BigEndian(frame.AsSpan(FramePageCountOffset)) != 0);
         var maxOffset = RandomAccess.GetLength(file) + int.MaxValue;
-        foreach (var frame in frames[..(frames.FindLastIndex(f => f.AsSpan(4, 4).ContainsAnyExcept((byte)0)) + 1)])
+        foreach (var frame in frames.Take(lastCommit + 1))
         {
-            RandomAccess.Write(file, frame.AsSpan(24), Math.Clamp((BinaryPrimitives.ReadUInt32BigEndian(frame) - 1L) * PageBytes, 0, maxOffset));
+            var pageNumber = BinaryPrimitives.ReadUInt32BigEndian(frame);
+            RandomAccess.Write(file, frame.AsSpan(FrameHeaderBytes), Math.Clamp((pageNumber - 1L) * PageBytes, 0, maxOffset));
         }
     }
 
@@ -69,10 +82,11 @@ internal static class SqlitePageScanner
         var payload = new byte[size];
         Array.Copy(page, at, payload, 0, local);
         var link = at + local;
-        for (var filled = local; filled < size; filled += PageBytes - 4, link = 0)
+        for (var filled = local; filled < size; filled += PageBytes - 4)
         {
             page = ReadPage(file, BinaryPrimitives.ReadUInt32BigEndian(page.AsSpan(link)));
             Array.Copy(page, 4, payload, filled, Math.Min(PageBytes - 4, size - filled));
+            link = 0;
         }
 
         return payload;
@@ -84,7 +98,8 @@ internal static class SqlitePageScanner
         var at = 0;
         var values = new List<object?>();
         var headerEnd = ReadVarint(payload, ref at);
-        for (var start = headerEnd; at < headerEnd; )
+        var start = headerEnd;
+        while (at < headerEnd)
         {
             var type = ReadVarint(payload, ref at);
             var length = type >= 12 ? (type - 12) / 2 : ((ReadOnlySpan<byte>)[0, 1, 2, 3, 4, 6, 8, 8, 0, 0, 0, 0])[(int)type];
@@ -93,7 +108,8 @@ internal static class SqlitePageScanner
                 return null;
             }
 
-            var bytes = payload[(int)start..(int)(start += length)];
+            var bytes = payload[(int)start..(int)(start + length)];
+            start += length;
             values.Add(
                 type switch
                 {
