@@ -48,7 +48,8 @@ internal sealed class LedgerCompaction : IDisposable
             }
         }
 
-        var open = ledger.QueryInt64("SELECT min(id) FROM lines WHERE kind <= 2 AND id >= $id", ("$id", LedgerPage.GetFirstLineId(closed + 1)));
+        var firstLine = LedgerPage.GetFirstLineId(closed + 1);
+        var open = ledger.QueryInt64($"SELECT min(id) FROM lines WHERE {LedgerFile.IsChannelLine} AND id >= $id", ("$id", firstLine));
         return Math.Min(Math.Min(limit, ledger.GetPosition().Ordering), open == 0 ? long.MaxValue : (open / LedgerPage.GetFirstLineId(1)) - 1);
     }
 
@@ -96,7 +97,8 @@ internal sealed class LedgerCompaction : IDisposable
         if (_totals.QueryInt64("SELECT count(*) FROM income") > MaxIncomeRows)
         {
             _firstDailyIncome = live.QueryInt64(
-                "SELECT min($day, coalesce(min(time_ms) / 86400000, $day)) FROM entries WHERE number >= $number",
+                "SELECT min($day, coalesce(min(time_ms) / $msPerDay, $day)) FROM entries WHERE number >= $number",
+                ("$msPerDay", TimeSpan.MillisecondsPerDay),
                 ("$day", _totals.QueryInt64("SELECT day FROM income ORDER BY day DESC LIMIT 1 OFFSET $rows", ("$rows", MaxIncomeRows / 2))),
                 ("$number", LedgerPage.GetFirstEntryNumber(_position + 1))
             );

@@ -25,6 +25,9 @@ internal sealed class LedgerFile : IDisposable
     /// <summary>The name of the ledger file in the data directory.</summary>
     public const string FileName = "ledger.db";
 
+    /// <summary>The SQL condition for <see cref="LineKind.Earned"/> and <see cref="LineKind.Paid"/> lines. A partial index has the same condition.</summary>
+    public const string IsChannelLine = "kind <= 2";
+
     // Increment when the tables or the meaning of an entry change.
     private const int Version = 4;
 
@@ -55,7 +58,7 @@ internal sealed class LedgerFile : IDisposable
         CREATE TABLE lines (
           id INTEGER PRIMARY KEY, kind INTEGER NOT NULL, account TEXT NOT NULL, currency TEXT NOT NULL, amount TEXT NOT NULL, balance TEXT NOT NULL);
         CREATE INDEX lines_by_account ON lines (account, id);
-        CREATE INDEX lines_over_channels ON lines (id) WHERE kind <= 2;
+        CREATE INDEX lines_over_channels ON lines (id) WHERE {IsChannelLine};
         CREATE TABLE balances (
           account TEXT NOT NULL, currency TEXT NOT NULL, debits TEXT NOT NULL, credits TEXT NOT NULL,
           PRIMARY KEY (account, currency)) WITHOUT ROWID;

@@ -66,12 +66,14 @@ internal sealed class LedgerQueries(LedgerFile file)
     }
 
     /// <summary>Returns the time of the first channel payment after a journal position, or null if there is none.</summary>
-    public DateTimeOffset? GetFirstPaymentTimeAfter(long ordering) =>
-        file.QueryInt64("SELECT id FROM lines WHERE kind <= 2 AND id >= $id ORDER BY id LIMIT 1", ("$id", LedgerPage.GetFirstLineId(ordering + 1)))
-            is var id
-                and > 0
+    public DateTimeOffset? GetFirstPaymentTimeAfter(long ordering)
+    {
+        var firstLine = LedgerPage.GetFirstLineId(ordering + 1);
+        var id = file.QueryInt64($"SELECT id FROM lines WHERE {LedgerFile.IsChannelLine} AND id >= $id ORDER BY id LIMIT 1", ("$id", firstLine));
+        return id > 0
             ? DateTimeOffset.FromUnixTimeMilliseconds(file.QueryInt64("SELECT time_ms FROM entries WHERE number = $number", ("$number", id / Entry.MaxLines)))
             : null;
+    }
 
     /// <summary>
     /// Returns the journal position at which a period ends. This is the position just before the first ledger entry dated <paramref name="endMs"/> or later.
@@ -97,7 +99,8 @@ internal sealed class LedgerQueries(LedgerFile file)
         var nets = new Dictionary<(string Who, string Currency), Int128>();
         using (
             var command = file.CreateCommand(
-                "SELECT account, currency, amount FROM lines WHERE kind <= 2 AND id >= $from AND id < $to AND account >= $peers AND account < $end",
+                $"SELECT account, currency, amount FROM lines WHERE {LedgerFile.IsChannelLine} "
+                    + "AND id >= $from AND id < $to AND account >= $peers AND account < $end",
                 ("$from", LedgerPage.GetFirstLineId(after + 1)),
                 ("$to", LedgerPage.GetFirstLineId(through + 1)),
                 ("$peers", Account.PeerPrefix),
