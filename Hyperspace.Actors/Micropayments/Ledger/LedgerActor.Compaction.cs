@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Akka.Actor;
+using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
@@ -28,6 +29,7 @@ internal sealed partial class LedgerActor
     {
         Command<Compact>(m => WhenCaughtUp(ledger => BeginCompaction(ledger, m.Limit)));
         Command<CompactionPrepared>(m => RunTask(() => FinishCompactionAsync(m)));
+        Command<CompactionFailed>(OnCompactionFailed);
     }
 
     private Compacted? BeginCompaction(LedgerStore ledger, long limit)
@@ -45,22 +47,29 @@ internal sealed partial class LedgerActor
         Task.Run(() => LedgerCompaction.Prepare(_services.Options, position, stopping), stopping)
             .PipeTo(
                 Self,
-                success: compaction => new CompactionPrepared(replyTo, compaction, new Compacted(current)),
-                failure: e => new CompactionPrepared(replyTo, null, new Refusal(ErrorCodes.Internal, e.Message))
+                success: compaction => new CompactionPrepared(replyTo, compaction, current),
+                failure: e => new CompactionFailed(replyTo, e)
             );
         return null;
+    }
+
+    private void OnCompactionFailed(CompactionFailed failed)
+    {
+        _compacting = false;
+        Log.Warning(failed.Cause, "Failed to prepare the ledger's compaction");
+        failed.ReplyTo.Tell(new Refusal(ErrorCodes.Internal, failed.Cause.Message));
     }
 
     private async Task FinishCompactionAsync(CompactionPrepared prepared)
     {
         _compacting = false;
-        var reply = prepared.Unchanged;
+        object reply = new Compacted(prepared.PreviousPosition);
         using (var compaction = prepared.Compaction)
         {
             try
             {
                 // A running audit still reads the previous checkpoint and the events after it.
-                if (compaction is not null && _ledger is { Tables: var file } && !_auditing)
+                if (_ledger is { Tables: var file } && !_auditing)
                 {
                     var checkpoint = compaction.CreateCheckpoint(file);
                     await JournalAccess
@@ -74,6 +83,8 @@ internal sealed partial class LedgerActor
             }
             catch (Exception e) when (e is DbException or IOException)
             {
+                Log.Warning(e, "Failed to apply the ledger's compaction");
+
                 // Reopening rebuilds the ledger if only the checkpoint was saved.
                 _ledger?.Dispose();
                 _ledger = null;
@@ -88,5 +99,7 @@ internal sealed partial class LedgerActor
 
     private sealed record Compacted(long Position);
 
-    private sealed record CompactionPrepared(IActorRef ReplyTo, LedgerCompaction? Compaction, object Unchanged);
+    private sealed record CompactionPrepared(IActorRef ReplyTo, LedgerCompaction Compaction, long PreviousPosition);
+
+    private sealed record CompactionFailed(IActorRef ReplyTo, Exception Cause);
 }
