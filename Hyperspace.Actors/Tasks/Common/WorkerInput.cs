@@ -62,28 +62,8 @@ internal static class WorkerInput
     /// <param name="origin">The caller and task that the work belongs to.</param>
     public static string CreateParameters(string inputSchema, string input, WorkOrigin origin)
     {
-        var node = StrictJson.ParseNode(input);
         var propertyNames = GetPropertyNames(inputSchema);
-        var isText = node?.GetValueKind() == JsonValueKind.String;
-        var parameters = new JsonObject { [Message] = isText ? node!.GetValue<string>() : input };
-        if (!isText && propertyNames.Contains(Data))
-        {
-            parameters[Data] = node;
-        }
-
-        // Tools that accept files receive the text, data and files of a message separately. Other tools find the files in their data.
-        if (node is JsonObject parts && IsMultipart(parts) && (propertyNames.Contains(Files) || (parts.ContainsKey(Files) && propertyNames.Contains(Data))))
-        {
-            var text = parts[Text]!.DeepClone();
-            if (propertyNames.Contains(Files))
-            {
-                parameters = (JsonObject)parts.DeepClone();
-                parameters.Remove(Text);
-            }
-
-            parameters[Message] = text;
-        }
-
+        var parameters = CreateContent(input, acceptsData: propertyNames.Contains(Data), acceptsFiles: propertyNames.Contains(Files));
         if (propertyNames.Contains(Task))
         {
             parameters[Task] = JsonSerializer.SerializeToNode(origin, JsonOptions);
@@ -100,8 +80,7 @@ internal static class WorkerInput
     public static string CreateAnswer(string previous, string answer, string taskId, string? contextId)
     {
         // Only an A2A agent returns a conversation id, and only an A2A agent has a parameter for files.
-        var schema = contextId is null ? """{"properties":{"data":{}}}""" : """{"properties":{"data":{},"files":{}}}""";
-        var parameters = StrictJson.ParseNode(CreateParameters(schema, answer, new WorkOrigin("")))!.AsObject();
+        var parameters = CreateContent(answer, acceptsData: true, acceptsFiles: contextId is not null);
         parameters["taskId"] = taskId;
         if (contextId is not null)
         {
@@ -150,6 +129,32 @@ internal static class WorkerInput
     /// Parses the JSON in which a caller describes the task that it is calling a worker for. Returns null if the JSON is missing or malformed.
     /// </summary>
     public static WorkOrigin? ParseOrigin(string? json) => json is null ? null : Read<WorkOrigin>(json);
+
+    private static JsonObject CreateContent(string input, bool acceptsData, bool acceptsFiles)
+    {
+        var node = StrictJson.ParseNode(input);
+        var isText = node?.GetValueKind() == JsonValueKind.String;
+        var parameters = new JsonObject { [Message] = isText ? node!.GetValue<string>() : input };
+        if (!isText && acceptsData)
+        {
+            parameters[Data] = node;
+        }
+
+        // Tools that accept files receive the text, data and files of a message separately. Other tools find the files in their data.
+        if (node is JsonObject parts && IsMultipart(parts) && (acceptsFiles || (parts.ContainsKey(Files) && acceptsData)))
+        {
+            var text = parts[Text]!.DeepClone();
+            if (acceptsFiles)
+            {
+                parameters = (JsonObject)parts.DeepClone();
+                parameters.Remove(Text);
+            }
+
+            parameters[Message] = text;
+        }
+
+        return parameters;
+    }
 
     // The input of a task that was sent as an A2A message: {"text", "data"?, "files"?}.
     private static bool IsMultipart(JsonObject input) =>
