@@ -8,7 +8,14 @@ internal static partial class PasswordRedactor
     /// <summary>Returns the text with each password and secret key replaced by asterisks.</summary>
     public static string Redact(string text) => SecretPattern().Replace(text, "***");
 
-    // In a database URL, match up to the last @, because an unescaped password may contain @ or a slash.
-    [GeneratedRegex(@"(?<=postgres(ql)?://[^/@:\s]*:)\S+(?=@)|(?<=://[^/@:\s]*:)[^/@\s]+(?=@)|(?<=\b[rs]k_)\w+|(?<=hscircle1|hsrecovery1)[\w-]+")]
+    [GeneratedRegex(
+        """
+          (?<=postgres(ql)?://[^/@:\s]*:)\S+(?=@)  # A database password, up to the last @, because it may contain an unescaped @ or slash.
+        | (?<=://[^/@:\s]*:)[^/@\s]+(?=@)          # The password in any other URL.
+        | (?<=\b[rs]k_)\w+                         # A restricted or secret API key.
+        | (?<=hscircle1|hsrecovery1)[\w-]+         # A circle's ticket or recovery code.
+        """,
+        RegexOptions.IgnorePatternWhitespace
+    )]
     private static partial Regex SecretPattern();
 }
