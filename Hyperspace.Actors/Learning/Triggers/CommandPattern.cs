@@ -53,7 +53,7 @@ internal static class CommandPattern
     private static bool Mentions(ShellCommand command, string text)
     {
         // Case distinguishes short options, as in "git branch -d" and "-D".
-        if (text is ['-', _])
+        if (text is ['-', var option] && !char.IsAsciiDigit(option))
         {
             return Normalize(command.Words).Any(word => word.StartsWith(text, StringComparison.Ordinal));
         }

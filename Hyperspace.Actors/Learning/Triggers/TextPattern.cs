@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Actors.Learning.Triggers;
 
 /// <summary>Searches for a trigger's text, in which <c>*</c> stands for any characters. The search ignores case and never backtracks.</summary>
+/// <remarks>A pattern that ends in a digit does not match a longer number: <c>-j1</c> is not in <c>-j16</c>, but <c>-j1*</c> is.</remarks>
 internal static partial class TextPattern
 {
     /// <summary>Returns whether arguments contain a pattern. <c>a=b</c>, <c>a b</c> and <c>"a": "b"</c> are equal, and an option must start a word.</summary>
@@ -28,10 +29,19 @@ internal static partial class TextPattern
             return 0;
         }
 
+        var endsInDigit = char.IsAsciiDigit(pattern[^1]);
         var found = 0;
         while (text.IndexOf(parts[found % parts.Length], StringComparison.OrdinalIgnoreCase) is >= 0 and var index)
         {
-            text = text[(index + parts[found % parts.Length].Length)..];
+            var rest = text[(index + parts[found % parts.Length].Length)..];
+            var isLastPart = (found + 1) % parts.Length == 0;
+            if (endsInDigit && isLastPart && rest is [>= '0' and <= '9', ..])
+            {
+                text = text[(index + 1)..];
+                continue;
+            }
+
+            text = rest;
             found++;
         }
 

@@ -45,11 +45,7 @@ internal sealed partial class LedgerActor
         var replyTo = _replyTo;
         var stopping = _stopping.Token;
         Task.Run(() => LedgerCompaction.Prepare(_services.Options, position, stopping), stopping)
-            .PipeTo(
-                Self,
-                success: compaction => new CompactionPrepared(replyTo, compaction, current),
-                failure: e => new CompactionFailed(replyTo, e)
-            );
+            .PipeTo(Self, success: compaction => new CompactionPrepared(replyTo, compaction, current), failure: e => new CompactionFailed(replyTo, e));
         return null;
     }
 

@@ -10,11 +10,11 @@ internal static partial class PasswordRedactor
 
     [GeneratedRegex(
         """
-          (?<=postgres(ql)?://[^/@:\s]*:)\S+(?=@)  # A database password, up to the last @, because it may contain an unescaped @ or slash.
-        | (?<=://[^/@:\s]*:)[^/@\s]+(?=@)          # The password in any other URL.
-        | (?<=\b[rs]k_)\w+                         # A restricted or secret API key.
-        | (?<=hscircle1|hsrecovery1)[\w-]+         # A circle's ticket or recovery code.
-        """,
+              (?<=postgres(ql)?://[^/@:\s]*:)\S+(?=@)  # A database password, up to the last @, because it may contain an unescaped @ or slash.
+            | (?<=://[^/@:\s]*:)[^/@\s]+(?=@)          # The password in any other URL.
+            | (?<=\b[rs]k_)\w+                         # A restricted or secret API key.
+            | (?<=hscircle1|hsrecovery1)[\w-]+         # A circle's ticket or recovery code.
+            """,
         RegexOptions.IgnorePatternWhitespace
     )]
     private static partial Regex SecretPattern();
