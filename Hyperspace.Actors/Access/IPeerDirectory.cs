@@ -13,6 +13,9 @@ public sealed record CircleInfo(string Id, string Name, IReadOnlySet<string> Mem
     /// <summary>The audience that consists of the circle's members.</summary>
     public Audience Audience => Audience.ForCircle(Id);
 
+    /// <inheritdoc cref="CircleView.Predecessor"/>
+    public string? Predecessor { get; init; }
+
     /// <summary>The peer IDs of the members whose text needs an admin's approval.</summary>
     public IReadOnlyList<string> Reviewed { get; init; } = [];
 

@@ -18,6 +18,9 @@ public interface IRendezvous
     /// </summary>
     Task ConnectAsync(PeerAddresses peer, ReadOnlyMemory<byte> secret);
 
+    /// <summary>Returns the peers that are announced under a secret, and adds their addresses to the switch. Returns none if the lookup times out.</summary>
+    Task<IReadOnlyList<PeerAddresses>> ListAsync(ReadOnlyMemory<byte> secret);
+
     /// <summary>
     /// Waits up to a few seconds until this peer has an address that remote peers can dial. A peer behind NAT gets such an address shortly after it starts.
     /// </summary>

@@ -44,13 +44,10 @@ internal sealed class CirclesActor : JournaledActor
         Command<CircleCommands.Invite>(m => services.Rendezvous.WaitForAddressAsync().PipeTo(Self, Sender, success: () => new Continue(() => Invite(m))));
         Command<CircleCommands.ListTickets>(m => Execute(State.AsMember(m.Name, _ => Array.Empty<ICircleEvent>()), () => ListTickets(m.Name)));
         Command<CircleCommands.Revoke>(m => ExecuteAndAnnounce(m.Name, State.Revoke(m, _signer), () => ListTickets(m.Name)));
-        Command<CircleCommands.Join>(m => services.Joins.JoinAsync(m.Ticket).PipeTo(Sender, success: reply => reply.ToMessage()));
+        Command<CircleCommands.Join>(m => services.Joins.JoinAsync(m).PipeTo(Sender, success: reply => reply.ToMessage()));
         Command<CircleCommands.SetRole>(SetRole);
-        Command<CircleCommands.Recover>(m =>
-        {
-            using var keys = Tickets.GetRecoveryKeys(m.RecoveryKey);
-            ExecuteAndAnnounce(m.Name, State.Recover(m.Name, services.Membership.Profile, CreateSigner(keys), _signer), () => GetView(m.Name));
-        });
+        Command<CircleCommands.Recover>(RecoverCircle);
+        Command<CircleCommands.ReplaceRecoveryKey>(m => ReplaceRecoveryKey(m.Name));
         Command<CircleCommands.Leave>(m => Leave(m.Name));
         Command<CircleCommands.SetDefault>(m => Execute(State.SetDefault(m), GetList));
         Command<CircleCommands.Configure>(Configure);
@@ -59,8 +56,9 @@ internal sealed class CirclesActor : JournaledActor
         Command<CircleCommands.List>(_ => Sender.Tell(GetList()));
 
         Command<Continue>(m => m.Action());
-        Command<CircleMessages.Admit>(Admit);
-        Command<CircleMessages.Adopt>(m => Execute(State.Join(m.Admin, m.Entries, m.Checkpoint, m.Pass, _signer), () => ToView(State.Find(m.Entries[0].Id)!)));
+        Command<CircleMessages.Admit>(m => Admit(m.Applicant));
+        Command<CircleMessages.Adopt>(Adopt);
+        Command<CircleMessages.Defer>(m => Execute(State.DeferJoin(m.Join), Done));
         Command<CircleMessages.Merge>(m => Execute(State.Merge(m.CircleId, m.Sender, m.Entries, _signer), Done));
         Command<CircleMessages.Forget>(m =>
             Execute(State.Find(m.CircleId) is { HasLeft: true } ? [new CircleEvents.Forgotten(m.CircleId)] : Array.Empty<ICircleEvent>(), Done)
@@ -73,13 +71,19 @@ internal sealed class CirclesActor : JournaledActor
 
     private static CircleMessages.Done Done() => new();
 
+    private static string GetPublicId(string recoveryKey)
+    {
+        using var keys = Tickets.GetRecoveryKeys(recoveryKey);
+        return keys.PeerId.ToString();
+    }
+
     private EntrySigner CreateSigner(KeyPair keys) =>
         new(
             entry => SignedEnvelope.Seal(keys, EnvelopeTypes.CircleEntry, entry.ToByteArray(), _services.Clock.Next(), null, Audience.Private),
             () => RandomNumberGenerator.GetBytes(MembershipLog.KeyBytes)
         );
 
-    private CircleList GetList() => _services.Circles.ToList(ToView);
+    private CircleList GetList() => _services.Circles.ToList(ToView) with { PendingJoins = [.. _state.Joins.Select(SyncHealth.Describe)] };
 
     private object GetView(string name) => _state.FindByName(name) is { } circle ? ToView(circle) : CirclesState.NotFound(name);
 
@@ -88,8 +92,8 @@ internal sealed class CirclesActor : JournaledActor
         var view = _services.Circles.ToView(circle);
         view = view with
         {
-            Members = [.. view.Members.Select(member => member with { LastSync = _services.Records.GetLastSync(circle.Id, PeerId.Parse(member.PeerId)) })],
-            Problems = [.. _services.Health.GetProblems(circle)],
+            Members = [.. view.Members.Select(member => member with { LastSync = _services.Syncs.Find(circle.Id, member.PeerId) })],
+            Problems = [.. _services.Health.GetProblems(circle), .. _services.Health.GetCredentialProblems(circle)],
         };
         try
         {
@@ -97,7 +101,7 @@ internal sealed class CirclesActor : JournaledActor
             return view with
             {
                 Records = _services.Records.CountRecords(circle.Id),
-                Problems = [.. view.Problems, .. _services.Health.Explain(circle, withheld)],
+                Problems = [.. view.Problems, .. _services.Health.Explain(circle, withheld), .. _services.SyncHealth.GetProblems(circle)],
             };
         }
         catch (Exception e) when (RecordStore.IsFailure(e))
@@ -114,7 +118,7 @@ internal sealed class CirclesActor : JournaledActor
             .. from entry in circle.Log.Roster.GetOpenTickets(State.Now)
             orderby entry.Index
             let ticket = entry.Content.Ticket
-            let role = ticket.CanWrite ? CircleRole.Member : CircleRole.Reader
+            let role = AdmissionRules.GetRole(ticket)
             select new TicketView(
                 Tickets.GetId(ticket.Key),
                 names.GetName(entry.Author)!,
@@ -129,15 +133,14 @@ internal sealed class CirclesActor : JournaledActor
     private void Create(CircleCommands.Create create)
     {
         var recoveryKey = Tickets.CreateRecoveryKey();
-        using var keys = Tickets.GetRecoveryKeys(recoveryKey);
-        var decision = State.Create(create.Name, _services.Membership.Profile, keys.PeerId.ToString(), _signer);
+        var decision = State.Create(create.Name, _services.Membership.Profile, GetPublicId(recoveryKey), _signer);
         Execute(decision, () => new CircleCreated(ToView(_state.FindByName(create.Name)!), recoveryKey));
     }
 
     private void Leave(string name)
     {
         var circle = State.Leave(name, "", _signer).Value is [.., CircleEvents.Left left] ? left.CircleId : null;
-        PublishFirst(
+        RunFirst(
             circle is not null && _services.Exchange.CanWrite(Audience.ForCircle(circle)) ? [circle] : [],
             id => _services.Moderation.ListAcceptedAsync(id, _state.Self),
             lists => ExecuteAndAnnounce(name, State.Leave(name, lists.FirstOrDefault(""), _signer), GetList)
@@ -155,7 +158,7 @@ internal sealed class CirclesActor : JournaledActor
         void Apply() => ExecuteAndAnnounce(set.Name, State.Configure(set, _signer), () => GetView(set.Name));
         if (set.ReviewsLessons == true && _state.FindByName(set.Name) is { Log.Roster.IsReviewed: false } circle)
         {
-            PublishFirst([circle.Id], _services.Moderation.ApproveCurrentAsync, _ => Apply());
+            RunFirst([circle.Id], _services.Moderation.ApproveCurrentAsync, _ => Apply());
         }
         else
         {
@@ -165,25 +168,34 @@ internal sealed class CirclesActor : JournaledActor
 
     private void Invite(CircleCommands.Invite invite)
     {
+        if (_state.FindByName(invite.Name) is { } circle && invite.DeviceOf is { } name)
+        {
+            var owner = _services.Circles.GetNames(circle).Resolve(name == CircleCommands.Me ? _state.Self : name, peer => peer.HasSeat);
+            if (owner.IsRefused)
+            {
+                Sender.Tell(owner.Refusal);
+                return;
+            }
+
+            invite = invite with { DeviceOf = owner.Value[0].Person };
+        }
+
         var secret = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(Tickets.SecretBytes));
-        var circle = _state.FindByName(invite.Name);
         using var keys = Tickets.GetKeys(secret);
         var key = ByteString.CopyFrom(keys.PublicKey.Raw.Span);
         var expiresAt = State.Now + invite.Lifetime;
-        invite = circle is null || invite.DeviceOf is null ? invite : invite with { DeviceOf = _services.Circles.GetNames(circle).Resolve(invite.DeviceOf) };
         ExecuteAndAnnounce(invite.Name, State.Invite(invite, key, _signer), () =>
-            new TicketIssued(_services.Joins.FormatTicket(circle!, secret), expiresAt, Tickets.GetId(key))
+            new TicketIssued(_services.Joins.FormatTicket(_state.FindByName(invite.Name)!, secret), expiresAt, Tickets.GetId(key))
         );
     }
 
-    private void Admit(CircleMessages.Admit admit)
+    private void Admit(Applicant applicant)
     {
-        var decision = State.Admit(admit.Ticket, admit.PeerId, admit.Profile, "", _signer, out var pass);
-
-        if (decision.Value is [_, ..] && State.FindByTicket(admit.Ticket) is { Log.Roster: var roster } circle && roster.Find(admit.PeerId) is not null)
+        var decision = State.Admit(applicant, "", _signer, out var pass);
+        if (decision.Value is [_, ..] && State.FindByTicket(applicant.Ticket) is { Log.Roster: var roster } circle && roster.Find(applicant.PeerId) is not null)
         {
-            PrepareRole(circle, [admit.PeerId], roster.Tickets[admit.Ticket].Content.Ticket.CanWrite ? CircleRole.Member : CircleRole.Reader, lists =>
-                Execute(State.Admit(admit.Ticket, admit.PeerId, admit.Profile, lists[0].Accepted, _signer, out _), () => new CircleMessages.Admitted(null))
+            PrepareRole(circle, new(AdmissionRules.GetRole(roster.Tickets[applicant.Ticket].Content.Ticket), [applicant.PeerId]), lists =>
+                Execute(State.Admit(applicant, lists.Single(), _signer, out _), () => new CircleMessages.Admitted(null))
             );
         }
         else
@@ -192,32 +204,100 @@ internal sealed class CirclesActor : JournaledActor
         }
     }
 
+    private void Adopt(CircleMessages.Adopt log)
+    {
+        var id = log.Entries[0].Id;
+        var decision = State.Join(log.Sender, log.Entries, log.Checkpoint, log.Pass, _signer);
+        Execute(State.CompleteJoin(decision, id, log.ReplacesUnused), () => ToView(State.Find(id)!));
+    }
+
+    private void RecoverCircle(CircleCommands.Recover recover)
+    {
+        if (recover.From is null)
+        {
+            using var keys = Tickets.GetRecoveryKeys(recover.RecoveryKey);
+            ExecuteRecovery(State.Recover(recover.Name, _services.Membership.Profile, CreateSigner(keys), _signer), () => _state.FindByName(recover.Name)!);
+            return;
+        }
+
+        RunFirst(
+            [recover.From],
+            address => _services.Joins.FetchLogAsync(address, recover.RecoveryKey),
+            logs =>
+            {
+                var log = logs.Single();
+                using var keys = Tickets.GetRecoveryKeys(recover.RecoveryKey);
+                var decision = State.RecoverFrom(log.Entries, log.Checkpoint, _services.Membership.Profile, CreateSigner(keys), _signer);
+                ExecuteRecovery(decision, () => _state.Find(log.Entries[0].Id)!);
+            }
+        );
+    }
+
+    // Only the members can know that the key was replaced, so the reply waits for them.
+    private void ExecuteRecovery(Reply<ICircleEvent[]> decision, Func<LocalCircle> getCircle) => Execute(decision, (IActorRef replyTo) =>
+        {
+            var circle = getCircle();
+            var members = circle.Log.Roster.Members.Where(member => member.PeerId != _state.Self).Select(member => PeerId.Parse(member.PeerId));
+            var report = new Continue(() => Execute(State.AsMember(circle.Name, _ => Array.Empty<ICircleEvent>()), () => GetView(circle.Name)));
+            Task.WhenAll(members.Select(peer => AnnounceAsync(circle.Id, peer))).PipeTo(Self, replyTo, success: () => report);
+        });
+
+    private void ReplaceRecoveryKey(string name)
+    {
+        var key = Tickets.CreateRecoveryKey();
+        ExecuteAndAnnounce(name, State.ReplaceRecoveryKey(name, GetPublicId(key), _signer), () => new CircleChanged(ToView(_state.FindByName(name)!), [], key));
+    }
+
+    private Reply<RoleChange> Plan(CircleCommands.SetRole set)
+    {
+        if (_state.FindByName(set.Name) is not { } circle)
+        {
+            return CirclesState.NotFound(set.Name);
+        }
+
+        var plan = RoleChange.Plan(set, circle.Log.Roster, _services.Circles.GetNames(circle), _state.Self, State.Now);
+        return plan.Value is { } change && State.SetRole(set.Name, change, change.Peers.Select(_ => ""), null, _signer).Refusal is { } refusal ? refusal : plan;
+    }
+
     private void SetRole(CircleCommands.SetRole set)
     {
-        if (_state.FindByName(set.Name) is not { Log.Roster: var roster } circle)
+        var plan = Plan(set);
+        if (plan.IsRefused)
         {
-            Sender.Tell(CirclesState.NotFound(set.Name));
+            Sender.Tell(plan.Refusal);
             return;
         }
 
-        var id = _services.Circles.GetNames(circle).Resolve(set.Member);
-        var devices = roster.Peers.Values.Where(peer => set.IncludesDevices && peer.Person == roster.Find(id)?.Person && peer.IsMemberAt(State.Now));
-        List<string> ids = [id, .. devices.Select(peer => peer.PeerId).Except([id, _state.Self])];
-        var unlisted = ids.ConvertAll(peer => (peer, ""));
-        if (State.SetRole(set, unlisted, _signer).Refusal is { } refusal)
+        PrepareRole(_state.FindByName(set.Name)!, plan.Value, lists =>
         {
-            Sender.Tell(refusal);
-            return;
-        }
+            // The person may have added a device while the lists were published.
+            if (Plan(set).Value is { } current && current.Peers.SequenceEqual(plan.Value.Peers))
+            {
+                ChangeRoles(_state.FindByName(set.Name)!, current, lists);
+            }
+            else
+            {
+                SetRole(set);
+            }
+        });
+    }
 
-        PrepareRole(circle, ids, set.Role, lists => ExecuteAndAnnounce(set.Name, State.SetRole(set, lists, _signer), () => GetView(set.Name)));
+    private void ChangeRoles(LocalCircle before, RoleChange change, IEnumerable<string> lists)
+    {
+        var key = change.ExposesRecoveryKey ? Tickets.CreateRecoveryKey() : null;
+        ExecuteAndAnnounce(before.Name, State.SetRole(before.Name, change, lists, key is null ? null : GetPublicId(key), _signer), () =>
+        {
+            var after = _state.Find(before.Id)!;
+            var report = new ChangeReport(after.Name, before.Log.Roster, after.Log.Roster, _services.Circles.GetNames(after), State.Now);
+            return new CircleChanged(ToView(after), report.Describe(change), key);
+        });
     }
 
     /// <summary>Preserves what a new role would void: the records of a peer that stops writing, and the decisions of an admin that becomes a member.</summary>
-    private void PrepareRole(LocalCircle circle, List<string> peers, CircleRole role, Action<List<(string PeerId, string Accepted)>> next)
+    private void PrepareRole(LocalCircle circle, RoleChange change, Action<IEnumerable<string>> next)
     {
         async Task<Reply<string>> PublishAsync(string peer) =>
-            (circle.Log.Roster.Find(peer)?.WritingRole, role) switch
+            (circle.Log.Roster.Find(peer)?.WritingRole, change.Role) switch
             {
                 (> CircleRole.None, < CircleRole.Member) => await _services.Moderation.ListAcceptedAsync(circle.Id, peer).ConfigureAwait(false),
                 (CircleRole.Admin, CircleRole.Member)
@@ -225,18 +305,18 @@ internal sealed class CirclesActor : JournaledActor
                 _ => "",
             };
 
-        PublishFirst(peers, PublishAsync, lists => next([.. peers.Zip(lists)]));
+        RunFirst([.. change.Peers], PublishAsync, next);
     }
 
-    /// <summary>Publishes records about each subject, and then continues in the actor.</summary>
-    private void PublishFirst<T>(List<string> subjects, Func<string, Task<Reply<T>>> publish, Action<IEnumerable<T>> next)
+    /// <summary>Runs an operation for each subject, and then continues in the actor.</summary>
+    private void RunFirst<T>(List<string> subjects, Func<string, Task<Reply<T>>> run, Action<IEnumerable<T>> next)
         where T : class
     {
         Continue Refuse(Refusal refusal) => new(() => Sender.Tell(refusal));
         Continue Finish(Reply<T>[] replies) =>
             replies.FirstOrDefault(reply => reply.IsRefused).Refusal is { } refusal ? Refuse(refusal) : new(() => next(replies.Select(reply => reply.Value!)));
 
-        Task.Run(() => Task.WhenAll(subjects.Select(publish)))
+        Task.Run(() => Task.WhenAll(subjects.Select(run)))
             .PipeTo(Self, Sender, Finish, e => Refuse(JournalFailed with { Message = $"{e.Message} {JournalFailed.Message}" }));
     }
 
@@ -254,7 +334,7 @@ internal sealed class CirclesActor : JournaledActor
             var reply = createReply();
             var members = _services
                 .Network.ConnectedPeers.Union(_services.Network.LimitedPeers)
-                .Where(peer => _services.Circles.IsMember(circle!, peer.ToString()));
+                .Where(peer => circle is not null && _services.Circles.IsMember(circle, peer.ToString()));
             Task.WhenAll(members.Select(peer => AnnounceAsync(circle!.Id, peer)).Append(_services.Exchange.WaitForViewsAsync()))
                 .PipeTo(replyTo, success: () => reply);
         });

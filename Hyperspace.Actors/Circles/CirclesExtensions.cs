@@ -35,6 +35,8 @@ public static class CirclesExtensions
             .AddSingleton(s => new MemberProbe(s.GetRequiredService<CircleServices>()))
             .AddSingleton<MembershipRpc>()
             .AddSingleton<JoinRpc>()
+            .AddSingleton<SyncTimes>()
+            .AddSingleton<SyncHealth>()
             .AddSingleton<CircleHealth>()
             .AddSingleton<CircleRecords>()
             .AddSingleton(s => new RepositoryLists(

@@ -23,6 +23,20 @@ internal static class CirclesJournal
                 e => ToMessage(e.CircleId, e.Entries, e.At),
                 m => new(m.Circle, ToEntries(m), ToTime(m.At))
             )
+            .Map<CircleEvents.JoinDeferred, DeferredJoin>(
+                "circle-join-deferred:1",
+                e => new DeferredJoin
+                {
+                    Ticket = e.Join.Ticket.ToByteString(),
+                    Key = e.Join.Key,
+                    Proof = e.Join.Proof,
+                    ReplacesUnused = e.Join.ReplacesUnused,
+                    Error = e.Join.Error,
+                },
+                m => new(new(Contracts.Wire.CircleTicket.Parser.ParseFrom(m.Ticket), m.Key, m.Proof, m.ReplacesUnused) { Error = m.Error })
+            )
+            .Map<CircleEvents.JoinEnded, Setting>("circle-join-ended:1", e => ToMessage(e.TicketId), m => new(m.Key))
+            .Map<CircleEvents.Replaced, Setting>("circle-replaced:1", e => ToMessage(e.UnusedId, e.CircleId), m => new(m.Key, m.Value))
             .Map<CircleEvents.Left, Setting>("circle-left:1", e => ToMessage(e.CircleId), m => new(m.Key))
             .Map<CircleEvents.Forgotten, Setting>("circle-forgotten:1", e => ToMessage(e.CircleId), m => new(m.Key))
             .Map<CircleEvents.PassReceived, LogEntries>(

@@ -2,9 +2,9 @@ using Hyperspace.Actors.Persistence;
 
 namespace Hyperspace.Actors.Circles;
 
-/// <summary>Declares the journal format in which circles are stored.</summary>
+/// <summary>Declares the journal format of circles, and the file with the times of their last syncs.</summary>
 public static class CirclesStores
 {
     /// <inheritdoc cref="StoreManifest"/>
-    public static StoreManifest Manifest => new() { JournalFormats = [("circles", () => CirclesJournal.Format)] };
+    public static StoreManifest Manifest => new(new DataFile(Sync.SyncTimes.FileName)) { JournalFormats = [("circles", () => CirclesJournal.Format)] };
 }

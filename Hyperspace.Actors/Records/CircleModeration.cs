@@ -102,6 +102,21 @@ public sealed class CircleModeration
         return (await PublishAsync(circleId, lists, needsAdmin: author != _self).ConfigureAwait(false)).Refusal is { } refusal ? refusal : level[0].Id;
     }
 
+    /// <summary>Preserves the text of removed authors that had reached this peer, but not the admin that removed them. Any writer can do this.</summary>
+    /// <param name="circleId">The circle's ID.</param>
+    /// <param name="removedAt">The time of each author's removal, in Unix milliseconds. Later records stay excluded.</param>
+    /// <returns>The reason for a failure, or null.</returns>
+    public async Task<Refusal?> PreserveAsync(string circleId, IReadOnlyDictionary<string, ulong> removedAt)
+    {
+        var lists = _store
+            .ListWithheld(circleId, CirclePolicy.HeldTypes)
+            .Where(row => row.Time.WallMs < removedAt.GetValueOrDefault(row.Author))
+            .GroupBy(row => row.Author, row => row.Id)
+            .SelectMany(ids => SignLists(circleId, ids, chunk => new RecordList { Records = { chunk }, HeldFor = ids.Key }))
+            .ToList();
+        return lists.Count == 0 ? null : (await _records.PublishAsync(lists).ConfigureAwait(false)).Refusal;
+    }
+
     private SignedEnvelope SignRuling(string circleId, string slot, bool restores)
     {
         var authors = _store.ListSlot(slot).Where(row => row.Id == slot && row.CircleId == circleId).Select(row => row.Author);

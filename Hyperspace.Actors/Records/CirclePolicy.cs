@@ -75,9 +75,13 @@ internal sealed class CirclePolicy
     /// <summary>The types of the records that need review: text, and descriptions of tools.</summary>
     public static readonly string[] ReviewedTypes = [.. TextTypes, EnvelopeTypes.Capabilities];
 
+    /// <summary>The types of a removed author's records that any writer can preserve: text and its deletions, but no decisions.</summary>
+    public static readonly string[] HeldTypes = [.. TextTypes, EnvelopeTypes.SkillFile, EnvelopeTypes.RunBody, EnvelopeTypes.Tombstone];
+
     private readonly string _self;
     private readonly HashSet<string> _namedLists = [];
     private readonly HashSet<(string Author, string Id)> _accepted = [];
+    private readonly HashSet<(string Author, string Id)> _held;
     private readonly HashSet<string> _undecidedAuthors = [];
     private readonly HashSet<string> _approved;
     private readonly HashSet<string> _endorsed;
@@ -96,6 +100,7 @@ internal sealed class CirclePolicy
             Accept(author, listId, lists);
         }
 
+        _held = [.. control.Where(r => authors is not null && lists.ContainsKey(r.Id)).SelectMany(r => ReadHeld(r, lists[r.Id]))];
         var decisions = control.Where(r => authors?.Admins.Contains(r.Author.ToString()) == true && IsAccepted(r.Author.ToString(), r.Id)).ToList();
         var approvals = decisions.Select(r => lists.GetValueOrDefault(r.Id)).OfType<RecordList>().Where(list => list.Approves).ToList();
         _approved = [.. approvals.SelectMany(list => list.Records).Select(ToId)];
@@ -180,6 +185,7 @@ internal sealed class CirclePolicy
 
         // Until all of a former author's lists have arrived, its stored records stay and no others are added.
         return IsAccepted(author, id)
+            || (_held.Contains((author, id)) && HeldTypes.Contains(type))
             || (type == EnvelopeTypes.RecordList && _namedLists.Contains(id))
             || (type == EnvelopeTypes.MemberProfile && Authors!.Readers.Contains(author))
             || (record.IsServed && _undecidedAuthors.Contains(author));
@@ -187,10 +193,10 @@ internal sealed class CirclePolicy
 
     /// <summary>Returns whether a record needs an admin's approval before other members' agents receive it.</summary>
     public bool AwaitsReview(string id, string type, string author) =>
-        Authors is { IsReviewed: true } && ReviewedTypes.Contains(type) && !Authors.Admins.Contains(author) && !_approved.Contains(id);
+        Authors is { IsReviewed: true } && ReviewedTypes.Contains(type) && !IsByAdmin(id, author) && !_approved.Contains(id);
 
     /// <summary>Returns whether an admin wrote a record, or read and approved it.</summary>
-    public bool IsEndorsed(string id, string author) => Authors?.Admins.Contains(author) == true || _endorsed.Contains(id);
+    public bool IsEndorsed(string id, string author) => IsByAdmin(id, author) || _endorsed.Contains(id);
 
     /// <summary>Returns true if a slot was restored, false if it is taken down, and null if no admin has ruled on it.</summary>
     public bool? GetRuling(string slot)
@@ -222,6 +228,14 @@ internal sealed class CirclePolicy
     private static string ToId(ByteString bytes) => Convert.ToHexStringLower(bytes.Span);
 
     private bool IsAccepted(string author, string id) => Authors!.Writers.Contains(author) || _accepted.Contains((author, id));
+
+    // A record that only a member has preserved carries a member's authority.
+    private bool IsByAdmin(string id, string author) => Authors?.Admins.Contains(author) == true && (IsAccepted(author, id) || !_held.Contains((author, id)));
+
+    private IEnumerable<(string Author, string Id)> ReadHeld(SignedEnvelope record, RecordList list) =>
+        Authors!.Former.Any(former => former.Author == list.HeldFor) && IsAccepted(record.Author.ToString(), record.Id)
+            ? list.Records.Select(id => (list.HeldFor, ToId(id)))
+            : [];
 
     private void Accept(string author, string rootId, Dictionary<string, RecordList> lists)
     {

@@ -149,6 +149,24 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     public List<RecordHeader> ListText(string circleId, RecordStatus status) =>
         Read(file => file.Headers($"{RecordTable.OfTypes(CirclePolicy.ReviewedTypes)} AND status = $1 AND circle = $0", circleId, (int)status));
 
+    /// <summary>Returns the headers of a circle's records of some types that a removal has excluded.</summary>
+    public List<RecordHeader> ListWithheld(string circleId, IEnumerable<string> types) =>
+        Read(file => file.Headers($"{RecordTable.OfTypes(types)} AND status = $1 AND circle = $0", circleId, (int)RecordStatus.Withheld));
+
+    /// <summary>Returns the number of texts that this peer wrote for a circle after a time, in Unix milliseconds.</summary>
+    public int CountOwnText(string circleId, long afterMs)
+    {
+        var clause = $"{RecordTable.OfTypes(CirclePolicy.TextTypes)} AND {IsServed} AND circle = $0 AND author = $1 AND wall_ms > $2";
+        return (int)Read(file => (long)file.Scalar($"SELECT count(*) FROM records {clause}", circleId, self, afterMs)!);
+    }
+
+    /// <summary>Returns the time of each author's latest record in a circle, in Unix milliseconds. Future dates are ignored.</summary>
+    public Dictionary<string, long> GetLatestWrites(string circleId)
+    {
+        const string Latest = "SELECT author, max(wall_ms) FROM records WHERE circle = $0 AND wall_ms BETWEEN 0 AND $1 GROUP BY author";
+        return Read(file => file.Query(Latest, row => (row.GetString(0), row.GetInt64(1)), circleId, NowMs)).ToDictionary();
+    }
+
     /// <summary>Returns the headers of the records of some types that views may see, in storage order.</summary>
     public List<RecordHeader> List(IEnumerable<string> types) => Read(file => file.Headers($"{RecordTable.OfTypes(types)} AND {IsVisible} ORDER BY position"));
 

@@ -93,6 +93,20 @@ internal sealed class PublicRendezvous(Libp2pSwitch network, PeerOptions options
         }
     }
 
+    /// <inheritdoc/>
+    public async Task<IReadOnlyList<PeerAddresses>> ListAsync(ReadOnlyMemory<byte> secret)
+    {
+        using var timeout = new CancellationTokenSource(SearchTimeout, time);
+        try
+        {
+            return _service is null ? [] : await _service.ListAsync(secret, timeout.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
+        {
+            return [];
+        }
+    }
+
     private void Update(Action change)
     {
         lock (_gate)

@@ -7,13 +7,13 @@ namespace Hyperspace.Client.Api;
 [Method("circle.create", Allow.Dashboard, ResultText.Trusted)]
 public sealed record CircleCreate([MaxLength(64)] string Name) : IRequest<Circle>;
 
-/// <summary>Issues a ticket that admits a peer to a circle. Only admins can invite. Any admin that is online can honor the ticket.</summary>
+/// <summary>Issues a ticket that admits a peer to a circle. Admins invite anyone, and members their own devices. Any online member honors it.</summary>
 /// <param name="Name">The circle's name.</param>
 /// <param name="ExpiresInSeconds">The ticket's lifetime, in seconds.</param>
 /// <param name="Reusable">Whether the ticket admits any number of peers, such as servers.</param>
 /// <param name="Role">The role of the admitted peers. The default is "reader" for guests, and "member" otherwise.</param>
 /// <param name="GuestSeconds">If set, the ticket admits any number of guests, such as CI jobs, whose memberships expire after this time.</param>
-/// <param name="DeviceOf">The peer ID or name of a member. The admitted peers are further devices of that member's owner.</param>
+/// <param name="DeviceOf">The peer ID or name of a member, or "me". The admitted peers are further devices of that member's owner.</param>
 [Method("circle.invite", Allow.Owner, ResultText.Trusted)]
 public sealed record CircleInvite(
     [MaxLength(64)] string Name,
@@ -24,27 +24,37 @@ public sealed record CircleInvite(
     [MaxLength(128)] string? DeviceOf = null
 ) : IRequest<CircleInvitation>;
 
-/// <summary>Lists the open tickets of all admins of a circle. The list contains no secrets.</summary>
+/// <summary>Lists the open tickets of a circle. The list contains no secrets.</summary>
 /// <param name="Name">The circle's name.</param>
 [Method("circle.tickets", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record CircleTickets([MaxLength(64)] string Name) : IRequest<IReadOnlyList<OpenTicket>>;
 
-/// <summary>Revokes a ticket and the access of its guest readers, and returns the open tickets. Only admins can revoke tickets.</summary>
+/// <summary>Revokes a ticket and the access of its guest readers, and returns the open tickets. A member can revoke only its own tickets.</summary>
 /// <param name="Name">The circle's name.</param>
 /// <param name="TicketId">The ID from circle.invite or circle.tickets.</param>
 [Method("circle.revoke", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record CircleRevoke([MaxLength(64)] string Name, [MaxLength(64)] string TicketId) : IRequest<IReadOnlyList<OpenTicket>>;
 
-/// <summary>Makes this peer an admin of a circle of which it is a member, or from which it was removed.</summary>
+/// <summary>Makes this peer an admin of a circle by means of its recovery key.</summary>
 /// <param name="Name">The circle's name.</param>
-/// <param name="RecoveryKey">The key that circle.create returned.</param>
+/// <param name="RecoveryKey">The circle's latest recovery key.</param>
+/// <param name="From">The multiaddr of an online member, which a new or removed machine needs. The key then identifies the circle.</param>
 [Method("circle.recover", Allow.Owner, ResultText.Trusted)]
-public sealed record CircleRecover([MaxLength(64)] string Name, [MaxLength(128)] string RecoveryKey) : IRequest<Circle>;
+public sealed record CircleRecover([MaxLength(64)] string Name, [MaxLength(128)] string RecoveryKey, [MaxLength(1024)] string? From = null) : IRequest<Circle>;
 
-/// <summary>Joins a circle with a ticket. Returns when the circle's lessons are searchable.</summary>
+/// <summary>Replaces a lost or disclosed recovery key, and returns the new key. Only admins can replace it.</summary>
+/// <param name="Name">The circle's name.</param>
+[Method("circle.replaceRecoveryKey", Allow.Owner, ResultText.Trusted)]
+public sealed record CircleReplaceRecoveryKey([MaxLength(64)] string Name) : IRequest<Circle>;
+
+/// <summary>
+/// Joins a circle with a ticket. Returns when the circle's lessons are searchable. If no member is online, the call fails with PEER_UNREACHABLE, and the
+/// peer completes the join by itself later.
+/// </summary>
 /// <param name="Ticket">The ticket from circle.invite.</param>
+/// <param name="ReplaceUnused">Whether the circle replaces this peer's only circle, "team", if nobody else used it. A circle of that name always does.</param>
 [Method("circle.join", Allow.Owner, ResultText.Trusted), Repeatable]
-public sealed record CircleJoin([MaxLength(4096)] string Ticket) : IRequest<Circle>;
+public sealed record CircleJoin([MaxLength(8192)] string Ticket, bool ReplaceUnused = false) : IRequest<Circle>;
 
 /// <summary>Lists this peer's circles.</summary>
 [Method("circle.list", Allow.Dashboard, ResultText.Trusted), Repeatable]
@@ -67,19 +77,25 @@ public sealed record CirclePromote(
 ) : IRequest<Circle>;
 
 /// <summary>
-/// Removes a member, rotates the circle's key and revokes all tickets. The circle keeps the member's records that this peer has, and accepts no
-/// others. Only admins can remove members.
+/// Removes a person or retires a device, and replaces the circle's key. Removing a person also revokes all tickets, and replaces the recovery key if that
+/// person had it. The circle keeps their earlier records. Only admins can remove members.
 /// </summary>
 /// <param name="Name">The circle's name.</param>
-/// <param name="PeerId">The member's peer ID or display name.</param>
+/// <param name="PeerId">A peer ID, or a current member's name. A person's name means all their devices.</param>
 /// <param name="Compromised">Whether to exclude the member's earlier records too. This also works for a member that was removed before.</param>
 /// <param name="AllDevices">Whether to remove all linked devices of the member's owner, except this peer.</param>
+/// <param name="Device">Whether to remove only this device, because its owner stays. The tickets stay valid unless the device is compromised.</param>
 [Method("circle.remove", Allow.Dashboard, ResultText.Trusted)]
-public sealed record CircleRemove([MaxLength(64)] string Name, [MaxLength(128)] string PeerId, bool Compromised = false, bool AllDevices = false)
-    : IRequest<Circle>;
+public sealed record CircleRemove(
+    [MaxLength(64)] string Name,
+    [MaxLength(128)] string PeerId,
+    bool Compromised = false,
+    bool AllDevices = false,
+    bool Device = false
+) : IRequest<Circle>;
 
 /// <summary>Leaves a circle, and returns the remaining circles. The last admin must promote another member first.</summary>
-/// <param name="Name">The circle's name.</param>
+/// <param name="Name">The circle's name, or the ticket ID of a pending join.</param>
 [Method("circle.leave", Allow.Dashboard, ResultText.Trusted)]
 public sealed record CircleLeave([MaxLength(64)] string Name) : IRequest<IReadOnlyList<Circle>>;
 
@@ -125,7 +141,8 @@ public sealed record TrustList : IRequest<IReadOnlyList<TrustSetting>>;
 /// <param name="ReviewLessons">Whether members' new lessons need an admin's approval.</param>
 /// <param name="Records">The number of the circle's records on this peer.</param>
 /// <param name="Problems">The conditions that need attention, each with its remedy.</param>
-/// <param name="RecoveryKey">The secret for circle.recover. Only circle.create returns it, and no peer stores it.</param>
+/// <param name="RecoveryKey">The secret for circle.recover. Only the call that creates or replaces it returns it, and no peer stores it.</param>
+/// <param name="Effects">For circle.remove and circle.promote, the sentences that describe what has changed.</param>
 public sealed record Circle(
     string Name,
     string Role,
@@ -136,7 +153,8 @@ public sealed record Circle(
     bool ReviewLessons,
     int Records,
     IReadOnlyList<string> Problems,
-    string? RecoveryKey = null
+    string? RecoveryKey = null,
+    IReadOnlyList<string>? Effects = null
 );
 
 /// <summary>A member of a circle.</summary>
@@ -146,7 +164,7 @@ public sealed record Circle(
 /// <param name="Status">"this peer", "online", "offline" or "blocked".</param>
 /// <param name="Person">The name of the first device of the member's owner. Linked devices have the same value.</param>
 /// <param name="Version">The member's software and its version.</param>
-/// <param name="LastSync">The time at which this peer last exchanged records with the member, or null if that has not happened since it started.</param>
+/// <param name="LastSync">The time at which this peer last exchanged records with the member, or null if that has never happened.</param>
 /// <param name="ExpiresAt">The end of a guest's membership, or null. Guests are listed only while they are connected.</param>
 public sealed record CircleMember(
     string PeerId,
@@ -161,7 +179,7 @@ public sealed record CircleMember(
 
 /// <summary>A ticket that can still admit a peer.</summary>
 /// <param name="Id">The ID to pass to circle.revoke.</param>
-/// <param name="IssuedBy">The name of the admin that issued the ticket.</param>
+/// <param name="IssuedBy">The name of the member that issued the ticket.</param>
 /// <param name="Role">The role of the admitted peers: "member" or "reader".</param>
 /// <param name="ExpiresAt">The time at which the ticket expires.</param>
 /// <param name="Reusable">Whether the ticket admits any number of peers.</param>

@@ -44,7 +44,7 @@ public sealed record SkillsInstall(
 public sealed record SkillsRemove([MaxLength(256)] string Name, bool UninstallOnly = false) : IRequest<SkillRemoval>;
 
 /// <summary>Keeps a circle's skills installed, with admins' updates, approvals and takedowns. Executable content waits for approval.</summary>
-/// <param name="Audience">The circle's name. The default is the project's circle.</param>
+/// <param name="Audience">The circle's name, or its ID if "into" is set. The default is the project's circle.</param>
 /// <param name="Stop">Whether to stop following. Installed skills stay.</param>
 /// <param name="Into">The parent folders, as for skills.install.</param>
 [Method("skills.follow", Allow.Dashboard, ResultText.Trusted), Repeatable]

@@ -3,10 +3,16 @@ namespace Hyperspace.Contracts.Circles;
 /// <summary>Commands for the circles actor. A circle is identified by its local name. Every command can also reply with a <see cref="Refusal"/>.</summary>
 public static class CircleCommands
 {
+    /// <summary>The name of the circle that setup creates.</summary>
+    public const string FirstCircleName = "team";
+
+    /// <summary>The value of <see cref="Invite.DeviceOf"/> that means this peer.</summary>
+    public const string Me = "me";
+
     /// <summary>Creates a circle with this peer as its first admin. Replies with <see cref="CircleCreated"/>.</summary>
     public sealed record Create(string Name);
 
-    /// <summary>Issues a ticket that admits a peer. Requires admin rights. Replies with <see cref="TicketIssued"/>.</summary>
+    /// <summary>Issues a ticket that admits a peer. Only an admin can invite another person. Replies with <see cref="TicketIssued"/>.</summary>
     /// <param name="Name">The circle's name.</param>
     /// <param name="Lifetime">The time until the ticket expires.</param>
     /// <param name="IsReusable">Whether the ticket admits any number of peers.</param>
@@ -21,27 +27,35 @@ public static class CircleCommands
     /// <summary>Revokes a ticket, and the access of the guest readers that used it. Requires admin rights. Replies with <see cref="TicketList"/>.</summary>
     public sealed record Revoke(string Name, string TicketId);
 
-    /// <summary>Makes this peer an admin of a circle of which it is or was a member. Replies with <see cref="CircleView"/>.</summary>
-    public sealed record Recover(string Name, string RecoveryKey)
+    /// <summary>Makes this peer an admin of a circle whose log it has, or fetches from a member's multiaddr. Replies with <see cref="CircleView"/>.</summary>
+    public sealed record Recover(string Name, string RecoveryKey, string? From = null)
     {
         /// <summary>Omits the key, which is a secret.</summary>
         public override string ToString() => nameof(Recover);
     }
 
-    /// <summary>Redeems a ticket with an admin. Replies with <see cref="CircleView"/> once the circle's records are searchable.</summary>
-    public sealed record Join(string Ticket)
+    /// <summary>Replaces the recovery key. Requires admin rights. Replies with <see cref="CircleChanged"/>.</summary>
+    public sealed record ReplaceRecoveryKey(string Name);
+
+    /// <summary>
+    /// Redeems a ticket with any member. Replies with <see cref="CircleView"/> once the circle's records are searchable. After the refusal
+    /// <see cref="ErrorCodes.PeerUnreachable"/>, the peer keeps trying.
+    /// </summary>
+    /// <param name="Ticket">The ticket's text.</param>
+    /// <param name="ReplacesUnused">Whether the circle replaces an unused first circle, even if their names differ.</param>
+    public sealed record Join(string Ticket, bool ReplacesUnused = false)
     {
         /// <summary>Omits the ticket, which is a secret.</summary>
         public override string ToString() => nameof(Join);
     }
 
-    /// <summary>Changes another member's role. Requires admin rights. Replies with <see cref="CircleView"/>.</summary>
+    /// <summary>Changes another member's role. Requires admin rights. Replies with <see cref="CircleChanged"/>.</summary>
     /// <param name="Name">The circle's name.</param>
-    /// <param name="Member">The peer ID or name of a current or former member.</param>
+    /// <param name="Member">The name of a current member, or the peer ID of a current or former member.</param>
     /// <param name="Role">The new role. <see cref="CircleRole.None"/> removes the member.</param>
     /// <param name="IsCompromised">Whether a removal also excludes the member's earlier records.</param>
-    /// <param name="IncludesDevices">Whether the change applies to all devices of the member's owner, except this peer.</param>
-    public sealed record SetRole(string Name, string Member, CircleRole Role, bool IsCompromised = false, bool IncludesDevices = false);
+    /// <param name="IncludesDevices">Whether the change applies to all devices of the member's owner, except this peer. If null, the name decides.</param>
+    public sealed record SetRole(string Name, string Member, CircleRole Role, bool IsCompromised = false, bool? IncludesDevices = null);
 
     /// <summary>Leaves a circle and deletes the local copy of its records. Replies with <see cref="CircleList"/>.</summary>
     public sealed record Leave(string Name);
@@ -121,7 +135,7 @@ public enum CircleRole
 /// <param name="Person">The name of the first device of the member's owner.</param>
 /// <param name="Version">The member's software, or an empty string if it is unknown.</param>
 /// <param name="ExpiresAt">The end of a guest's membership, or null.</param>
-/// <param name="LastSync">The time at which this peer last exchanged records with the member, or null if that has not happened since it started.</param>
+/// <param name="LastSync">The time at which this peer last exchanged records with the member, or null if that has never happened.</param>
 public sealed record CircleMemberView(
     string PeerId,
     string DisplayName,
@@ -133,7 +147,11 @@ public sealed record CircleMemberView(
 );
 
 /// <summary>A condition of a circle that needs the user's attention. <paramref name="IsBroken"/> is false for a warning.</summary>
-public sealed record CircleProblem(bool IsBroken, string Problem, string Remedy);
+public sealed record CircleProblem(bool IsBroken, string Problem, string Remedy)
+{
+    /// <summary>Whether the condition is a lack of contact with the other members.</summary>
+    public bool IsAboutSync { get; init; }
+}
 
 /// <summary>A circle as this peer sees it.</summary>
 /// <param name="Id">The circle's ID, which is the same on every member.</param>
@@ -160,6 +178,9 @@ public sealed record CircleView(
     /// <summary>Whether sharing has stopped, because the circle needs a later version of the software.</summary>
     public bool NeedsUpgrade { get; init; }
 
+    /// <summary>The ID of the unused circle that this circle replaced, or null. Its records are private, and visible in this circle's projects.</summary>
+    public string? Predecessor { get; init; }
+
     /// <summary>The number of the circle's records on this peer.</summary>
     public int Records { get; init; }
 
@@ -168,7 +189,21 @@ public sealed record CircleView(
 }
 
 /// <summary>This peer's circles, and the peers that the user has trusted or blocked.</summary>
-public sealed record CircleList(IReadOnlyList<CircleView> Circles, IReadOnlyList<string> Trusted, IReadOnlyList<string> Blocked);
+public sealed record CircleList(IReadOnlyList<CircleView> Circles, IReadOnlyList<string> Trusted, IReadOnlyList<string> Blocked)
+{
+    /// <summary>The joins that wait for a member, or that were refused in the background.</summary>
+    public IReadOnlyList<CircleProblem> PendingJoins { get; init; } = [];
+}
+
+/// <summary>The effect of a change of roles or of the recovery key.</summary>
+/// <param name="Circle">The circle after the change.</param>
+/// <param name="Effects">The sentences that describe what has changed, and what the user must do next.</param>
+/// <param name="RecoveryKey">The new recovery key, which is not stored, or null if the key is unchanged.</param>
+public sealed record CircleChanged(CircleView Circle, IReadOnlyList<string> Effects, string? RecoveryKey)
+{
+    /// <summary>Omits the key, which is a secret.</summary>
+    public override string ToString() => nameof(CircleChanged);
+}
 
 /// <summary>A new circle and its recovery key, which is not stored.</summary>
 public sealed record CircleCreated(CircleView Circle, string RecoveryKey)

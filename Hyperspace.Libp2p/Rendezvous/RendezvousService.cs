@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Identify;
@@ -89,6 +90,17 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
         {
             UpdateTopics(() => _searches.Remove(topic));
         }
+    }
+
+    /// <summary>Returns the peers that are announced under a secret, without dialing them. The result is empty if the DHT is unreachable.</summary>
+    /// <exception cref="OperationCanceledException">The token was canceled, or the service stopped.</exception>
+    public async Task<IReadOnlyList<PeerAddresses>> ListAsync(ReadOnlyMemory<byte> secret, CancellationToken cancellationToken)
+    {
+        await WaitUntilAsync(() => _switch.Connectivity.Find(ConnectivityStep.Bootstrap) is not null, cancellationToken).ConfigureAwait(false);
+        var replies = new ConcurrentQueue<IReadOnlyList<PeerAddresses>>();
+        var keys = IsOffline ? [] : new RendezvousTopic(secret, IsAnnounced: false, new HashSet<PeerId>()).GetLookupKeys(_time.GetUtcNow());
+        await Task.WhenAll(keys.Select(key => _dht.FindProvidersAsync(key, null, replies.Enqueue))).WaitAsync(cancellationToken).ConfigureAwait(false);
+        return [.. replies.SelectMany(providers => providers).DistinctBy(provider => provider.Peer)];
     }
 
     /// <summary>Waits until this peer has an address that distant peers can dial, or the DHT is unreachable.</summary>

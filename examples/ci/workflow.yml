@@ -1,5 +1,5 @@
 # A GitHub Actions job whose coding agent receives the team's lessons. Other CI systems run the same commands.
-# The job joins as a read-only guest, so it takes no seat and needs no cleanup. An admin's peer must be online.
+# The job joins as a read-only guest, so it takes no seat and needs no cleanup. If no member is online, it continues without lessons.
 # Create the secret once: hyperspace circle invite team --guest 6h --expires 90d
 on: workflow_dispatch
 jobs:

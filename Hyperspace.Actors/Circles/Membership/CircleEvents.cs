@@ -13,6 +13,15 @@ internal static class CircleEvents
     /// <summary>This peer entered a circle. <paramref name="Entries"/> is the whole log, whose first <paramref name="Checkpoint"/> entries are final.</summary>
     public sealed record Joined(string LocalName, IReadOnlyList<SignedEnvelope> Entries, DateTimeOffset At, int Checkpoint) : ICircleEvent;
 
+    /// <summary>A join found no member online, or was refused when it was retried. It replaces an earlier request for the same circle.</summary>
+    public sealed record JoinDeferred(PendingJoin Join) : ICircleEvent;
+
+    /// <summary>A pending join was completed or canceled.</summary>
+    public sealed record JoinEnded(string TicketId) : ICircleEvent;
+
+    /// <summary>A circle took the place of a circle that never had another member. The records of that circle become private.</summary>
+    public sealed record Replaced(string UnusedId, string CircleId) : ICircleEvent;
+
     /// <summary>Entries were added to a circle's log.</summary>
     public sealed record LogExtended(string CircleId, IReadOnlyList<SignedEnvelope> Entries, DateTimeOffset At) : ICircleEvent;
 

@@ -6,13 +6,19 @@ internal static class CircleLimits
     /// <summary>The maximum number of circles per peer.</summary>
     public const int MaxCircles = 32;
 
-    /// <summary>The number of members at which an admin stops admitting peers.</summary>
+    /// <summary>The number of members at which a circle admits no further peers.</summary>
     public const int MaxMembers = 128;
+
+    /// <summary>The number of one person's devices at which only an admin's ticket adds another.</summary>
+    public const int MaxDevices = 16;
+
+    /// <summary>The maximum number of tickets that one person can issue in a circle without being an admin.</summary>
+    public const int MaxDeviceTickets = 256;
 
     /// <summary>The maximum number of guests that a peer serves concurrently, per circle.</summary>
     public const int MaxConnectedGuests = 256;
 
-    /// <summary>The size of an admin's recent log entries, in bytes, above which it admits no guests that may write. Guest readers add no entries.</summary>
+    /// <summary>The size of a member's recent log entries, in bytes, above which it admits no guests that may write. Guest readers add no entries.</summary>
     public const int MaxLogBytesForGuests = 2_500_000;
 
     /// <summary>The maximum size of one author's recent log entries, in bytes. An entry is recent until it is final or a recovery arrives.</summary>
@@ -36,8 +42,20 @@ internal static class CircleLimits
     /// <summary>The maximum size of a log entry, in bytes.</summary>
     public const int MaxEntryBytes = 1920;
 
-    /// <summary>The maximum number of members whose addresses a ticket contains.</summary>
-    public const int MaxTicketContacts = 3;
+    /// <summary>The maximum total size of the members' IDs and addresses in a ticket, in bytes. It fits at least three members.</summary>
+    public const int MaxTicketContactBytes = 720;
+
+    /// <summary>The maximum number of log entries that a ticket carries for members that were offline when it was issued.</summary>
+    public const int MaxTicketEntries = 3;
+
+    /// <summary>The maximum number of a circle's open tickets under which a member announces itself. The longest-lived tickets come first.</summary>
+    public const int MaxAnnouncedTickets = 3;
+
+    /// <summary>The maximum delay between attempts to complete a pending join.</summary>
+    public static readonly TimeSpan MaxJoinDelay = TimeSpan.FromMinutes(2);
+
+    /// <summary>The time without news from another person after which a circle's sync is reported as stale. It outlasts a weekend.</summary>
+    public static readonly TimeSpan StaleSyncAge = TimeSpan.FromDays(3);
 
     /// <summary>The maximum number of trusted and blocked peers. The same limit applies separately to folder settings.</summary>
     public const int MaxSettings = 4096;

@@ -1,3 +1,5 @@
+using Hyperspace.Actors.Common;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Circles.Membership;
@@ -17,7 +19,39 @@ internal sealed class CircleNames(Roster roster, IEnumerable<(string PeerId, Mem
     /// <summary>Returns the ID that all devices of a peer's owner share.</summary>
     public string GetPerson(string peerId) => roster.Find(peerId)?.Person ?? peerId;
 
-    /// <summary>Returns the ID of the peer that has a name. A peer ID always means that peer, even if another member took it as its name.</summary>
-    public string Resolve(string idOrName) =>
-        Libp2p.PeerId.TryParse(idOrName, out var peer) ? peer.ToString() : roster.Peers.Keys.FirstOrDefault(id => GetName(id) == idOrName) ?? idOrName;
+    /// <summary>Returns whether a name could mean a peer. A peer whose name was taken, as after a reinstallation, still answers to it.</summary>
+    public bool IsCalled(string peerId, string name) =>
+        GetName(peerId) is { } own && (own == name || MemberProfiles.GetSkeleton(own.Split('#')[0]) == MemberProfiles.GetSkeleton(name));
+
+    /// <summary>Returns the peers that an ID or a name means. They belong to one person. An ID can also mean a former member.</summary>
+    /// <param name="idOrName">A peer ID, the name of a device, or the name of a person whose first device is gone.</param>
+    /// <param name="isCandidate">Selects the peers that a name can mean.</param>
+    public Reply<List<AdmittedPeer>> Resolve(string idOrName, Func<AdmittedPeer, bool> isCandidate)
+    {
+        // An ID always means that peer, even if another member took it as its name.
+        var found = Libp2p.PeerId.TryParse(idOrName, out var id)
+            ? roster.Peers.Values.Where(peer => peer.PeerId == id.ToString()).ToList()
+            : [.. roster.Peers.Values.Where(peer => isCandidate(peer) && (IsCalled(peer.PeerId, idOrName) || IsCalled(peer.Person, idOrName)))];
+        if (found.Count == 0)
+        {
+            return new Refusal(
+                ErrorCodes.NotFound,
+                $"'{idOrName}' is not a member, so nothing was changed. Call circle.members to list the members, or circle.revoke to exclude guests."
+            );
+        }
+
+        if (found.DistinctBy(peer => peer.Person).Count() > 1)
+        {
+            return Ambiguous(idOrName, found);
+        }
+
+        return found.FindAll(peer => IsCalled(peer.PeerId, idOrName)) is { Count: > 0 } named ? named : found;
+    }
+
+    /// <summary>Returns the refusal for a name that could mean several peers.</summary>
+    public Refusal Ambiguous(string name, IEnumerable<AdmittedPeer> peers)
+    {
+        var choices = peers.Select(peer => $"{GetName(peer.PeerId)} is {peer.PeerId}").Order(StringComparer.Ordinal).Take(CircleLimits.MaxDevices);
+        return new(ErrorCodes.Conflict, $"'{name}' is ambiguous, so nothing was changed. Pass a peer ID: {string.Join(", ", choices)}.");
+    }
 }

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Google.Protobuf;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rendezvous;
@@ -15,7 +16,7 @@ internal static class CircleTopics
     public static IReadOnlyList<RendezvousTopic> Create(CirclesState state)
     {
         var topics = new List<RendezvousTopic>();
-        if (state.Active.Any(circle => state.GetRole(circle) == CircleRole.Admin && circle.Log.Roster.GetOpenTickets(state.Now).Any()))
+        if (state.Active.Any(circle => IsInviter(state, circle)))
         {
             topics.Add(new RendezvousTopic(GetInviterSecret(PeerId.Parse(state.Self)), IsAnnounced: true, new HashSet<PeerId>()));
         }
@@ -37,11 +38,26 @@ internal static class CircleTopics
             );
         }
 
+        topics.AddRange(state.Active.SelectMany(circle => CreateTicketTopics(state, circle.Log)));
         return [.. topics.OrderByDescending(topic => topic.IsAnnounced)];
     }
 
-    /// <summary>Returns the secret under which an admin announces itself while a circle has an open ticket. One topic serves all its tickets.</summary>
+    /// <summary>Returns the secret under which an admin or issuer announces itself while a ticket is open. One topic serves all its tickets.</summary>
     public static byte[] GetInviterSecret(PeerId inviter) => [.. "hyperspace-inviter:1"u8, .. inviter.Bytes.Span];
+
+    /// <summary>Returns the secret under which a ticket's holder finds the members that the ticket does not name.</summary>
+    public static byte[] GetTicketSecret(ByteString key) => [.. "hyperspace-ticket:1"u8, .. key.Span];
+
+    private static bool IsInviter(CirclesState state, LocalCircle circle) =>
+        circle.Log.Roster.GetOpenTickets(state.Now).Any(ticket => ticket.Author == state.Self || state.GetRole(circle) == CircleRole.Admin);
+
+    private static IEnumerable<RendezvousTopic> CreateTicketTopics(CirclesState state, MembershipLog log) =>
+        log
+            .Roster.GetOpenTickets(state.Now)
+            .Where(ticket => ticket.Author != state.Self && log.FindMember(state.Self) is { IsGuest: false })
+            .OrderByDescending(ticket => (ticket.NeedsAdmin, ticket.Content.Ticket.ExpiresS))
+            .Take(CircleLimits.MaxAnnouncedTickets)
+            .Select(ticket => new RendezvousTopic(GetTicketSecret(ticket.Content.Ticket.Key), IsAnnounced: true, new HashSet<PeerId>()));
 
     private static byte[] Derive(byte[] circleKey) =>
         HKDF.DeriveKey(HashAlgorithmName.SHA256, circleKey, SHA256.HashSizeInBytes, info: "hyperspace-circle-rendezvous:1"u8.ToArray());

@@ -17,11 +17,10 @@ internal sealed record EntrySigner(Func<CircleEntry, SignedEnvelope> Sign, Func<
 /// <summary>The decisions about circles. Each returns the events to persist, or a refusal.</summary>
 internal sealed partial record CirclesState
 {
+    private const string NewMachineRemedy = "On a new or removed machine, pass --from with an address from a member's 'hyperspace status'.";
+
     /// <summary>The refusal for a ticket that this peer cannot honor, although another peer might.</summary>
-    public static readonly Refusal UnknownTicket = new(
-        ErrorCodes.NotFound,
-        "No admin that knows the ticket is reachable. Retry when an admin of the circle is online, or ask one for a new ticket."
-    );
+    public static readonly Refusal UnknownTicket = new(ErrorCodes.NotFound, "The members that are online do not know the ticket yet.");
 
     /// <summary>Decides whether to create a circle.</summary>
     public Reply<ICircleEvent[]> Create(string name, MemberProfile profile, string recovery, EntrySigner signer)
@@ -62,46 +61,59 @@ internal sealed partial record CirclesState
             ? new Refusal(ErrorCodes.TooLarge, $"This peer is in the maximum of {CircleLimits.MaxCircles} circles. Call circle.leave to leave one.")
             : null;
 
-    /// <summary>Decides whether to issue the ticket that has a public key. <see cref="CircleCommands.Invite.DeviceOf"/> must be a peer ID.</summary>
-    public Reply<ICircleEvent[]> Invite(CircleCommands.Invite invite, ByteString key, EntrySigner signer) => AsAdmin(invite.Name, circle =>
+    /// <summary>Decides whether to issue the ticket that has a public key. <see cref="CircleCommands.Invite.DeviceOf"/> must be a person's ID.</summary>
+    public Reply<ICircleEvent[]> Invite(CircleCommands.Invite invite, ByteString key, EntrySigner signer) => AsMember(invite.Name, circle =>
         {
-            var owner = circle.Log.Roster.Find(invite.DeviceOf ?? "");
             var ticket = new CircleEntry.Types.Ticket
             {
                 Key = key,
                 ExpiresS = (Now + invite.Lifetime).ToUnixTimeSeconds(),
                 IsReusable = invite.IsReusable || invite.GuestLifetime is not null,
-                CanWrite = invite.CanWrite,
+                CanWrite = invite.CanWrite && GetRole(circle) > CircleRole.Reader,
                 GuestS = (uint)(invite.GuestLifetime?.TotalSeconds ?? 0),
 
                 // All guests of a ticket count as one person, so that a thousand jobs do not have a thousand votes.
-                Person = owner?.Person ?? (invite.GuestLifetime is null ? "" : Tickets.GetId(key)),
+                Person = invite.DeviceOf ?? (invite.GuestLifetime is null ? "" : Tickets.GetId(key)),
             };
-            return invite.DeviceOf is not null && owner is null ? NotAMember(circle, invite.DeviceOf) : Append(circle, [new() { Ticket = ticket }], signer);
+            return CheckIssuer(circle, ticket) is { } refusal ? refusal : Append(circle, [new() { Ticket = ticket }], signer);
         });
 
     /// <summary>Decides whether to revoke a ticket. An expired ticket can be revoked too, because its guests outlive it.</summary>
-    public Reply<ICircleEvent[]> Revoke(CircleCommands.Revoke revoke, EntrySigner signer) =>
-        AsAdmin(revoke.Name, circle =>
-            circle.Log.Roster.Tickets.Where(ticket => Tickets.GetId(ticket.Key) == revoke.TicketId).ToList() is { Count: > 0 } found
-                ? Append(circle, found.Where(t => circle.Log.Roster.FindRevocation(t.Value) is null).Select(t => new CircleEntry { Revoke = t.Key }), signer)
-                : new Refusal(ErrorCodes.NotFound, $"'{circle.Name}' has no ticket with this ID. Call circle.tickets to list the tickets.")
-        );
+    public Reply<ICircleEvent[]> Revoke(CircleCommands.Revoke revoke, EntrySigner signer) => AsMember(revoke.Name, circle =>
+        {
+            var roster = circle.Log.Roster;
+            var found = roster.Tickets.Where(ticket => Tickets.GetId(ticket.Key) == revoke.TicketId).ToList();
+            if (found.Count == 0)
+            {
+                return new Refusal(ErrorCodes.NotFound, $"'{circle.Name}' has no ticket with this ID. Call circle.tickets to list the tickets.");
+            }
+
+            if (found.TrueForAll(t => !t.Value.Content.Ticket.IsReusable && roster.UsedTickets.Contains(t.Key)))
+            {
+                return new Refusal(
+                    ErrorCodes.Conflict,
+                    "The ticket was already used, so revoking it excludes nobody. Call circle.remove to remove its holder."
+                );
+            }
+
+            var entries = found.Where(t => roster.FindRevocation(t.Value) is null).Select(t => new CircleEntry { Revoke = t.Key });
+            var isOwn = roster.Find(Self) is { } self && found.TrueForAll(t => AdmissionRules.MayMemberRevoke(self, t.Value));
+            return isOwn ? Append(circle, entries, signer) : AsAdmin(revoke.Name, _ => Append(circle, entries, signer));
+        });
 
     /// <summary>Returns the circle to which the ticket with a public key admits, or null if the ticket is unknown.</summary>
     public LocalCircle? FindByTicket(ByteString key) => Active.Where(circle => circle.Log.Roster.Tickets.ContainsKey(key)).MaxBy(GetRole);
 
     /// <summary>Decides whether to admit the holder of a ticket. A member that retries after a lost reply succeeds with no events.</summary>
-    /// <param name="key">The ticket's public key.</param>
-    /// <param name="peerId">The holder.</param>
-    /// <param name="profile">The holder's untrusted profile.</param>
+    /// <param name="applicant">The holder's request.</param>
     /// <param name="accepted">The ID of the list of the holder's records, if it is a former member.</param>
     /// <param name="signer">The signer of the admission.</param>
     /// <param name="pass">The admission of a guest reader, which the guest keeps instead of the log. Otherwise null.</param>
-    public Reply<ICircleEvent[]> Admit(ByteString key, string peerId, MemberProfile? profile, string accepted, EntrySigner signer, out SignedEnvelope? pass)
+    public Reply<ICircleEvent[]> Admit(Applicant applicant, string accepted, EntrySigner signer, out SignedEnvelope? pass)
     {
         pass = null;
-        if (FindByTicket(key) is not { Log.Roster: { NeedsUpgrade: false } roster } circle || GetRole(circle) != CircleRole.Admin)
+        var (key, proof, peerId, profile) = applicant;
+        if (FindByTicket(key) is not { Log.Roster: { NeedsUpgrade: false } roster } circle || roster.Find(Self)?.HasSeat != true)
         {
             return UnknownTicket;
         }
@@ -113,18 +125,19 @@ internal sealed partial record CirclesState
             return Events();
         }
 
-        if (roster.ValidateTicket(roster.Tickets[key], Now) is { } reason)
+        if (CheckAdmission(circle, roster.Tickets[key], peerId) is { } refusal)
         {
-            return new Refusal(ErrorCodes.OperationDenied, $"{reason} Ask an admin of the circle for a new ticket.");
+            return refusal;
         }
 
         var admission = new CircleEntry.Types.Member
         {
             PeerId = peerId,
-            Role = (uint)(ticket.CanWrite ? CircleRole.Member : CircleRole.Reader),
+            Role = (uint)AdmissionRules.GetRole(ticket),
             Profile = MemberProfiles.Clean(profile),
             Ticket = key,
-            Person = ticket.Person.Length > 0 ? ticket.Person : roster.Find(peerId)?.Admission.Person ?? "",
+            Proof = proof,
+            Person = AdmissionRules.GetPerson(roster, ticket, peerId),
             Accepted = MembershipLog.ToBytes(accepted),
         };
         if (ticket.GuestS > 0)
@@ -137,29 +150,17 @@ internal sealed partial record CirclesState
                 pass = signer.Sign(new CircleEntry { Member = admission });
                 return Events();
             }
-
-            if (circle.Log.MeasureRecent(circle.GetCheckpoint(Now)).GetValueOrDefault(Self) >= CircleLimits.MaxLogBytesForGuests)
-            {
-                return new Refusal(
-                    ErrorCodes.TooLarge,
-                    "The admin has admitted the maximum of about 6,000 writing guests in 30 days. Use a ticket for readers."
-                );
-            }
-        }
-        else if (roster.Members.Count() >= CircleLimits.MaxMembers)
-        {
-            return new Refusal(ErrorCodes.TooLarge, $"The circle has the maximum of {CircleLimits.MaxMembers} members. Ask an admin to remove one.");
         }
 
         return Append(circle, [new() { Member = admission }], signer);
     }
 
-    /// <summary>Decides whether to accept the log, its checkpoint and the guest pass that an admin returned.</summary>
-    public Reply<ICircleEvent[]> Join(string admin, IReadOnlyList<SignedEnvelope> entries, int checkpoint, SignedEnvelope? pass, EntrySigner signer)
+    /// <summary>Decides whether to accept the log, its checkpoint and the guest pass that a member returned.</summary>
+    public Reply<ICircleEvent[]> Join(string sender, IReadOnlyList<SignedEnvelope> entries, int checkpoint, SignedEnvelope? pass, EntrySigner signer)
     {
         if (MembershipLog.Read([.. entries.Take(1)]) is not { } log || !IsValidName(log.Name))
         {
-            return new Refusal(ErrorCodes.BadEnvelope, "The admin returned an invalid membership log. Ask an admin of the circle for a new ticket.");
+            return new Refusal(ErrorCodes.BadEnvelope, "The member returned an invalid membership log. Ask an admin of the circle for a new ticket.");
         }
 
         var known = Find(log.Id);
@@ -168,9 +169,9 @@ internal sealed partial record CirclesState
             return full;
         }
 
-        var name = Enumerable.Range(1, int.MaxValue).Select(n => n == 1 ? log.Name : $"{log.Name}-{n}").First(free => FindByName(free) is null);
+        var name = GetFreeName(log.Name);
         var all = entries.UnionBy(known?.Log.Entries.Select(entry => entry.Envelope) ?? [], entry => entry.Id);
-        var events = known is { HasLeft: false } ? Merge(log.Id, admin, entries, signer) : [new CircleEvents.Joined(name, [.. all], Now, checkpoint)];
+        var events = known is { HasLeft: false } ? Merge(log.Id, sender, entries, signer) : [new CircleEvents.Joined(name, [.. all], Now, checkpoint)];
         events = pass is null ? events : [.. events, new CircleEvents.PassReceived(log.Id, pass)];
         var circle = events.Aggregate(this, (state, evt) => state.Apply(evt)).Find(log.Id)!;
         if (IsActive(circle))
@@ -186,26 +187,56 @@ internal sealed partial record CirclesState
         return new Refusal(ErrorCodes.OperationDenied, $"{circle.DescribeEnd(Self)} Ask an admin of the circle for a new ticket.");
     }
 
+    /// <summary>Adds the consequences of entering a circle to a decision: the pending join ends, and the circle may replace an unused one.</summary>
+    public Reply<ICircleEvent[]> CompleteJoin(Reply<ICircleEvent[]> decision, string circleId, bool replacesUnused)
+    {
+        if (decision.IsRefused)
+        {
+            return decision;
+        }
+
+        List<ICircleEvent> events = [.. decision.Value, .. EndJoins(circleId)];
+        if (FindUnused() is { } unused && decision.Value is [CircleEvents.Joined, ..])
+        {
+            var log = events.Aggregate(this, (state, evt) => state.Apply(evt)).Find(circleId)!.Log;
+            if (log.FindMember(Self) is { IsGuest: false } && (replacesUnused || log.Name == unused.Name))
+            {
+                events.Add(new CircleEvents.Replaced(unused.Id, circleId));
+            }
+        }
+
+        return events.ToArray();
+    }
+
+    /// <summary>Decides whether to store a join that could not be completed.</summary>
+    public Reply<ICircleEvent[]> DeferJoin(PendingJoin join) =>
+        Joins.Count(other => other.Ticket.Circle != join.Ticket.Circle) < CircleLimits.MaxCircles
+            ? Events(new CircleEvents.JoinDeferred(join))
+            : new Refusal(ErrorCodes.TooLarge, $"This peer has the maximum of {CircleLimits.MaxCircles} pending joins. Run 'hyperspace doctor' to list them.");
+
     /// <summary>Decides which log entries from another peer to add. Rotates the circle key if the merged log has no valid key.</summary>
     public ICircleEvent[] Merge(string circleId, string sender, IReadOnlyList<SignedEnvelope> entries, EntrySigner signer) =>
         Find(circleId) is { HasLeft: false } circle ? Extend(circle, circle.Log.MergeFrom(sender, entries, circle.GetCheckpoint(Now)), signer) : [];
 
     /// <summary>Decides whether to change roles. Removing a former member again revokes its tickets and replaces the list of its accepted records.</summary>
-    /// <param name="set">The command.</param>
-    /// <param name="subjects">The IDs of the peers that the command selects, each with the ID of the list of its records, or an empty string.</param>
+    /// <param name="name">The circle's name.</param>
+    /// <param name="change">The change.</param>
+    /// <param name="lists">For each of the change's peers, the ID of the list of its records, or an empty string.</param>
+    /// <param name="recovery">The peer ID of a new recovery key, or null to keep the key.</param>
     /// <param name="signer">The signer of the entries.</param>
-    public Reply<ICircleEvent[]> SetRole(CircleCommands.SetRole set, IReadOnlyList<(string PeerId, string Accepted)> subjects, EntrySigner signer) =>
-        AsAdmin(set.Name, circle =>
+    public Reply<ICircleEvent[]> SetRole(string name, RoleChange change, IEnumerable<string> lists, string? recovery, EntrySigner signer) =>
+        AsAdmin(name, circle =>
         {
-            var entries = new List<CircleEntry>();
-            foreach (var (id, accepted) in subjects.Where(subject => circle.Log.FindMember(subject.PeerId)?.Role != set.Role))
+            // The replacement comes first, because a removed peer receives the log only up to its removal.
+            List<CircleEntry> entries = recovery is null ? [] : [CreateRecoveryEntry(recovery)];
+            foreach (var (id, accepted) in change.Peers.Zip(lists).Where(subject => circle.Log.FindMember(subject.First)?.Role != change.Role))
             {
                 if (id == Self)
                 {
                     return Invalid("A peer cannot remove or demote itself. Call circle.leave, or ask another admin.");
                 }
 
-                if (circle.Log.Roster.Find(id) is not { } peer || (set.Role > CircleRole.None && (peer.Role == CircleRole.None || peer.IsGuest)))
+                if (circle.Log.Roster.Find(id) is not { } peer || (change.Role > CircleRole.None && !peer.HasSeat))
                 {
                     return NotAMember(circle, id);
                 }
@@ -216,9 +247,10 @@ internal sealed partial record CirclesState
                         Member = new()
                         {
                             PeerId = id,
-                            Role = (uint)set.Role,
+                            Role = (uint)change.Role,
                             Accepted = MembershipLog.ToBytes(accepted),
-                            IsCompromised = set.IsCompromised,
+                            IsCompromised = change.Compromised.Contains(id),
+                            IsRetired = change.IsRetirement,
                         },
                     }
                 );
@@ -227,12 +259,39 @@ internal sealed partial record CirclesState
             return Append(circle, entries, signer);
         });
 
+    /// <summary>Decides whether to replace the recovery key with the key that has a peer ID.</summary>
+    public Reply<ICircleEvent[]> ReplaceRecoveryKey(string name, string recovery, EntrySigner signer) =>
+        AsAdmin(name, circle => Append(circle, [CreateRecoveryEntry(recovery)], signer));
+
+    /// <summary>Decides whether to enter a circle as an admin, given the log that a member returned to the holder of the recovery key.</summary>
+    public Reply<ICircleEvent[]> RecoverFrom(
+        IReadOnlyList<SignedEnvelope> entries,
+        int checkpoint,
+        MemberProfile profile,
+        EntrySigner recovery,
+        EntrySigner signer
+    )
+    {
+        if (MembershipLog.Read(entries) is not { } log || !IsValidName(log.Name))
+        {
+            return new Refusal(ErrorCodes.BadEnvelope, "The member returned an invalid membership log. Use the address of another member.");
+        }
+
+        // A removed peer lacks the later entries, which may include the key's.
+        ICircleEvent adopted = Find(log.Id) is { HasLeft: false } known
+            ? new CircleEvents.LogExtended(log.Id, [.. entries.ExceptBy(known.Log.Entries.Select(entry => entry.Id), entry => entry.Id)], Now)
+            : new CircleEvents.Joined(GetFreeName(log.Name), entries, Now, checkpoint);
+        var state = Apply(adopted);
+        var recovered = state.Recover(state.Find(log.Id)!.Name, profile, recovery, signer);
+        return recovered.IsRefused ? recovered : CompleteJoin(Events([adopted, .. recovered.Value]), log.Id, replacesUnused: false);
+    }
+
     /// <summary>Decides whether to make this peer an admin by means of the recovery key, with which <paramref name="recovery"/> signs.</summary>
     public Reply<ICircleEvent[]> Recover(string name, MemberProfile profile, EntrySigner recovery, EntrySigner signer)
     {
         if (FindByName(name) is not { } circle)
         {
-            return NotFound(name);
+            return new Refusal(ErrorCodes.NotFound, $"{NotFound(name).Message} {NewMachineRemedy}");
         }
 
         var person = circle.Log.Roster.Find(Self)?.Admission.Person ?? "";
@@ -250,9 +309,9 @@ internal sealed partial record CirclesState
                 }
             )
         );
-        return entry.Author.ToString() == circle.Log.Recovery
+        return entry.Author.ToString() == circle.Log.Roster.Recovery
             ? Extend(circle, circle.Log.Merge([entry]), signer)
-            : new Refusal(ErrorCodes.OperationDenied, $"The key is not the recovery key of '{name}'. Use the key that was shown when the circle was created.");
+            : new Refusal(ErrorCodes.OperationDenied, $"The key is not the recovery key of '{name}', or it was replaced. {NewMachineRemedy}");
     }
 
     /// <summary>Decides whether to leave a circle. <paramref name="accepted"/> is the ID of the list of this peer's records, or an empty string.</summary>
@@ -260,13 +319,13 @@ internal sealed partial record CirclesState
     {
         if (FindByName(name) is not { } circle)
         {
-            return NotFound(name);
+            return Joins.Exists(join => join.TicketId == name) ? Events(new CircleEvents.JoinEnded(name)) : NotFound(name);
         }
 
         var others = circle.Log.Roster.Members.Where(member => member.PeerId != Self).ToList();
         if (circle.Log.FindMember(Self) is not { IsGuest: false } || others.Count == 0)
         {
-            return Events(new CircleEvents.Forgotten(circle.Id));
+            return Events([.. EndJoins(circle.Id), new CircleEvents.Forgotten(circle.Id)]);
         }
 
         if (GetRole(circle) == CircleRole.Admin && !others.Exists(member => member.Role == CircleRole.Admin))
@@ -274,17 +333,13 @@ internal sealed partial record CirclesState
             return new Refusal(ErrorCodes.Conflict, $"This peer is the only admin of '{name}'. Call circle.promote to name another admin, then leave.");
         }
 
-        return Append(
-            circle,
-            [
-                new()
-                {
-                    Member = new() { PeerId = Self, Accepted = MembershipLog.ToBytes(accepted) },
-                },
-            ],
-            signer,
-            new CircleEvents.Left(circle.Id)
-        );
+        var departure = new CircleEntry.Types.Member
+        {
+            PeerId = Self,
+            Accepted = MembershipLog.ToBytes(accepted),
+            IsRetired = others.Exists(member => member.Person == circle.Log.Roster.Peers[Self].Person),
+        };
+        return Append(circle, [new() { Member = departure }], signer, [.. EndJoins(circle.Id), new CircleEvents.Left(circle.Id)]);
     }
 
     /// <summary>Validates a change of the default audience for new data, and returns the events to persist.</summary>
@@ -362,11 +417,6 @@ internal sealed partial record CirclesState
 
     private Reply<ICircleEvent[]> AsAdmin(string name, Func<LocalCircle, Reply<ICircleEvent[]>> decide) => AsMember(name, circle =>
         {
-            if (circle.Log.Roster.NeedsUpgrade)
-            {
-                return new Refusal(ErrorCodes.OperationDenied, $"'{name}' needs a later version of Hyperspace. Upgrade this peer.");
-            }
-
             if (GetRole(circle) != CircleRole.Admin)
             {
                 return new Refusal(
@@ -378,8 +428,67 @@ internal sealed partial record CirclesState
             return decide(circle);
         });
 
+    private Refusal? CheckIssuer(LocalCircle circle, CircleEntry.Types.Ticket ticket) =>
+        circle.Log.FindMember(Self) is { IsGuest: false } self
+        && (self.Role == CircleRole.Admin || AdmissionRules.MayMemberIssue(circle.Log.Roster, self, ticket))
+            ? null
+            : new Refusal(
+                ErrorCodes.OperationDenied,
+                $"This peer is not an admin of '{circle.Name}'. A member can issue up to {CircleLimits.MaxDeviceTickets} single-use tickets for its own "
+                    + $"devices: hyperspace circle invite {circle.Name} --device-of {CircleCommands.Me}. For any other ticket, ask an admin."
+            );
+
+    private Refusal? CheckAdmission(LocalCircle circle, LogEntry entry, string peerId)
+    {
+        var roster = circle.Log.Roster;
+        var ticket = entry.Content.Ticket;
+        if (roster.ValidateTicket(entry, Now, peerId) is { } reason)
+        {
+            return new(ErrorCodes.OperationDenied, $"{reason} Ask an admin of the circle for a new ticket.");
+        }
+
+        if (GetRole(circle) != CircleRole.Admin && AdmissionRules.NeedsAdmin(roster, ticket, peerId))
+        {
+            return UnknownTicket with { Message = "This peer had a higher role before, so an admin must be online to admit it." };
+        }
+
+        if (
+            ticket is { GuestS: > 0, CanWrite: true }
+            && circle.Log.MeasureRecent(circle.GetCheckpoint(Now)).GetValueOrDefault(Self) >= CircleLimits.MaxLogBytesForGuests
+        )
+        {
+            return new(ErrorCodes.TooLarge, "The member has admitted the maximum of about 5,000 writing guests in 30 days. Use a ticket for readers.");
+        }
+
+        return AdmissionRules.HasRoom(roster, ticket)
+            ? null
+            : new Refusal(ErrorCodes.TooLarge, $"The circle has the maximum of {CircleLimits.MaxMembers} members. Ask an admin to remove one.");
+    }
+
+    // The circle that setup created, if it is the only one and nobody else has used it. Guest readers leave no trace but their ticket.
+    private LocalCircle? FindUnused() =>
+        Circles is [{ Name: CircleCommands.FirstCircleName, Log.Roster: { Peers.Count: 1 } roster } only]
+        && GetRole(only) == CircleRole.Admin
+        && !roster.GetOpenTickets(Now).Any(ticket => ticket.Content.Ticket.IsReusable)
+            ? only
+            : null;
+
+    private IEnumerable<ICircleEvent> EndJoins(string circleId) =>
+        Joins.Where(join => join.IsFor(circleId)).Select(join => new CircleEvents.JoinEnded(join.TicketId));
+
+    private string GetFreeName(string name) =>
+        Enumerable.Range(1, int.MaxValue).Select(n => n == 1 ? name : $"{name}-{n}").First(free => FindByName(free) is null);
+
+    // A version that ignored this entry would still obey the old key.
+    private static CircleEntry CreateRecoveryEntry(string recovery) => new() { Recovery = recovery, IsCritical = true };
+
     private Reply<ICircleEvent[]> Append(LocalCircle circle, IEnumerable<CircleEntry> entries, EntrySigner signer, params ICircleEvent[] further)
     {
+        if (circle.Log.Roster.NeedsUpgrade && further is not [.., CircleEvents.Left])
+        {
+            return new Refusal(ErrorCodes.OperationDenied, $"'{circle.Name}' needs a later version of Hyperspace. Upgrade this peer.");
+        }
+
         var all = entries.ToList();
         var log = all.Aggregate(circle.Log, (before, entry) => before.Merge([signer.Sign(before.WithParents(entry))]));
         return log.Count == circle.Log.Count + all.Count

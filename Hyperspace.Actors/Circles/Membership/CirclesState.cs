@@ -11,6 +11,9 @@ internal sealed partial record CirclesState(string Self)
     /// <summary>The known circles, in the order in which this peer joined them. Includes circles from which it was removed.</summary>
     public ImmutableList<LocalCircle> Circles { get; private init; } = [];
 
+    /// <summary>The joins that are not complete, at most one for each circle.</summary>
+    public ImmutableList<PendingJoin> Joins { get; private init; } = [];
+
     /// <summary>The audiences that the user chose, by project folder. The empty key holds the peer-wide default.</summary>
     public ImmutableDictionary<string, ProjectBinding> Defaults { get; private init; } = [];
 
@@ -42,6 +45,9 @@ internal sealed partial record CirclesState(string Self)
         evt switch
         {
             CircleEvents.Joined joined => Add(LocalCircle.From(joined)),
+            CircleEvents.JoinDeferred { Join: var join } => this with { Joins = Joins.RemoveAll(old => old.Ticket.Circle == join.Ticket.Circle).Add(join) },
+            CircleEvents.JoinEnded ended => this with { Joins = Joins.RemoveAll(join => join.TicketId == ended.TicketId) },
+            CircleEvents.Replaced replaced => Replace(replaced.UnusedId, replaced.CircleId),
             CircleEvents.LogExtended extended => Update(extended.CircleId, circle => circle.Extend(extended.Entries, extended.At)),
             CircleEvents.PassReceived received => Update(received.CircleId, circle => circle with { Pass = received.Pass }),
             CircleEvents.Left left => Update(left.CircleId, circle => circle with { HasLeft = true }),
@@ -59,6 +65,15 @@ internal sealed partial record CirclesState(string Self)
         {
             Circles = Circles.RemoveAll(old => old.Id == circle.Id).Add(circle),
             FirstCircle = FirstCircle ?? circle.Id,
+        };
+
+    // Folders that were bound to the unused circle become private, because the user chose them for a circle without other readers.
+    private CirclesState Replace(string unusedId, string circleId) =>
+        this with
+        {
+            Circles = [Find(circleId)! with { Name = Find(circleId)!.Log.Name, Predecessor = unusedId }],
+            FirstCircle = circleId,
+            Defaults = Defaults.GetValueOrDefault("")?.Audience.CircleId == unusedId ? Defaults.Remove("") : Defaults,
         };
 
     private CirclesState Update(string circleId, Func<LocalCircle, LocalCircle> update) =>

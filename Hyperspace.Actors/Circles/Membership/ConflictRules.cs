@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Circles.Membership;
@@ -15,7 +16,7 @@ internal sealed class ConflictRules
     private ConflictRules(List<LogEntry> entries)
     {
         _entries = entries;
-        _undecided = [.. entries.Where(e => e.NeedsAdmin)];
+        _undecided = [.. entries.Where(e => e.NeedsAdmin || e.IsRecovery)];
         _demotions = entries.Where(e => e.IsDemotion).ToLookup(e => e.Subject);
     }
 
@@ -47,7 +48,9 @@ internal sealed class ConflictRules
             _entries.FindAll(_undecided.Contains).ForEach(Decide);
             if (_undecided.Count == count)
             {
-                _undecided.Remove(cyclic.First(_undecided.Contains));
+                // A recovered admin that removes a thief prevails over the thief's concurrent replacement of the recovery key.
+                var recovery = _entries.Find(e => e.IsRecovery && _undecided.Contains(e) && GetGrants(e).Exists(IsValid));
+                _undecided.Remove(recovery ?? cyclic.First(_undecided.Contains));
             }
         }
 
@@ -56,9 +59,17 @@ internal sealed class ConflictRules
         return common.Apply(_entries, _void, mutual);
     }
 
-    // The demotions of an entry's author that neither acknowledge the entry nor precede the author's appointment.
+    // The entries from which an entry's author has its authority.
+    private static ImmutableList<LogEntry> GetGrants(LogEntry entry) => entry.IsRecovery ? [entry.Before.RecoveryGrant!] : entry.Actor!.Grants;
+
     private IEnumerable<LogEntry> GetChallenges(LogEntry entry) =>
-        _demotions[entry.Author].Where(d => d.Epoch >= entry.Actor!.Epoch && !d.Includes(entry) && !entry.Actor.Grants.TrueForAll(grant => grant.Follows(d)));
+        entry.IsRecovery ? _entries.Where(other => other.Content.HasRecovery && other.IsConcurrentWith(entry)) : GetDemotions(entry);
+
+    // The demotions of an entry's author that neither acknowledge the entry nor precede the author's appointment.
+    private IEnumerable<LogEntry> GetDemotions(LogEntry entry) =>
+        _demotions[entry.Author].Where(d => d.Epoch >= entry.Actor?.Epoch && !d.Includes(entry) && !entry.Actor.Grants.TrueForAll(grant => grant.Follows(d)));
+
+    private LogEntry? FindVoidGrant(LogEntry entry) => GetGrants(entry) is var grants && grants.TrueForAll(_void.ContainsKey) ? _void[grants[0]] : null;
 
     private bool DependsOnItself(LogEntry demotion)
     {
@@ -70,11 +81,11 @@ internal sealed class ConflictRules
             IEnumerable<LogEntry> causes = [];
             if (_undecided.Contains(entry))
             {
-                causes = GetChallenges(entry).Concat(entry.Actor!.Grants);
+                causes = GetDemotions(entry).Concat(GetGrants(entry));
             }
             else if (entry.IsDeparture && entry != demotion)
             {
-                causes = GetChallenges(entry);
+                causes = GetDemotions(entry);
             }
 
             causes.Where(seen.Add).ToList().ForEach(waiting.Push);
@@ -87,13 +98,12 @@ internal sealed class ConflictRules
 
     private void Decide(LogEntry entry)
     {
-        var grants = entry.Actor!.Grants;
-        if ((GetChallenges(entry).FirstOrDefault(IsValid) ?? (grants.TrueForAll(_void.ContainsKey) ? _void[grants[0]] : null)) is { } cause)
+        if ((GetChallenges(entry).FirstOrDefault(IsValid) ?? FindVoidGrant(entry)) is { } cause)
         {
             _void[entry] = cause;
         }
 
-        if (_void.ContainsKey(entry) || (grants.Exists(IsValid) && GetChallenges(entry).All(_void.ContainsKey)))
+        if (_void.ContainsKey(entry) || (GetGrants(entry).Exists(IsValid) && GetChallenges(entry).All(_void.ContainsKey)))
         {
             _undecided.Remove(entry);
         }
@@ -110,24 +120,44 @@ internal sealed class ConflictRules
         }
     }
 
-    // An admin can honor a ticket while it is unaware that the ticket is void, revoked or used. Tickets appoint no admins, so no other entry depends on this.
+    // A member can honor a ticket while it is unaware that the ticket is void, revoked or used. Tickets appoint no admins, so only later entries of
+    // ordinary members depend on the result, and one pass in causal order suffices.
     private void VoidAdmissions()
     {
         var revocations = _entries.FindAll(entry => entry.IsRevocation && IsValid(entry));
-        foreach (var uses in _entries.Where(entry => entry is { IsAdmission: true, Ticket: not null } && IsValid(entry)).ToLookup(entry => entry.Ticket!))
+        var candidates = _entries.FindAll(entry => (entry.NeedsSeat || entry.Ticket is not null) && IsValid(entry));
+        var uses = candidates.ToLookup(entry => entry.Ticket);
+        foreach (var entry in candidates)
         {
-            var ticket = uses.Key;
-            var isReusable = uses.Key.Content.Ticket.IsReusable;
-            foreach (var use in uses)
+            var cause = entry.NeedsSeat ? FindLostSeat(entry) : null;
+            if (entry.Ticket is { } ticket)
             {
-                var cause = _void.GetValueOrDefault(ticket)
-                    ?? revocations.Find(r => !r.Follows(use) && (isReusable ? r.Revokes(ticket) : r.Withdraws(ticket)))
-                    ?? (isReusable ? null : uses.FirstOrDefault(other => other.Subject != use.Subject && !other.Follows(use) && !use.Follows(other)));
-                if (cause is not null)
-                {
-                    _void[use] = cause;
-                }
+                cause ??= _void.GetValueOrDefault(ticket) ?? revocations.Find(r => Cancels(r, entry)) ?? FindRival(entry, uses[ticket]);
+            }
+
+            if (cause is not null)
+            {
+                _void[entry] = cause;
             }
         }
+    }
+
+    private LogEntry? FindLostSeat(LogEntry entry) => GetDemotions(entry).FirstOrDefault(d => d.IsRemoval && IsValid(d)) ?? FindVoidGrant(entry);
+
+    // A single-use ticket survives the concurrent removal of an unrelated person.
+    private static bool Cancels(LogEntry revocation, LogEntry use)
+    {
+        var ticket = use.Ticket!;
+        var terms = ticket.Content.Ticket;
+        var isRelated = terms.IsReusable || (!use.Change!.Proof.IsEmpty && terms.Person == revocation.Target?.Person);
+        var isBarred = (isRelated || use.NeedsSeat) && revocation.Bars(use.Subject, ticket);
+        return !revocation.Follows(use) && (isBarred || (isRelated ? revocation.Revokes(ticket) : revocation.Withdraws(ticket)));
+    }
+
+    // The first use of a single-use ticket wins. An admission without a proof yields to any other use, so stored logs keep their members.
+    private LogEntry? FindRival(LogEntry use, IEnumerable<LogEntry> uses)
+    {
+        var rivals = use.Change!.Proof.IsEmpty ? uses : uses.TakeWhile(other => other != use).Where(IsValid);
+        return use.Ticket!.Content.Ticket.IsReusable ? null : rivals.FirstOrDefault(other => other.Subject != use.Subject && other.IsConcurrentWith(use));
     }
 }

@@ -137,6 +137,7 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
             IsReviewed = circle.Log.Roster.IsReviewed,
             TakenDownAuthors = _takenDownAuthors.GetValueOrDefault(circle.Id, []),
             NeedsUpgrade = circle.Log.Roster.NeedsUpgrade,
+            Predecessor = circle.Predecessor,
         };
     }
 

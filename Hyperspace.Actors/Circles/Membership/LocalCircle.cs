@@ -23,6 +23,12 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
     /// <summary>This peer's admission as a guest reader, or null. The log does not contain it, so that any number of guests can come and go.</summary>
     public SignedEnvelope? Pass { get; init; }
 
+    /// <summary>The ID of the unused circle that this circle replaced on this peer, or null.</summary>
+    public string? Predecessor { get; init; }
+
+    /// <summary>The time on this peer's clock at which the log last grew.</summary>
+    public DateTimeOffset ChangedAt => Arrivals[^1].At;
+
     // The length that the log had at times on this peer's clock.
     private ImmutableList<(DateTimeOffset At, int Count)> Arrivals { get; init; } = [];
 
@@ -89,6 +95,7 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
         Log.Roster.FindEnd(self) switch
         {
             null => $"This peer's access to '{Name}' as a guest has expired or was revoked.",
+            { Content.HasRecovery: true } => $"This peer is not a member of '{Name}', because the recovery key that it used was replaced.",
             var end when end.Subject != self => $"This peer's admission to '{Name}' is void: its inviter was removed, or its ticket was revoked or used twice.",
             var end when Log.Roster.Mutual.Contains(end) => $"This peer and another admin removed each other from '{Name}', so both are out.",
             _ => $"This peer was removed from '{Name}'.",
@@ -119,7 +126,7 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
         return [];
     }
 
-    // A pass lasts while its ticket is not revoked and its signer is an admin.
+    // A pass lasts while its ticket is not revoked and, unless it carries the holder's proof, while its signer is an admin.
     private (CircleEntry.Types.Member? Guest, LogEntry? End) ReadPass(string peerId, SignedEnvelope? pass, DateTimeOffset now)
     {
         if (
@@ -132,14 +139,16 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
             return default;
         }
 
-        if (
-            !Log.Roster.Tickets.TryGetValue(guest.Ticket, out var ticket)
-            || Log.Roster.Find(pass.Author.ToString()) is not { WritingRole: CircleRole.Admin } signer
-        )
+        if (!Log.Roster.Tickets.TryGetValue(guest.Ticket, out var ticket) || Log.Roster.Find(pass.Author.ToString()) is not { IsGuest: false } signer)
         {
             return default;
         }
 
-        return (guest, signer.Role == CircleRole.Admin ? Log.Roster.FindRevocation(ticket) : signer.Grants[0]);
+        if (signer.Role == CircleRole.Admin || AdmissionRules.IsProven(ticket.Content.Ticket, guest))
+        {
+            return (guest, Log.Roster.FindRevocation(ticket, peerId));
+        }
+
+        return signer.WritingRole == CircleRole.Admin ? (guest, signer.Grants[0]) : default;
     }
 }

@@ -71,7 +71,7 @@ internal sealed class LogEntry
     public int Epoch => (Target?.Epoch ?? 0) + (IsAdmission ? 1 : 0);
 
     /// <summary>The entry that issued the ticket that this entry redeems, or null.</summary>
-    public LogEntry? Ticket => Change is null ? null : Before.Tickets.GetValueOrDefault(Change.Ticket);
+    public LogEntry? Ticket => IsAdmission ? Before.Tickets.GetValueOrDefault(Change!.Ticket) : null;
 
     public bool IsAdmission => Change?.Profile is not null;
 
@@ -79,17 +79,26 @@ internal sealed class LogEntry
 
     public bool IsDeparture => IsRemoval && Subject == Author;
 
+    /// <summary>Whether the entry removes a device whose owner stays in the circle.</summary>
+    public bool IsRetirement => IsRemoval && Change!.IsRetired;
+
+    /// <summary>Whether the recovery key signed the entry.</summary>
+    public bool IsRecovery => Author == Before.Recovery;
+
     /// <summary>Whether the entry lowers a member's role, which voids that member's concurrent actions.</summary>
     public bool IsDemotion => !IsAdmission && Role < Target?.Role;
 
     /// <summary>Whether the entry can end a peer's access, so that the circle needs a new key.</summary>
-    public bool IsRevocation => IsRemoval || IsDemotion || Content.HasRevoke;
+    public bool IsRevocation => IsRemoval || IsDemotion || Content.HasRevoke || Content.HasRecovery;
 
     /// <summary>Whether a later version defines the entry's kind or role.</summary>
     public bool IsUnknown => Change is null && Content.ActionCase is ActionOneofCase.None or ActionOneofCase.Member;
 
     /// <summary>Whether the entry is valid only if its author is an admin.</summary>
     public bool NeedsAdmin => Actor?.Role == CircleRole.Admin && !IsDeparture && !Content.HasKey;
+
+    /// <summary>Whether an ordinary member issues or honors a ticket with this entry, which is valid only while that member has a seat.</summary>
+    public bool NeedsSeat => !NeedsAdmin && !IsRecovery && (Ticket is not null || Content.Ticket is not null);
 
     /// <summary>Returns whether another entry is an ancestor of this entry.</summary>
     public bool Follows(LogEntry other) => other.Index < _prefix || !(_others >> (other.Index - _prefix)).IsEven;
@@ -98,18 +107,24 @@ internal sealed class LogEntry
     public bool Includes(LogEntry other) => other == this || Follows(other);
 
     /// <summary>Returns whether this entry revokes a ticket by naming the ticket or by demoting its issuer.</summary>
-    public bool Withdraws(LogEntry ticket) => Content.Revoke == ticket.Content.Ticket.Key || (IsDemotion && Subject == ticket.Author && !ticket.Follows(this));
+    public bool Withdraws(LogEntry ticket) =>
+        Names(ticket) || (IsDemotion && Subject == ticket.Author && !ticket.Follows(this) && !(IsRetirement && Follows(ticket)));
 
-    /// <summary>Returns whether this entry revokes a ticket. A removed peer may hold any ticket, so its removal revokes all of them.</summary>
-    public bool Revokes(LogEntry ticket) => Withdraws(ticket) || (IsRemoval && !IsDeparture && !ticket.Follows(this));
+    /// <summary>Returns whether this entry revokes a ticket. A removed person may hold any ticket, so the removal revokes all of them.</summary>
+    public bool Revokes(LogEntry ticket) => Withdraws(ticket) || (!IsRetirement && Bars(Subject, ticket));
+
+    /// <summary>Returns whether this entry keeps one peer from using a ticket. A removed peer returns only with a later ticket.</summary>
+    public bool Bars(string peerId, LogEntry ticket) => IsRemoval && !IsDeparture && Subject == peerId && !ticket.Follows(this);
+
+    /// <summary>Returns whether neither of two entries includes the other.</summary>
+    public bool IsConcurrentWith(LogEntry other) => !Includes(other) && !other.Follows(this);
 
     /// <summary>Returns whether the ancestors permit this entry. Every peer reaches the same verdict.</summary>
-    /// <param name="recovery">The peer ID of the circle's recovery key.</param>
-    public bool IsAuthorized(string recovery)
+    public bool IsAuthorized()
     {
-        if (Author == recovery)
+        if (IsRecovery)
         {
-            return IsValidAdmission(recovery) && Content.Member is { Role: (uint)CircleRole.Admin, ExpiresS: 0, Ticket.IsEmpty: true };
+            return IsValidAdmission() && Content.Member is { Role: (uint)CircleRole.Admin, ExpiresS: 0, Ticket.IsEmpty: true };
         }
 
         // One ticket yields any number of guests, which could fill the log together.
@@ -126,34 +141,47 @@ internal sealed class LogEntry
         return Content.ActionCase switch
         {
             ActionOneofCase.Key => Content.Key.Length == MembershipLog.KeyBytes && Before.Key is null,
-            ActionOneofCase.Member => MayChangeMember(recovery),
+            ActionOneofCase.Member => IsAdmission ? MayAdmit() : MayChangeRole(),
             ActionOneofCase.Ticket => MayIssueTicket(),
             ActionOneofCase.Revoke => MayRevokeTicket(),
             ActionOneofCase.Review => NeedsAdmin,
+            ActionOneofCase.Recovery => MayReplaceRecoveryKey(),
             _ => false,
         };
     }
 
-    private bool IsValidAdmission(string recovery) =>
-        IsAdmission && Subject != recovery && Libp2p.PeerId.TryParse(Subject, out var peer) && peer.ToString() == Subject;
+    // A member could otherwise revoke any ticket, by backdating a ticket of its own with the same key.
+    private bool Names(LogEntry ticket) => Content.Revoke == ticket.Content.Ticket.Key && (NeedsAdmin || Before.Tickets[Content.Revoke] == ticket);
 
-    private bool MayChangeMember(string recovery)
+    private bool IsValidAdmission() => IsAdmission && Subject != Before.Recovery && Libp2p.PeerId.TryParse(Subject, out var peer) && peer.ToString() == Subject;
+
+    private bool MayAdmit() =>
+        IsValidAdmission()
+        && Ticket is { } ticket
+        && Role is CircleRole.Reader or CircleRole.Member
+        && Target?.HasSeat != true
+        && (NeedsAdmin || AdmissionRules.MayMemberSign(Before, ticket, Change!));
+
+    private bool MayChangeRole()
     {
-        var targetHasSeat = Target is { Role: > CircleRole.None, IsGuest: false };
-        if (IsAdmission)
-        {
-            return NeedsAdmin && IsValidAdmission(recovery) && Ticket is not null && Role is CircleRole.Reader or CircleRole.Member && !targetHasSeat;
-        }
-
         if (IsRemoval)
         {
             return IsDeparture || (NeedsAdmin && Target is not null);
         }
 
-        return NeedsAdmin && Subject != Author && targetHasSeat;
+        return NeedsAdmin && Subject != Author && Target?.HasSeat == true;
     }
 
-    private bool MayIssueTicket() => NeedsAdmin && Content.Ticket.Key.Length == Tickets.KeyBytes && !Before.Tickets.ContainsKey(Content.Ticket.Key);
+    private bool MayIssueTicket() =>
+        Content.Ticket.Key.Length == Tickets.KeyBytes
+        && !Before.Tickets.ContainsKey(Content.Ticket.Key)
+        && (NeedsAdmin || AdmissionRules.MayMemberIssue(Before, Actor!, Content.Ticket));
 
-    private bool MayRevokeTicket() => NeedsAdmin && Before.Tickets.TryGetValue(Content.Revoke, out var ticket) && Before.FindRevocation(ticket) is null;
+    private bool MayRevokeTicket() =>
+        Before.Tickets.TryGetValue(Content.Revoke, out var ticket)
+        && Before.FindRevocation(ticket) is null
+        && (NeedsAdmin || AdmissionRules.MayMemberRevoke(Actor!, ticket));
+
+    // A member's own key would turn all its entries into recoveries.
+    private bool MayReplaceRecoveryKey() => NeedsAdmin && Before.Find(Content.Recovery) is null;
 }

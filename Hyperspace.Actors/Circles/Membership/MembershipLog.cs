@@ -23,16 +23,16 @@ internal sealed class MembershipLog
     // In causal order: every entry comes after its parents.
     private readonly ImmutableList<LogEntry> _entries;
     private readonly ImmutableList<LogEntry> _heads;
+    private readonly ImmutableList<LogEntry> _recoveries;
     private readonly ImmutableDictionary<string, LogEntry> _byId;
     private readonly ImmutableDictionary<string, ImmutableList<LogEntry>> _headsByAuthor;
-    private readonly int _recovered;
 
     private MembershipLog(MembershipLog? log, LogEntry entry)
     {
         _entries = (log?._entries ?? []).Add(entry);
         _byId = (log?._byId ?? []).Add(entry.Id, entry);
         _heads = (log?._heads ?? []).RemoveAll(entry.Follows).Add(entry);
-        _recovered = entry.Author == Recovery ? entry.Index : log?._recovered ?? 0;
+        _recoveries = (log?._recoveries ?? []).AddRange(entry.IsRecovery ? [entry] : []);
         _headsByAuthor = log?._headsByAuthor ?? [];
         _headsByAuthor = _headsByAuthor.SetItem(entry.Author, _headsByAuthor.GetValueOrDefault(entry.Author, []).RemoveAll(entry.Follows).Add(entry));
     }
@@ -42,9 +42,6 @@ internal sealed class MembershipLog
 
     /// <summary>The name that the creator chose.</summary>
     public string Name => _entries[0].Content.Create.Name;
-
-    /// <summary>The peer ID of the recovery key.</summary>
-    public string Recovery => _entries[0].Content.Create.Recovery;
 
     /// <summary>All entries, parents first.</summary>
     public ImmutableList<LogEntry> Entries => _entries;
@@ -139,38 +136,49 @@ internal sealed class MembershipLog
         var used = MeasureRecent(checkpoint);
         foreach (var (envelope, content) in parsed)
         {
-            if (
-                merged.Append(envelope, content) is { _entries: [.., var entry] } next
-                && (endorsed.Contains(entry.Id) || !next.IsHostileBranch(entry, isFromFormerAuthor: !isMember && entry.Author == sender))
-                && !merged.IsTooLate(entry, checkpoint)
-            )
+            if (merged.Append(envelope, content) is { _entries: [.., var entry] } next && IsAcceptable(entry, next))
             {
                 // An admin may relay more than an author's quota, because its removal of that author descends from what it has received.
-                used = entry.Author == Recovery ? [] : used;
+                used = ResetsQuota(entry, checkpoint) ? [] : used;
                 used[entry.Author] = used.GetValueOrDefault(entry.Author) + envelope.Bytes.Length;
                 var hasRoom = used[entry.Author] <= quota || (entry.Author != sender && FindMember(sender)?.Role == CircleRole.Admin);
                 var fits = withinQuota == merged && hasRoom && used.Values.Sum() <= quota * CircleLimits.MaxLogQuotas;
                 merged = next;
-                withinQuota = fits || entry.Author == Recovery ? next : withinQuota;
+                withinQuota = fits || ResetsQuota(entry, checkpoint) ? next : withinQuota;
             }
         }
 
         return withinQuota.LosesAccessIn(merged) ? merged : withinQuota;
+
+        bool IsAcceptable(LogEntry entry, MembershipLog next) =>
+            (endorsed.Contains(entry.Id) || !next.IsHostileBranch(entry, isFromFormerAuthor: !isMember && entry.Author == sender))
+            && !merged.IsTooLate(entry, checkpoint)
+            && !merged.VoidsFinalAdmission(entry, checkpoint)
+            && (isMember || !entry.IsRecovery || entry.Author == merged.Roster.Recovery);
     }
 
     private bool IsAffectedBy(MembershipLog merged, string sender)
     {
         static IEnumerable<(string, CircleRole)> GetRoles(MembershipLog log) => log.Roster.Members.Select(member => (member.PeerId, member.Role));
 
-        // An admin's entry counts as an effect, because the sender's admission may follow in a later batch.
-        return merged._entries.Skip(Count).Any(entry => entry.NeedsAdmin && FindMember(entry.Author)?.Role == CircleRole.Admin)
+        // A member's use of its role counts as an effect, because the sender's admission may follow in a later batch.
+        return merged._entries.Skip(Count).Any(HasAuthority)
             || merged.FindMember(sender)?.Epoch > (FindMember(sender)?.Epoch ?? 0)
             || !GetRoles(merged).ToHashSet().SetEquals(GetRoles(this));
     }
 
+    private bool HasAuthority(LogEntry entry) =>
+        FindMember(entry.Author) is { IsGuest: false } author && (entry.NeedsSeat || (entry.NeedsAdmin && author.Role == CircleRole.Admin));
+
+    // Any admin can create a recovery key, so a recent key must not lift that admin's quota.
+    private static bool ResetsQuota(LogEntry entry, int checkpoint) => entry.IsRecovery && entry.Before.RecoveryGrant!.Index < Math.Max(checkpoint, 1);
+
     /// <summary>Returns the size of each author's entries since the checkpoint and the latest recovery, in bytes.</summary>
     public Dictionary<string, int> MeasureRecent(int checkpoint) =>
-        _entries.Skip(Math.Max(checkpoint, _recovered)).AggregateBy(entry => entry.Author, 0, (sum, entry) => sum + entry.Envelope.Bytes.Length).ToDictionary();
+        _entries
+            .Skip(Math.Max(checkpoint, _recoveries.FindLast(entry => ResetsQuota(entry, checkpoint))?.Index ?? 0))
+            .AggregateBy(entry => entry.Author, 0, (sum, entry) => sum + entry.Envelope.Bytes.Length)
+            .ToDictionary();
 
     // A full log must not protect the member that filled it. Such batches are bounded, because each lowers a role or supplies the key that this requires.
     private bool LosesAccessIn(MembershipLog next) =>
@@ -185,7 +193,7 @@ internal sealed class MembershipLog
 
         // Merging resets the number of heads, so only admins are judged by it. An admin that backdates its own exit would void its remover's appointment.
         return (entry.Actor?.Role == CircleRole.Admin ? heads - 1 : ignored.Count) >= CircleLimits.MaxConcurrentEntries
-            || ((entry.IsDeparture || isFromFormerAuthor) && ignored.Exists(other => other.NeedsAdmin));
+            || ((entry.IsDeparture || isFromFormerAuthor) && ignored.Exists(other => other.NeedsAdmin || other.NeedsSeat));
     }
 
     // Dates prove nothing: a former admin can sign a "concurrent" removal years later, which would void everything that its subject has done since.
@@ -197,6 +205,18 @@ internal sealed class MembershipLog
             && concurrent.Exists(other => other.Index < checkpoint && (IsChallenged(other) || other is { IsDemotion: true, Target.Role: CircleRole.Admin }));
     }
 
+    // A member could otherwise displace the holder of a used ticket at any time, or void its own device along with the peers that this device admitted.
+    private bool VoidsFinalAdmission(LogEntry entry, int checkpoint)
+    {
+        var admissions = _entries.Take(checkpoint).Where(other => other.IsAdmission && !entry.Follows(other));
+        return entry switch
+        {
+            { NeedsSeat: true, Ticket.Content.Ticket.IsReusable: false } => admissions.Any(use => use.Ticket == entry.Ticket && use.Subject != entry.Subject),
+            { NeedsAdmin: false, IsRevocation: true } => admissions.Any(use => use.Ticket is { NeedsSeat: true } ticket && entry.Withdraws(ticket)),
+            _ => false,
+        };
+    }
+
     // The entries on which another member has built. They are exempt from the flood limits, or a flooding member could make peers reject its removal.
     private HashSet<string> FindEndorsed(List<(SignedEnvelope Envelope, CircleEntry? Entry)> entries)
     {
@@ -206,12 +226,12 @@ internal sealed class MembershipLog
         {
             var author = envelope.Author.ToString();
             var members = endorsers.GetValueOrDefault(envelope.Id, []);
-            if (members.Any(member => member != author))
+            if (members.Any(member => CanEndorse(member, author)))
             {
                 endorsed.Add(envelope.Id);
             }
 
-            if (FindMember(author) is { IsGuest: false } || author == Recovery)
+            if (FindMember(author) is { IsGuest: false } || author == Roster.Recovery)
             {
                 members.Add(author);
             }
@@ -226,6 +246,10 @@ internal sealed class MembershipLog
         return endorsed;
     }
 
+    // A member adds its own devices, so they cannot vouch for each other.
+    private bool CanEndorse(string endorser, string author) =>
+        endorser != author && (Roster.Find(endorser) is not { Role: < CircleRole.Admin } member || member.Person != Roster.Find(author)?.Person);
+
     private static List<string> GetParentIds(CircleEntry? entry) => [.. entry?.Parents.Select(id => Convert.ToHexStringLower(id.Span)) ?? []];
 
     private MembershipLog? Append(SignedEnvelope envelope, CircleEntry? content)
@@ -236,6 +260,6 @@ internal sealed class MembershipLog
         }
 
         var entry = new LogEntry(envelope, content!, Count, parents.ConvertAll(id => _byId[id]));
-        return entry.IsAuthorized(Recovery) ? new MembershipLog(this, entry) : null;
+        return entry.IsAuthorized() ? new MembershipLog(this, entry) : null;
     }
 }

@@ -104,6 +104,7 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
                     c.SharesResults
                 )
                 {
+                    Predecessor = c.Predecessor,
                     Reviewed = [.. c.Members.Where(member => c.IsReviewed && member.Role != CircleRole.Admin).Select(member => member.PeerId)],
                     Restricted = [.. c.TakenDownAuthors, .. c.Members.Where(member => member.ExpiresAt is not null).Select(member => member.PeerId)],
                 }),

@@ -19,6 +19,9 @@ internal sealed record AdmittedPeer(CircleEntry.Types.Member Admission, string N
 
     public bool IsGuest => Admission.ExpiresS > 0;
 
+    /// <summary>Whether the peer is a current member other than a guest.</summary>
+    public bool HasSeat => Role > CircleRole.None && !IsGuest;
+
     /// <summary>The number of times that the peer was admitted.</summary>
     public int Epoch { get; init; }
 
@@ -65,6 +68,18 @@ internal sealed record Roster
     /// <summary>The demotions and removals with which admins removed each other.</summary>
     public ImmutableList<LogEntry> Mutual { get; private init; } = [];
 
+    /// <summary>The admissions that are void because another peer used the same single-use ticket, each with that peer's admission.</summary>
+    public ImmutableDictionary<LogEntry, LogEntry> DoubleUses { get; private init; } = [];
+
+    /// <summary>The entry that set the current recovery key. Null only before the first entry.</summary>
+    public LogEntry? RecoveryGrant { get; private init; }
+
+    /// <summary>The peer ID of the current recovery key.</summary>
+    public string? Recovery => RecoveryGrant?.Content.Create?.Recovery ?? RecoveryGrant?.Content.Recovery;
+
+    /// <summary>The IDs of the peers that created or used the current recovery key.</summary>
+    public ImmutableHashSet<string> RecoveryHolders { get; private init; } = [];
+
     /// <summary>The valid entries that this version does not understand.</summary>
     public ImmutableList<LogEntry> UnknownEntries { get; private init; } = [];
 
@@ -89,8 +104,11 @@ internal sealed record Roster
     /// <summary>Returns a current or former member, or null.</summary>
     public AdmittedPeer? Find(string peerId) => Peers.GetValueOrDefault(peerId);
 
-    /// <summary>Returns the entry that revoked a ticket, or null.</summary>
-    public LogEntry? FindRevocation(LogEntry ticket) => Revocations.Find(entry => entry.Revokes(ticket));
+    /// <summary>Returns the entry that revoked a ticket for all peers or for the given peer, or null.</summary>
+    public LogEntry? FindRevocation(LogEntry ticket, string peerId = "") => Revocations.Find(entry => entry.Revokes(ticket) || entry.Bars(peerId, ticket));
+
+    /// <summary>Returns whether an admin has ever removed a peer.</summary>
+    public bool WasRemoved(string peerId) => Revocations.Exists(entry => entry is { IsRemoval: true, IsDeparture: false } && entry.Subject == peerId);
 
     /// <summary>Returns the entry that revoked a guest's ticket. Returns null for any other peer.</summary>
     public LogEntry? FindGuestRevocation(string peerId) =>
@@ -112,29 +130,18 @@ internal sealed record Roster
         return Find(peerId)?.Grants[0];
     }
 
-    /// <summary>Returns the reason why a ticket admits nobody at a time on the verifier's clock, or null if the ticket is open.</summary>
-    public string? ValidateTicket(LogEntry ticket, DateTimeOffset now)
-    {
-        if (now.ToUnixTimeSeconds() >= ticket.Content.Ticket.ExpiresS)
-        {
-            return "The ticket has expired.";
-        }
-
-        if (!ticket.Content.Ticket.IsReusable && UsedTickets.Contains(ticket.Content.Ticket.Key))
-        {
-            return "The ticket was already used.";
-        }
-
-        if (FindRevocation(ticket) is not { } revocation)
-        {
-            return null;
-        }
-
-        return $"The ticket was revoked{(revocation.IsRemoval ? " when a member was removed" : "")}.";
-    }
+    /// <summary>Returns the reason why a ticket does not admit a new or given peer at a time on the verifier's clock, or null if it does.</summary>
+    public string? ValidateTicket(LogEntry ticket, DateTimeOffset now, string peerId = "") =>
+        now.ToUnixTimeSeconds() >= ticket.Content.Ticket.ExpiresS ? "The ticket has expired." : AdmissionRules.Validate(this, ticket, peerId);
 
     /// <summary>Returns the tickets that can admit a peer.</summary>
     public IEnumerable<LogEntry> GetOpenTickets(DateTimeOffset now) => Tickets.Values.Where(ticket => ValidateTicket(ticket, now) is null);
+
+    /// <summary>Returns the times at which admins ended peers' right to write, in Unix milliseconds by peer ID. Compromised peers are omitted.</summary>
+    public Dictionary<string, ulong> GetCutoffTimes() =>
+        Peers
+            .Values.Where(peer => peer.Cutoffs.Exists(entry => !entry.IsDeparture) && !peer.Cutoffs.Exists(entry => entry.Change!.IsCompromised))
+            .ToDictionary(peer => peer.PeerId, peer => peer.Cutoffs.Concat(peer.Grants).Min(entry => entry.Envelope.Time.WallMs));
 
     /// <summary>Returns the authors whose records the circle accepts.</summary>
     public CircleAuthors GetAuthors(string circleId)
@@ -171,6 +178,7 @@ internal sealed record Roster
             Key = (barriers.Count == 0 ? Key : null) ?? (key?.Create?.Key ?? key?.Key)?.ToByteArray(),
             Barriers = Barriers.AddRange(barriers),
             Mutual = Mutual.AddRange(mutual),
+            DoubleUses = DoubleUses.SetItems(voided.Where(use => use.Key.Ticket is { } ticket && use.Value.Ticket == ticket)),
             Revocations = Revocations.AddRange(entries.Where(entry => entry.IsRevocation && !voided.ContainsKey(entry))),
             UsedTickets = UsedTickets.Union(entries.Where(entry => entry.IsAdmission).Select(entry => entry.Change!.Ticket)),
         };
@@ -187,8 +195,13 @@ internal sealed record Roster
     private Roster Apply(LogEntry entry) =>
         entry switch
         {
-            { Change: not null } => entry.Epoch < Find(entry.Subject)?.Epoch ? this : ChangeRole(entry),
+            { Content.Create: not null } => ChangeRole(entry) with { RecoveryGrant = entry, RecoveryHolders = [entry.Author] },
+            { Content.HasRecovery: true } => this with { RecoveryGrant = entry, RecoveryHolders = [entry.Author] },
+            { IsRecovery: true } => ChangeRole(entry) with { RecoveryHolders = RecoveryHolders.Add(entry.Subject) },
+            { Change: not null } => ChangeRole(entry),
             { IsUnknown: true } => this with { UnknownEntries = UnknownEntries.Add(entry) },
+            // A member must not replace another ticket by issuing its key concurrently.
+            { Content.Ticket: { } ticket, NeedsSeat: true } when Tickets.ContainsKey(ticket.Key) => this,
             { Content.Ticket: { } ticket } => this with { Tickets = Tickets.SetItem(ticket.Key, entry) },
             { Content.HasReview: true } => this with { ReviewSettings = ReviewSettings.RemoveAll(entry.Follows).Add(entry) },
             _ => this,
@@ -198,6 +211,11 @@ internal sealed record Roster
     {
         var id = entry.Subject;
         var peer = Find(entry.Subject);
+        if (entry.Epoch < peer?.Epoch)
+        {
+            return this;
+        }
+
         if (peer is null || peer.Epoch < entry.Epoch)
         {
             // The admission is void. A removed admin can make its own demotion of a puppet valid by placing it in a cycle, which must not admit the puppet.
@@ -219,22 +237,17 @@ internal sealed record Roster
             WritingRole = role >= CircleRole.Member ? role : peer.WritingRole,
             Cutoffs = role >= CircleRole.Member ? [] : MergeCutoffs(peer, entry),
         };
-        var seats = Seats;
-        if (role == CircleRole.None || peer.IsGuest)
+        return this with { Peers = Peers.SetItem(id, peer), Seats = UpdateSeats(peer), Names = Names.SetItem(MemberProfiles.GetSkeleton(peer.Name), id) };
+    }
+
+    private ImmutableList<string> UpdateSeats(AdmittedPeer peer)
+    {
+        if (!peer.HasSeat)
         {
-            seats = seats.Remove(id);
-        }
-        else if (!seats.Contains(id))
-        {
-            seats = seats.Add(id);
+            return Seats.Remove(peer.PeerId);
         }
 
-        return this with
-        {
-            Peers = Peers.SetItem(id, peer),
-            Seats = seats,
-            Names = Names.SetItem(MemberProfiles.GetSkeleton(peer.Name), id),
-        };
+        return Seats.Contains(peer.PeerId) ? Seats : Seats.Add(peer.PeerId);
     }
 
     // Only a new admission undoes a removal, and a demotion never raises a role. Among other concurrent changes, the lowest role wins.

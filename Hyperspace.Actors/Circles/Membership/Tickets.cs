@@ -17,7 +17,7 @@ public static class Tickets
     /// <summary>The size of a ticket's public key, in bytes.</summary>
     public const int KeyBytes = 32;
 
-    /// <summary>The number of bytes of the circle's ID that a ticket contains.</summary>
+    /// <summary>The number of bytes of the circle's ID that every ticket contains.</summary>
     public const int CircleIdBytes = 16;
 
     /// <summary>The error message for a text that is not a valid ticket.</summary>
@@ -77,6 +77,9 @@ public static class Tickets
 
     /// <summary>Returns the ID by which users refer to the ticket that has a public key.</summary>
     public static string GetId(ByteString key) => Convert.ToHexStringLower(key.Span[..6]);
+
+    /// <summary>Returns the ID of a ticket's circle, or its first half if the ticket lacks the rest.</summary>
+    public static string GetCircleId(CircleTicket ticket) => Convert.ToHexStringLower([.. ticket.Circle, .. ticket.CircleSuffix]);
 
     /// <summary>Returns the text of a new recovery key.</summary>
     public static string CreateRecoveryKey() => RecoveryPrefix + RandomNumberGenerator.GetHexString(48, lowercase: true);

@@ -77,7 +77,7 @@ internal sealed class CircleHealth(CurrentCircles circles, TimeProvider time)
             yield return new(
                 true,
                 $"'{name}' has a fork: this peer and {names.GetName(member.PeerId)} have membership logs that cannot be merged.",
-                $"Compare 'hyperspace circle members {name}' on both. The peer with the wrong list must leave the circle and join again."
+                $"Upgrade both, and compare 'hyperspace circle members {name}'. The peer with the wrong list must leave the circle and join again."
             );
         }
 
@@ -88,6 +88,41 @@ internal sealed class CircleHealth(CurrentCircles circles, TimeProvider time)
                 $"The identity of {(member.PeerId == state.Self ? "this peer" : names.GetName(member.PeerId))} in '{name}' runs in two places.",
                 "Stop the copy, and let it join with a new data directory. If nobody made a copy, remove the member with --compromised."
             );
+        }
+    }
+
+    /// <summary>Returns the problems with tickets and the recovery key, which only an admin can solve.</summary>
+    public IEnumerable<CircleProblem> GetCredentialProblems(LocalCircle circle)
+    {
+        var state = circles.State;
+        if (state.GetRole(circle) != CircleRole.Admin)
+        {
+            yield break;
+        }
+
+        var roster = circle.Log.Roster;
+        var names = circles.GetNames(circle);
+        var admins = roster.Members.Where(member => member.Role == CircleRole.Admin).Select(member => member.Person).ToList();
+        foreach (var holder in roster.RecoveryHolders.Where(holder => !admins.Contains(names.GetPerson(holder))))
+        {
+            yield return new(
+                false,
+                $"{names.GetName(holder)} is no longer an admin of '{circle.Name}', but may have its recovery key.",
+                $"Run 'hyperspace circle replace-recovery-key {circle.Name}'."
+            );
+        }
+
+        foreach (var (lost, kept) in roster.DoubleUses.Where(use => Math.Max(use.Key.Index, use.Value.Index) >= circle.GetCheckpoint(state.Now)))
+        {
+            if (circle.Log.FindMember(lost.Subject) is null && circle.Log.FindMember(kept.Subject) is not null)
+            {
+                yield return new(
+                    false,
+                    $"A single-use ticket of '{circle.Name}' was used twice. {names.GetName(kept.Subject)} stays, {roster.ChooseName(lost.Change!)} is out, "
+                        + "and the circle's key was replaced. Both could read the earlier records.",
+                    $"If the wrong peer stayed, run 'hyperspace circle remove {circle.Name} {kept.Subject} --compromised'. The other needs a new ticket."
+                );
+            }
         }
     }
 

@@ -1,6 +1,5 @@
-using Google.Protobuf;
+using Hyperspace.Actors.Circles.Membership;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Circles.Sync;
 
@@ -8,13 +7,16 @@ namespace Hyperspace.Actors.Circles.Sync;
 internal static class CircleMessages
 {
     /// <summary>Admits the holder of a ticket. Replies with <see cref="Admitted"/>.</summary>
-    public sealed record Admit(ByteString Ticket, string PeerId, MemberProfile? Profile);
+    public sealed record Admit(Applicant Applicant);
 
     /// <summary>Confirms an admission. Only a guest reader receives a pass.</summary>
     public sealed record Admitted(SignedEnvelope? Pass);
 
-    /// <summary>Adopts the log that an admin returned. Replies with the circle's view.</summary>
-    public sealed record Adopt(string Admin, IReadOnlyList<SignedEnvelope> Entries, int Checkpoint, SignedEnvelope? Pass);
+    /// <summary>Adopts the log that a member returned. Replies with the circle's view.</summary>
+    public sealed record Adopt(string Sender, IReadOnlyList<SignedEnvelope> Entries, int Checkpoint, SignedEnvelope? Pass, bool ReplacesUnused);
+
+    /// <summary>Stores a join that could not be completed. Replies with <see cref="Done"/>.</summary>
+    public sealed record Defer(PendingJoin Join);
 
     /// <summary>Merges log entries from another peer. Replies with <see cref="Done"/>.</summary>
     public sealed record Merge(string CircleId, string Sender, IReadOnlyList<SignedEnvelope> Entries);

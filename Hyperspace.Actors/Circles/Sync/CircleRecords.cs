@@ -20,6 +20,7 @@ namespace Hyperspace.Actors.Circles.Sync;
 internal sealed partial class CircleRecords(
     CurrentCircles circles,
     RecordStore store,
+    SyncTimes syncs,
     IRpc rpc,
     ISwitch network,
     TimeProvider time,
@@ -51,9 +52,6 @@ internal sealed partial class CircleRecords(
         rpc.Handle(RpcMethods.CirclePush, (call, _) => ServeEncrypted(call, (circle, record) => AcceptPush(circle, record, call.Caller)));
         rpc.Handle(RpcMethods.CircleSync, (call, _) => ServeEncrypted(call, (circle, request) => CreateSyncReply(circle, request, call.Caller)));
     }
-
-    /// <summary>Returns the time at which this peer last exchanged records with a member, or null if that has not happened since it started.</summary>
-    public DateTimeOffset? GetLastSync(string circleId, PeerId member) => GetState(circleId).SyncedAt.TryGetValue(member, out var at) ? at : null;
 
     /// <summary>Returns the number of a circle's records on this peer.</summary>
     public int CountRecords(string circleId) => GetIds(circleId).Count;
@@ -105,7 +103,7 @@ internal sealed partial class CircleRecords(
                 {
                     if (error is null)
                     {
-                        MarkSynced(circleId, member);
+                        syncs.Mark(circleId, member.ToString());
                     }
 
                     return error;
@@ -125,20 +123,8 @@ internal sealed partial class CircleRecords(
             throw Denied();
         }
 
-        MarkSynced(circle.Id, member);
+        syncs.Mark(circle.Id, member.ToString());
         return [];
-    }
-
-    private void MarkSynced(string circleId, PeerId member)
-    {
-        var times = GetState(circleId).SyncedAt;
-        var log = circles.State.Find(circleId)?.Log;
-        if (!times.ContainsKey(member))
-        {
-            times.Keys.Where(peer => log?.FindMember(peer.ToString()) is null).ToList().ForEach(gone => times.TryRemove(gone, out _));
-        }
-
-        times[member] = time.GetUtcNow();
     }
 
     private SyncState GetState(string circleId) => _states.GetOrAdd(circleId, _ => new SyncState());
@@ -185,7 +171,7 @@ internal sealed partial class CircleRecords(
                 foreach (var record in records)
                 {
                     await CallAsync(circleId, member, RpcMethods.CirclePush, record.Bytes, PushTimeout, CancellationToken.None).ConfigureAwait(false);
-                    MarkSynced(circleId, member);
+                    syncs.Mark(circleId, member.ToString());
                 }
 
                 return true;
@@ -286,8 +272,6 @@ internal sealed partial class CircleRecords(
     private sealed class SyncState
     {
         public SemaphoreSlim Pulling { get; } = new(1);
-
-        public ConcurrentDictionary<PeerId, DateTimeOffset> SyncedAt { get; } = new();
 
         public StrongBox<IdSet> Ids { get; set; } = new();
 

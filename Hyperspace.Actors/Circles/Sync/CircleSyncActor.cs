@@ -22,6 +22,8 @@ internal sealed record CircleServices(
     MembershipRpc Membership,
     JoinRpc Joins,
     CircleHealth Health,
+    SyncHealth SyncHealth,
+    SyncTimes Syncs,
     CircleModeration Moderation,
     CircleRecords Records,
     RecordStore Store,
@@ -37,6 +39,7 @@ internal sealed record CircleServices(
 /// <summary>
 /// Keeps this peer connected to the members of its circles and in sync with them. It syncs with a member when the member connects, when the membership changes
 /// and after a failed push. It also syncs with a random member periodically, which carries records between members that cannot reach each other.
+/// It retries pending joins.
 /// </summary>
 internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 {
@@ -56,6 +59,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
     private List<string>? _prunedFor;
     private ImmutableList<LocalCircle> _known = [];
     private Action? _unsubscribe;
+    private bool _isJoining;
 
     public CircleSyncActor(CircleServices services)
     {
@@ -73,6 +77,12 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         Receive<SyncCompleted>(OnSyncCompleted);
         Receive<SyncDue>(_ => SyncWithRandomMembers());
         Receive<PruneDue>(_ => Prune());
+        Receive<JoinsDue>(due => RetryJoins(due.Delay));
+        Receive<JoinsRetried>(retried =>
+        {
+            _isJoining = false;
+            ScheduleJoins(retried.Delay * 2 < CircleLimits.MaxJoinDelay ? retried.Delay * 2 : CircleLimits.MaxJoinDelay);
+        });
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -104,6 +114,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
     {
         _unsubscribe?.Invoke();
         _stopping.Cancel();
+        _services.Syncs.Save();
     }
 
     private void OnDirectoryChanged()
@@ -152,6 +163,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             Sync(link, pullBack: true);
         }
 
+        ScheduleJoins(InitialBackoff);
         UpdateRendezvous();
         if (circles.Count > 0 && !Timers.IsTimerActive(nameof(SyncDue)))
         {
@@ -165,6 +177,22 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         }
 
         PublishProfile();
+    }
+
+    private void ScheduleJoins(TimeSpan delay)
+    {
+        if (!_isJoining && State.Joins.Exists(join => join.Error.Length == 0))
+        {
+            _isJoining = true;
+            Timers.StartSingleTimer(nameof(JoinsDue), new JoinsDue(delay), delay);
+        }
+    }
+
+    private void RetryJoins(TimeSpan delay)
+    {
+        Task attempts = Task.Run(() => Task.WhenAll(State.Joins.Where(join => join.Error.Length == 0).Select(_services.Joins.RetryAsync)));
+        attempts.LogFailure(_log, "complete a pending join");
+        attempts.PipeTo(Self, success: () => new JoinsRetried(delay), failure: _ => new JoinsRetried(delay));
     }
 
     private void OnConnectionChanged(Link link, ConnectionChanged changed)
@@ -185,6 +213,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
     private void SyncWithRandomMembers()
     {
+        _services.Syncs.Save();
         DropGuests();
         var connected = _services.Network.ConnectedPeers.Concat(_services.Network.LimitedPeers).ToHashSet();
 
@@ -252,14 +281,22 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
         if (State.Find(link.CircleId) is { Log.Roster.NeedsUpgrade: false } merged && State.IsActive(merged) && merged.Log.FindMember(id) is not null)
         {
-            return await _services.Records.PullAsync(link.CircleId, link.Peer, _stopping.Token).ConfigureAwait(false);
+            return await _services.Records.PullAsync(link.CircleId, link.Peer, _stopping.Token).ConfigureAwait(false)
+                ?? await PreserveAsync(merged).ConfigureAwait(false);
         }
 
         return null;
     }
 
+    // The list of a removed author's records arrives with a sync. Only then does this peer know which of its copies the admin lacked.
+    private async Task<string?> PreserveAsync(LocalCircle circle) =>
+        State.GetRole(circle) >= CircleRole.Member && circle.Log.Roster.GetCutoffTimes() is { Count: > 0 } cutoffs
+            ? (await _services.Moderation.PreserveAsync(circle.Id, cutoffs).ConfigureAwait(false))?.Message
+            : null;
+
     private void OnSyncCompleted(SyncCompleted completed)
     {
+        _services.Syncs.Save();
         if (!_links.TryGetValue(completed.Link, out var state))
         {
             return;
@@ -347,6 +384,10 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
     private sealed record SyncCompleted(Link Link, bool PullBack, string? Error);
 
     private sealed record SyncDue;
+
+    private sealed record JoinsDue(TimeSpan Delay);
+
+    private sealed record JoinsRetried(TimeSpan Delay);
 
     private sealed record PruneDue;
 

@@ -16,7 +16,7 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Circles.Sync;
 
-/// <summary>Both sides of <c>circle.join</c>, which redeems a ticket with any admin of a circle.</summary>
+/// <summary>Both sides of <c>circle.join</c>, which redeems a ticket with any member of a circle.</summary>
 internal sealed class JoinRpc(
     CurrentCircles circles,
     MembershipRpc membership,
@@ -28,7 +28,7 @@ internal sealed class JoinRpc(
     TimeProvider time
 )
 {
-    private const int MaxContacts = 8;
+    private const int MaxContacts = 16;
     private const int EntriesPerReply = MembershipRpc.MaxBatchBytes / CircleLimits.MaxEntryBytes;
     private const int MaxReplies = 256;
     private static readonly TimeSpan NextContactDelay = TimeSpan.FromSeconds(2);
@@ -36,27 +36,34 @@ internal sealed class JoinRpc(
     /// <summary>Registers the RPC handler.</summary>
     public void Serve() => rpc.Handle(RpcMethods.CircleJoin, ServeAsync);
 
-    /// <summary>Returns the text of a ticket, with the addresses of this peer and of a few other members.</summary>
-    public string FormatTicket(LocalCircle circle, ByteString secret) =>
-        Tickets.Format(
+    /// <summary>Returns the text of the ticket that a circle's latest entry issued, with the addresses of this peer and of other members.</summary>
+    public string FormatTicket(LocalCircle circle, ByteString secret)
+    {
+        var bytes = 0;
+        var contacts = GetContacts(circle, CircleRole.Reader).Prepend(ToContact(network.LocalPeer, network.ListenAddresses));
+        var online = network.ConnectedPeers.Concat(network.LimitedPeers).Append(network.LocalPeer).Select(peer => peer.ToString());
+        var isKnownToAll = !circle.Log.Roster.Members.ExceptBy(online, member => member.PeerId).Any();
+
+        // Entries of other kinds hold keys or members' profiles.
+        var entries = circle.Log.Entries.TakeLast(isKnownToAll ? 0 : CircleLimits.MaxTicketEntries).Reverse().TakeWhile(e => e.Content.Ticket is not null);
+        return Tickets.Format(
             new CircleTicket
             {
-                Contacts =
-                {
-                    ToContact(network.LocalPeer, network.ListenAddresses),
-                    GetContacts(circle, CircleRole.Member).Take(CircleLimits.MaxTicketContacts - 1),
-                },
+                Contacts = { contacts.TakeWhile(contact => (bytes += contact.CalculateSize()) <= CircleLimits.MaxTicketContactBytes) },
                 Circle = MembershipLog.ToBytes(circle.Id[..(2 * Tickets.CircleIdBytes)]),
+                CircleSuffix = MembershipLog.ToBytes(circle.Id[(2 * Tickets.CircleIdBytes)..]),
                 Secret = secret,
+                Entries = { entries.Where(entry => entry.Author == circles.State.Self).Reverse().Select(entry => MembershipRpc.ToBytes(entry.Envelope)) },
             }
         );
+    }
 
-    /// <summary>Redeems a ticket, adopts the circle's log, and waits until the circle's records are searchable.</summary>
-    public async Task<Reply<CircleView>> JoinAsync(string text)
+    /// <summary>Redeems a ticket, and waits until the circle's records are searchable. If no member can honor it now, the join becomes pending.</summary>
+    public async Task<Reply<CircleView>> JoinAsync(CircleCommands.Join command)
     {
         if (
-            Tickets.Parse(text) is not { Secret.Length: Tickets.SecretBytes, Circle.Length: Tickets.CircleIdBytes } ticket
-            || ParseContacts(ticket.Contacts) is not [var inviter, ..] contacts
+            Tickets.Parse(command.Ticket) is not { Secret.Length: Tickets.SecretBytes, Circle.Length: Tickets.CircleIdBytes } ticket
+            || ParseContacts(ticket.Contacts) is not [var inviter, ..]
         )
         {
             return new Refusal(ErrorCodes.InvalidParams, Tickets.Damaged);
@@ -72,49 +79,121 @@ internal sealed class JoinRpc(
             return full;
         }
 
-        var admitted = await FindAdminAsync(ticket, contacts).ConfigureAwait(false);
-        if (admitted.IsRefused)
+        var join = PendingJoin.Create(ticket, network.LocalPeer, command.ReplacesUnused);
+        var admitted = await FindMemberAsync(join).ConfigureAwait(false);
+        if (!admitted.IsRefused)
         {
-            return admitted.Refusal;
+            return await AdoptAsync(admitted.Value).ConfigureAwait(false);
         }
 
-        var joined = await membership.AskAsync<CircleView>(admitted.Value).ConfigureAwait(false);
-        return joined.IsRefused ? joined : await FetchRecordsAsync(joined.Value, PeerId.Parse(admitted.Value.Admin)).ConfigureAwait(false);
+        return IsTemporary(admitted.Refusal) ? await DeferAsync(join, admitted.Refusal).ConfigureAwait(false) : admitted.Refusal;
+    }
+
+    /// <summary>Tries once to complete a pending join. A member's refusal ends the attempts, and is stored for the user.</summary>
+    public async Task RetryAsync(PendingJoin join)
+    {
+        var admitted = await FindMemberAsync(join).ConfigureAwait(false);
+        if (!circles.State.Joins.Contains(join))
+        {
+            return;
+        }
+
+        var refusal = admitted.IsRefused ? admitted.Refusal : (await AdoptAsync(admitted.Value).ConfigureAwait(false)).Refusal;
+        if (refusal?.Code is ErrorCodes.OperationDenied or ErrorCodes.TooLarge)
+        {
+            await membership.AskAsync<CircleMessages.Done>(new CircleMessages.Defer(join with { Error = refusal.Message })).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Fetches a circle's log from a member, which returns it to the holder of the current recovery key.</summary>
+    public async Task<Reply<CircleMessages.Adopt>> FetchLogAsync(string address, string recoveryKey)
+    {
+        if (!Multiaddr.TryParse(address, out var member) || member.PeerId is not { } peer)
+        {
+            return new Refusal(
+                ErrorCodes.InvalidParams,
+                "Invalid address: expected a multiaddr that ends in /p2p/PEER_ID, from a member's 'hyperspace status'."
+            );
+        }
+
+        var join = PendingJoin.Create(new CircleTicket { Secret = ByteString.CopyFromUtf8(recoveryKey.Trim()) }, network.LocalPeer, replacesUnused: false);
+        var (result, _) = await RedeemAsync(join, new PeerAddresses(peer, [member.WithoutPeer()])).ConfigureAwait(false);
+        return result.Refusal?.Code == ErrorCodes.NotFound
+            ? new Refusal(ErrorCodes.OperationDenied, "The key is not the recovery key of that member's circle, or it was replaced. Use the latest key.")
+            : result;
+    }
+
+    private static bool IsTemporary(Refusal? refusal) => refusal?.Code is ErrorCodes.PeerUnreachable or ErrorCodes.NotFound;
+
+    private async Task<Reply<CircleView>> DeferAsync(PendingJoin join, Refusal cause)
+    {
+        // A rebuilt container presents its ticket again.
+        var state = circles.State;
+        if (state.Active.FirstOrDefault(circle => join.IsFor(circle.Id) && circle.Log.FindMember(state.Self)?.Admission.Ticket == join.Key) is { } joined)
+        {
+            return await membership.AskAsync<CircleView>(new CircleCommands.Get(joined.Name)).ConfigureAwait(false);
+        }
+
+        var deferred = await membership.AskAsync<CircleMessages.Done>(new CircleMessages.Defer(join)).ConfigureAwait(false);
+        var hint = ParseContacts(join.Ticket.Contacts).Exists(contact => contact.Addresses.Any(AddressRanking.IsGlobal))
+            ? ""
+            : " The ticket contains only local addresses. If the members are on another network, ask for a new ticket.";
+        return deferred.Refusal
+            ?? new Refusal(ErrorCodes.PeerUnreachable, $"The join is pending, and completes by itself when a member is online. {cause.Message}{hint}");
+    }
+
+    private async Task<Reply<CircleView>> AdoptAsync(CircleMessages.Adopt adopt)
+    {
+        var joined = await membership.AskAsync<CircleView>(adopt).ConfigureAwait(false);
+        return joined.IsRefused ? joined : await FetchRecordsAsync(joined.Value, PeerId.Parse(adopt.Sender)).ConfigureAwait(false);
+    }
+
+    private async Task<Reply<CircleMessages.Adopt>> FindMemberAsync(PendingJoin join)
+    {
+        var named = await TryContactsAsync(join, ParseContacts(join.Ticket.Contacts)).ConfigureAwait(false);
+        if (!IsTemporary(named.Refusal))
+        {
+            return named;
+        }
+
+        // A DHT server can name any peer, so neither its addresses nor that peer's refusal are trusted.
+        var announced = await rendezvous.ListAsync(CircleTopics.GetTicketSecret(join.Key)).ConfigureAwait(false);
+        var found = await TryContactsAsync(join, [.. announced.Take(MaxContacts).Select(member => new PeerAddresses(member.Peer, []))]).ConfigureAwait(false);
+        return found.IsRefused ? named : found;
     }
 
     // The next contact is tried when the previous one has failed or is slow. Two admissions of the same peer do not conflict.
-    private async Task<Reply<CircleMessages.Adopt>> FindAdminAsync(CircleTicket ticket, List<PeerAddresses> contacts)
+    private async Task<Reply<CircleMessages.Adopt>> TryContactsAsync(PendingJoin join, List<PeerAddresses> contacts)
     {
         var attempts = new List<Task<Attempt>>();
         var next = 0;
-        Refusal? failure = null;
+        var failures = new List<Refusal>();
         while (next < contacts.Count || attempts.Count > 0)
         {
             if (next < contacts.Count)
             {
-                attempts.Add(RedeemAsync(ticket, contacts[next++]));
+                attempts.Add(RedeemAsync(join, contacts[next++]));
             }
 
             Task[] waits = next < contacts.Count ? [.. attempts, Task.Delay(NextContactDelay, time)] : [.. attempts];
             if (await Task.WhenAny(waits).ConfigureAwait(false) is Task<Attempt> done && attempts.Remove(done))
             {
                 var (result, admins) = await done.ConfigureAwait(false);
-                if (result.Refusal?.Code is not (ErrorCodes.PeerUnreachable or ErrorCodes.NotFound))
+                if (!IsTemporary(result.Refusal))
                 {
                     return result;
                 }
 
-                failure = failure?.Code == ErrorCodes.PeerUnreachable ? failure : result.Refusal;
+                failures.Add(result.Refusal!);
                 contacts = [.. contacts.UnionBy(admins, contact => contact.Peer).Take(MaxContacts)];
             }
         }
 
-        return failure!;
+        return failures.MinBy(failure => failure.Code == ErrorCodes.PeerUnreachable) ?? CirclesState.UnknownTicket;
     }
 
-    private async Task<Attempt> RedeemAsync(CircleTicket ticket, PeerAddresses contact)
+    private async Task<Attempt> RedeemAsync(PendingJoin join, PeerAddresses contact)
     {
-        bool IsWanted(string circleId) => circleId.StartsWith(Convert.ToHexStringLower(ticket.Circle.Span), StringComparison.Ordinal);
         if (contact.Peer == network.LocalPeer)
         {
             return new(CirclesState.UnknownTicket, []);
@@ -125,54 +204,56 @@ internal sealed class JoinRpc(
             network.AddAddresses(contact.Peer, contact.Addresses, AddressScope.Loopback);
             await rendezvous.ConnectAsync(contact, CircleTopics.GetInviterSecret(contact.Peer)).ConfigureAwait(false);
 
-            // The admin must learn that this peer left or was removed before it can admit it again.
-            if (circles.State.Circles.Find(circle => IsWanted(circle.Id)) is { } known)
+            // The member must learn that this peer left or was removed before it can admit it again.
+            if (!join.Ticket.Circle.IsEmpty && circles.State.Circles.Find(circle => join.IsFor(circle.Id)) is { } known)
             {
                 await membership.ExchangeLogsAsync(known.Id, contact.Peer).ConfigureAwait(false);
             }
 
-            using var keys = Tickets.GetKeys(ticket.Secret);
-            var request = new CircleJoinRequest
-            {
-                Ticket = ByteString.CopyFrom(keys.PublicKey.Raw.Span),
-                Proof = ByteString.CopyFrom(keys.Sign(network.LocalPeer.Bytes.Span)),
-                Profile = membership.Profile,
-            };
-            var entries = new List<SignedEnvelope>();
-            var reply = new CircleJoinReply { HasMore = true };
-            for (; reply.HasMore && request.Skip < MaxReplies * EntriesPerReply; request.Skip += EntriesPerReply)
-            {
-                reply = await membership.CallAsync(contact.Peer, RpcMethods.CircleJoin, request, CircleJoinReply.Parser).ConfigureAwait(false);
-                entries.AddRange(MembershipRpc.Verify(reply.Entries));
-            }
-
-            var pass = MembershipRpc.Verify([reply.Pass]).FirstOrDefault();
-            var code = reply.ErrorCode is ErrorCodes.TooLarge or ErrorCodes.NotFound ? reply.ErrorCode : ErrorCodes.OperationDenied;
-            if (reply.ErrorCode.Length > 0)
-            {
-                return new(new Refusal(code, Truncation.ToLength(reply.ErrorMessage, 256)), ParseContacts(reply.Admins));
-            }
-
-            if (entries is [var first, ..] && IsWanted(first.Id))
-            {
-                return new(new CircleMessages.Adopt(contact.Peer.ToString(), entries, (int)Math.Min(reply.Checkpoint, entries.Count), pass), []);
-            }
-
-            return new Attempt(CirclesState.UnknownTicket, []);
+            return await RequestAsync(join, contact.Peer).ConfigureAwait(false);
         }
         catch (RpcException e)
         {
-            var remedy = contact.Addresses.Any(AddressRanking.IsGlobal)
-                ? "Check that an admin's peer is running and reachable, then retry with the same ticket."
-                : "The ticket contains only local addresses. If the inviter is on another network, it was offline or its network mode was 'off': "
-                    + "ask for a new ticket. Otherwise, check that an admin's peer is running, then retry with the same ticket.";
-            return new(new Refusal(ErrorCodes.PeerUnreachable, $"Failed to reach an admin through {contact.Peer}: {e.Message} {remedy}"), []);
+            return new(new Refusal(ErrorCodes.PeerUnreachable, $"Failed to reach {contact.Peer}: {e.Message}"), []);
         }
     }
 
-    private async Task<Reply<CircleView>> FetchRecordsAsync(CircleView circle, PeerId admin)
+    private async Task<Attempt> RequestAsync(PendingJoin join, PeerId member)
     {
-        var error = await records.PullAsync(circle.Id, admin, CancellationToken.None).ConfigureAwait(false);
+        var request = new CircleJoinRequest
+        {
+            Ticket = join.Key,
+            Proof = join.Proof,
+            Profile = membership.Profile,
+            Entries = { join.Ticket.Entries },
+        };
+        var entries = new List<SignedEnvelope>();
+        var reply = new CircleJoinReply { HasMore = true };
+        for (; reply.HasMore && request.Skip < MaxReplies * EntriesPerReply; request.Skip += EntriesPerReply)
+        {
+            reply = await membership.CallAsync(member, RpcMethods.CircleJoin, request, CircleJoinReply.Parser).ConfigureAwait(false);
+            entries.AddRange(MembershipRpc.Verify(reply.Entries));
+        }
+
+        if (reply.ErrorCode.Length > 0)
+        {
+            // Any other error, such as a full disk, is that member's own.
+            var code = reply.ErrorCode is ErrorCodes.TooLarge or ErrorCodes.OperationDenied ? reply.ErrorCode : ErrorCodes.NotFound;
+            return new(new Refusal(code, Truncation.ToLength(reply.ErrorMessage, 256)), ParseContacts(reply.Admins));
+        }
+
+        if (entries is not [var first, ..] || !join.IsFor(first.Id))
+        {
+            return new(CirclesState.UnknownTicket, []);
+        }
+
+        var pass = MembershipRpc.Verify([reply.Pass]).FirstOrDefault();
+        return new(new CircleMessages.Adopt(member.ToString(), entries, (int)Math.Min(reply.Checkpoint, entries.Count), pass, join.ReplacesUnused), []);
+    }
+
+    private async Task<Reply<CircleView>> FetchRecordsAsync(CircleView circle, PeerId member)
+    {
+        var error = await records.PullAsync(circle.Id, member, CancellationToken.None).ConfigureAwait(false);
         await exchange.WaitForViewsAsync().ConfigureAwait(false);
         var view = await membership.AskAsync<CircleView>(new CircleCommands.Get(circle.Name)).ConfigureAwait(false);
         var incomplete = new CircleProblem(false, $"Some records of '{circle.Name}' may not have arrived yet. {error}".Trim(), "Keep this peer running.");
@@ -182,40 +263,79 @@ internal sealed class JoinRpc(
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken _)
     {
         var request = CircleJoinRequest.Parser.ParsePayload(call.Payload.Span);
-        var caller = call.Caller.ToString();
 
-        // Guessed tickets never reach the actor's mailbox. The proof names the caller, so a member that sees it cannot use the ticket.
-        var isProven =
-            circles.State.FindByTicket(request.Ticket) is not null && PublicKey.FromRaw(request.Ticket.Span).Verify(call.Caller.Bytes.Span, request.Proof.Span);
-        var admitted = isProven
-            ? await membership.AskAsync<CircleMessages.Admitted>(new CircleMessages.Admit(request.Ticket, caller, request.Profile)).ConfigureAwait(false)
-            : CirclesState.UnknownTicket;
-        var state = circles.State;
-        var reply = new CircleJoinReply { ErrorCode = admitted.Refusal?.Code ?? "", ErrorMessage = admitted.Refusal?.Message ?? "" };
-        if (isProven && state.FindByTicket(request.Ticket) is { Log.Roster: var roster } circle)
+        // The proof names the caller, so a member that sees it cannot use the ticket.
+        var key = request.Ticket.Length == Tickets.KeyBytes ? PublicKey.FromRaw(request.Ticket.Span) : null;
+        if (key?.Verify(call.Caller.Bytes.Span, request.Proof.Span) != true)
         {
-            if (admitted.Value is { Pass: var pass } && circle.FindMember(caller, pass, state.Now) is not null)
-            {
-                circles.AddGuest(circle, caller, pass);
-                reply.HasMore = circle.Log.Count - request.Skip > EntriesPerReply;
-                reply.Entries.AddRange(circle.Log.Entries.Skip((int)request.Skip).Take(EntriesPerReply).Select(entry => MembershipRpc.ToBytes(entry.Envelope)));
-                reply.Checkpoint = (uint)circle.GetCheckpoint(state.Now);
-                reply.Pass = MembershipRpc.ToBytes(pass);
-            }
-            else if (roster.ValidateTicket(roster.Tickets[request.Ticket], state.Now) is null)
-            {
-                reply.Admins.AddRange(GetContacts(circle, CircleRole.Admin).Take(MaxContacts));
-            }
+            yield return Refuse(CirclesState.UnknownTicket).ToByteArray();
+        }
+        else if (circles.State.Active.FirstOrDefault(circle => circle.Log.Roster.Recovery == key.PeerId.ToString()) is { } recovered)
+        {
+            yield return CreatePage(recovered, request.Skip, null).ToByteArray();
+        }
+        else
+        {
+            await LearnTicketAsync(request, call.Caller.ToString()).ConfigureAwait(false);
+            yield return (await AdmitAsync(request, call.Caller.ToString()).ConfigureAwait(false)).ToByteArray();
+        }
+    }
+
+    private async Task LearnTicketAsync(CircleJoinRequest request, string caller)
+    {
+        var state = circles.State;
+        var entries = request.Entries.Take(state.FindByTicket(request.Ticket) is null ? CircleLimits.MaxTicketEntries : 0).ToList();
+        var parents = MembershipRpc.Verify(entries).SelectMany(entry => MembershipLog.Parse(entry)?.Parents ?? []).ToList();
+        if (state.Active.FirstOrDefault(circle => parents.Exists(parent => circle.Log.Find(parent) is not null)) is { } issuing)
+        {
+            await membership.MergeAsync(issuing.Id, caller, entries).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<CircleJoinReply> AdmitAsync(CircleJoinRequest request, string caller)
+    {
+        // Guessed tickets never reach the actor's mailbox.
+        var admit = new CircleMessages.Admit(new Applicant(request.Ticket, request.Proof, caller, request.Profile));
+        var admitted = circles.State.FindByTicket(request.Ticket) is null
+            ? CirclesState.UnknownTicket
+            : await membership.AskAsync<CircleMessages.Admitted>(admit).ConfigureAwait(false);
+        var state = circles.State;
+        var refused = Refuse(admitted.Refusal ?? CirclesState.UnknownTicket);
+        if (state.FindByTicket(request.Ticket) is not { Log.Roster: var roster } circle)
+        {
+            return refused;
         }
 
-        yield return reply.ToByteArray();
+        if (admitted.Value is { Pass: var pass } && circle.FindMember(caller, pass, state.Now) is not null)
+        {
+            circles.AddGuest(circle, caller, pass);
+            return CreatePage(circle, request.Skip, pass);
+        }
+
+        if (roster.ValidateTicket(roster.Tickets[request.Ticket], state.Now, caller) is null)
+        {
+            refused.Admins.AddRange(GetContacts(circle, CircleRole.Admin).Take(MaxContacts));
+        }
+
+        return refused;
     }
+
+    private static CircleJoinReply Refuse(Refusal refusal) => new() { ErrorCode = refusal.Code, ErrorMessage = refusal.Message };
+
+    private CircleJoinReply CreatePage(LocalCircle circle, uint skip, SignedEnvelope? pass) =>
+        new()
+        {
+            Entries = { circle.Log.Entries.Skip((int)skip).Take(EntriesPerReply).Select(entry => MembershipRpc.ToBytes(entry.Envelope)) },
+            HasMore = circle.Log.Count - skip > EntriesPerReply,
+            Checkpoint = (uint)circle.GetCheckpoint(time.GetUtcNow()),
+            Pass = MembershipRpc.ToBytes(pass),
+        };
 
     private IEnumerable<CircleContact> GetContacts(LocalCircle circle, CircleRole minRole) =>
         from member in circle.Log.Roster.Members
         let peer = PeerId.Parse(member.PeerId)
         where member.Role >= minRole && peer != network.LocalPeer
-        orderby member.Role descending, network.ConnectedPeers.Contains(peer) descending
+        orderby network.ConnectedPeers.Contains(peer) descending, member.Role descending
         select ToContact(peer, MemberProfiles.ParseAddresses(circles.GetProfile(circle, member).Addresses));
 
     private static CircleContact ToContact(PeerId peer, IEnumerable<Multiaddr> addresses) =>

@@ -147,8 +147,8 @@ internal sealed class MembershipRpc(
             .ToList();
     }
 
-    // Returns the entries that were rejected.
-    private async Task<List<SignedEnvelope>> MergeAsync(string circleId, string sender, IReadOnlyList<ByteString> received)
+    /// <summary>Adds another peer's entries to a circle's log, and returns the entries that were rejected.</summary>
+    public async Task<List<SignedEnvelope>> MergeAsync(string circleId, string sender, IReadOnlyList<ByteString> received)
     {
         if (received.Count == 0 || circles.State.Find(circleId) is not { HasLeft: false, Log: var log } circle)
         {

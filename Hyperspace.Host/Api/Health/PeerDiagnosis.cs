@@ -37,6 +37,9 @@ internal sealed class PeerDiagnosis(
     /// <summary>The name of the check that compares the running program with the installed one.</summary>
     public const string Program = "program";
 
+    /// <summary>The part of the findings about a lack of contact with a circle.</summary>
+    public const string Sync = "sync";
+
     private static readonly TimeSpan SlowStartThreshold = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan McpCheckTimeout = TimeSpan.FromSeconds(8);
 
@@ -207,11 +210,9 @@ internal sealed class PeerDiagnosis(
                 McpCheckTimeout,
                 cancellationToken
             );
-            return list
-                .Circles.SelectMany(circle => circle.Problems)
-                .Select(found =>
-                    found.IsBroken ? Findings.Broken("circles", found.Problem, found.Remedy) : Findings.Warning("circles", found.Problem, found.Remedy)
-                );
+            return from found in list.Circles.SelectMany(circle => circle.Problems).Concat(list.PendingJoins)
+                let part = found.IsAboutSync ? Sync : "circles"
+                select found.IsBroken ? Findings.Broken(part, found.Problem, found.Remedy) : Findings.Warning(part, found.Problem, found.Remedy);
         }
         catch (JsonRpcException e)
         {

@@ -164,6 +164,7 @@ internal static class RequestScope
 
         return scope with
         {
+            ProjectIds = directory.FindCircle(scope.Audience)?.Predecessor is { } replaced ? [.. scope.ProjectIds, replaced] : scope.ProjectIds,
             OtherCircles = [.. directory.Circles.Select(circle => circle.Id).Where(id => id != scope.Audience.Owner)],
             IsOnlyScope =
                 directory.Circles.All(circle => circle.Id == scope.Audience.Owner) && !directory.Projects.HasPrivateProjects && !scope.IsPrivateProject,

@@ -34,7 +34,7 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
                     return new Dto.CircleInvitation(issued.Ticket, issued.ExpiresAt, issued.Id);
                 }
             ),
-            ApiMethod.Create((Dto.CircleJoin r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Join(r.Ticket), ct)),
+            ApiMethod.Create((Dto.CircleJoin r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Join(r.Ticket, r.ReplaceUnused), ct)),
             ApiMethod.Create((Dto.CircleList _, CancellationToken ct) => AskForCirclesAsync(new CircleCommands.List(), ct)),
             ApiMethod.Create(
                 async (Dto.CircleMembers r, CancellationToken ct) =>
@@ -42,15 +42,16 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
             ),
             ApiMethod.Create(
                 (Dto.CirclePromote r, CancellationToken ct) =>
-                    AskForCircleAsync(new CircleCommands.SetRole(r.Name, r.PeerId, Enum.Parse<CircleRole>(r.Role, ignoreCase: true)), ct)
+                    AskForChangeAsync(new CircleCommands.SetRole(r.Name, r.PeerId, Enum.Parse<CircleRole>(r.Role, ignoreCase: true)), ct)
             ),
             ApiMethod.Create(
                 (Dto.CircleRemove r, CancellationToken ct) =>
-                    AskForCircleAsync(new CircleCommands.SetRole(r.Name, r.PeerId, CircleRole.None, r.Compromised, r.AllDevices), ct)
+                    AskForChangeAsync(new CircleCommands.SetRole(r.Name, r.PeerId, CircleRole.None, r.Compromised, IncludesDevices(r)), ct)
             ),
             ApiMethod.Create((Dto.CircleTickets r, CancellationToken ct) => AskForTicketsAsync(new CircleCommands.ListTickets(r.Name), ct)),
             ApiMethod.Create((Dto.CircleRevoke r, CancellationToken ct) => AskForTicketsAsync(new CircleCommands.Revoke(r.Name, r.TicketId), ct)),
-            ApiMethod.Create((Dto.CircleRecover r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Recover(r.Name, r.RecoveryKey), ct)),
+            ApiMethod.Create((Dto.CircleRecover r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Recover(r.Name, r.RecoveryKey, r.From), ct)),
+            ApiMethod.Create((Dto.CircleReplaceRecoveryKey r, CancellationToken ct) => AskForChangeAsync(new CircleCommands.ReplaceRecoveryKey(r.Name), ct)),
             ApiMethod.Create((Dto.CircleLeave r, CancellationToken ct) => AskForCirclesAsync(new CircleCommands.Leave(r.Name), ct)),
             ApiMethod.Create((Dto.CircleSetDefault r, CancellationToken ct) => AskForCirclesAsync(ToCommand(r), ct)),
             ApiMethod.Create(
@@ -81,6 +82,12 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
     private async Task<Dto.Circle> AskForCircleAsync(object command, CancellationToken cancellationToken) =>
         ToApi(await AskAsync<CircleView>(command, cancellationToken));
 
+    private async Task<Dto.Circle> AskForChangeAsync(object command, CancellationToken cancellationToken)
+    {
+        var changed = await AskAsync<CircleChanged>(command, cancellationToken);
+        return ToApi(changed.Circle) with { RecoveryKey = changed.RecoveryKey, Effects = changed.Effects };
+    }
+
     private async Task<IReadOnlyList<Dto.Circle>> AskForCirclesAsync(object command, CancellationToken cancellationToken) =>
         [.. (await AskAsync<CircleList>(command, cancellationToken)).Circles.Select(ToApi)];
 
@@ -101,6 +108,15 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
                 t.IsForGuests
             )),
         ];
+
+    private static bool? IncludesDevices(Dto.CircleRemove request) =>
+        request switch
+        {
+            { AllDevices: true, Device: true } => throw JsonRpcException.BadParams("'device' and 'allDevices' exclude each other. Pass one of them."),
+            { AllDevices: true } => true,
+            { Device: true } => false,
+            _ => null,
+        };
 
     private static CircleCommands.SetDefault ToCommand(Dto.CircleSetDefault request)
     {
@@ -129,7 +145,8 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
         }
 
         var circles = (await AskAsync<CircleList>(new CircleCommands.List(), cancellationToken)).Circles;
-        return circles.SelectMany(circle => circle.Members).Where(m => m.DisplayName == idOrName).Select(m => m.PeerId).Distinct().ToList() switch
+        var named = circles.SelectMany(circle => circle.Members).Where(m => m.DisplayName == idOrName || m.DisplayName.Split('#')[0] == idOrName);
+        return named.Select(m => m.PeerId).Distinct().ToList() switch
         {
             [var only] => only,
             [] => throw JsonRpcException.BadParams($"'{idOrName}' is neither a peer ID nor a member's display name. Call circle.members to list the members."),

@@ -247,9 +247,12 @@ internal sealed class SkillMethods(
 
     private async Task<Dto.SkillPage> FollowAsync(Dto.SkillsFollow request)
     {
-        var circle = directory.FindCircle(request.Audience is null ? actors.Scope.Audience : directory.ResolveAudience(request.Audience))
+        // A circle whose join is pending has no name yet. Only the peer's owner can pass folders.
+        var pending = request is { Into: not null, Audience: { } id } && Audience.FromWire(id) is { CircleId: not null } byId ? byId : null;
+        var circle = pending
+            ?? directory.FindCircle(request.Audience is null ? actors.Scope.Audience : directory.ResolveAudience(request.Audience))?.Audience
             ?? throw JsonRpcException.BadParams("Only a circle's skills can be followed. Join a circle, or name one.");
-        await skills.FollowAsync(circle.Audience, request.Stop ? [] : GetParents(request.Into, circle.Audience, null));
+        await skills.FollowAsync(circle, request.Stop ? [] : GetParents(request.Into, circle, null));
         return await ListAsync(includesReplaced: false);
     }
 

@@ -28,35 +28,25 @@ internal static class CircleCommand
             new ApiCommand<CircleJoin>("join", "Join a circle with a ticket, and fetch its lessons.") { ticket }.Runs(async cli =>
             {
                 var secret = cli.Get(ticket) ?? TicketFromEnvironment ?? throw CommandException.Usage($"Pass a TICKET, or set {TicketVariable}.");
-                var circle = await JoinAsync(cli.Api, secret, cli.Token);
-                await cli.ReportAsync(circle, $"Joined circle '{circle.Name}', which has {circle.Members} members. {DescribeDefault(circle)}");
+                var circle = await JoinAsync(cli.Api, new(secret), cli.Token);
+                await cli.ReportAsync(circle, DescribeJoined(circle));
             }),
             new ApiCommand<CircleList>("list", "List this peer's circles.").Shows(PrintCircles),
             new ApiCommand<CircleMembers>("members", "List a circle's members.").Shows(PrintMembers),
-            new ApiCommand<CirclePromote>("promote", "Make a member an admin, or give it another role.")
-                .Option(r => r.Role, "--to")
-                .Runs((cli, r) => cli.ShowAsync(r, _ => $"{r.PeerId} now has the role '{r.Role}'.")),
-            new ApiCommand<CircleRemove>("remove", "Remove a member and rotate the circle's key.")
-                .With(r => r.Compromised, r => r.AllDevices)
-                .Runs(RemoveAsync),
+            new ApiCommand<CirclePromote>("promote", "Make a member an admin, or give it another role.").Option(r => r.Role, "--to").Shows(PrintChange),
+            new ApiCommand<CircleRemove>("remove", "Remove a person, or retire a device.")
+                .With(r => r.Compromised, r => r.AllDevices, r => r.Device)
+                .Shows(PrintChange),
             new ApiCommand<CircleTickets>("tickets", "List a circle's open tickets.").Shows(PrintTickets),
             new ApiCommand<CircleRevoke>("revoke", "Revoke a ticket and the access of its guests.").Runs(
                 (cli, r) => cli.ShowAsync(r, _ => $"Revoked ticket {r.TicketId}.")
             ),
             new ApiCommand<CircleRecover>("recover", "Become an admin with the recovery key, which is read from standard input.")
                 .Argument(r => r.Name)
+                .With(r => r.From)
                 .Runs(RecoverAsync),
-            new ApiCommand<CircleLeave>("leave", "Leave a circle.").Runs(
-                (cli, r) =>
-                    cli.ShowAsync(r, circles =>
-                        $"Left circle '{r.Name}'."
-                        + (
-                            circles.Any(c => c.IsDefault)
-                                ? ""
-                                : " This peer has no default circle, so new text stays private unless it runs with --share public."
-                        )
-                    )
-            ),
+            new ApiCommand<CircleReplaceRecoveryKey>("replace-recovery-key", "Replace a lost or disclosed recovery key.").Shows(PrintChange),
+            new ApiCommand<CircleLeave>("leave", "Leave a circle, or cancel a pending join.").Runs(LeaveAsync),
             new ApiCommand<CircleSetDefault>("use", "Choose the circle whose lessons and tools agents use, and that receives their text.")
                 .Option(r => r.Folder, help: "Bind only this project, with its worktrees and clones (default: every unbound project).", parse: Values.FullPath)
                 .Runs(UseAsync),
@@ -91,24 +81,25 @@ internal static class CircleCommand
             if (TicketFromEnvironment is { } ticket)
             {
                 using var client = ApiClient.ForDataDirectory(dataDirectory);
-                var circle = await JoinAsync(client, ticket, cancellationToken);
+                var circle = await JoinAsync(client, new(ticket), cancellationToken);
                 Print.Notices($"Joined circle '{circle.Name}' as a {circle.Role}.");
             }
         }
         catch (CommandException e)
         {
-            Print.Notices($"Failed to join the circle in {TicketVariable}: {Print.EscapeLine(e.Message)}");
+            Print.Notices($"Warning: continuing without the circle in {TicketVariable}. {Print.EscapeLine(e.Message)}");
         }
     }
 
     /// <summary>Joins a circle, and shows the progress and any problems.</summary>
-    public static async Task<Circle> JoinAsync(ApiClient client, string ticket, CancellationToken cancellationToken)
+    public static async Task<Circle> JoinAsync(ApiClient client, CircleJoin request, CancellationToken cancellationToken)
     {
         async Task<int> CountAsync() => (await client.CallAsync(new CircleList(), cancellationToken)).Sum(circle => circle.Records);
 
-        var before = await CountAsync();
-        var join = client.CallAsync(new CircleJoin(ticket), cancellationToken);
-        using (var progress = ProgressIndicator.Start("Contacting an admin"))
+        var known = await client.CallAsync(new CircleList(), cancellationToken);
+        var before = known.Sum(circle => circle.Records);
+        var join = client.CallAsync(request, cancellationToken);
+        using (var progress = ProgressIndicator.Start("Contacting a member"))
         {
             while (progress is not null && await Task.WhenAny(join, Task.Delay(TimeSpan.FromSeconds(1), RealTime.Clock, cancellationToken)) != join)
             {
@@ -116,9 +107,21 @@ internal static class CircleCommand
             }
         }
 
-        Print.Notices((await join).Problems);
-        return await join;
+        var joined = await join;
+        if (known is [{ Members: 1 } unused] && await client.CallAsync(new CircleList(), cancellationToken) is [{ Members: > 1 }])
+        {
+            Print.Notices(
+                $"The circle replaces '{unused.Name}', in which you were alone. Your earlier lessons still reach your agents, and are private.",
+                $"To share one, run: hyperspace lessons publish ID --audience {joined.Name}"
+            );
+        }
+
+        Print.Notices(joined.Problems);
+        return joined;
     }
+
+    /// <summary>Returns the message that confirms a join.</summary>
+    public static string DescribeJoined(Circle circle) => $"Joined circle '{circle.Name}', which has {circle.Members} members. {DescribeDefault(circle)}";
 
     private static Command Switch(string name, string description, Func<CircleConfigure, bool, CircleConfigure> apply, Func<Circle, string> format)
     {
@@ -143,23 +146,27 @@ internal static class CircleCommand
 
             // Only the ticket goes to stdout, so that a script can capture it.
             Print.Notices($"This ticket admits {peers} until {invitation.ExpiresAt.ToLocalTime():yyyy-MM-dd HH:mm}.");
-            Print.Notices($"Send it privately and keep an admin online. {next}");
+            Print.Notices($"Send it privately. Any member that is online can honor it. {next}");
             Print.Lines(invitation.Ticket);
         });
     }
 
-    private static async Task RemoveAsync(CommandContext cli, CircleRemove request)
+    private static void PrintChange(Circle circle)
     {
-        var members = new CircleMembers(request.Name);
-        var person = (await cli.CallAsync(members)).FirstOrDefault(m => m.PeerId == request.PeerId || m.DisplayName == request.PeerId)?.Person;
-        var circle = await cli.CallAsync(request);
-        var devices = (await cli.CallAsync(members)).Where(m => m.Person == person && m.Status != "this peer");
-        Print.Notices(devices.Select(device => $"The same person's device '{device.DisplayName}' is still a member. To remove it too, pass --all-devices."));
-        await cli.ReportAsync(
-            circle,
-            $"Removed {request.PeerId}, rotated the key and revoked all tickets, including those of CI jobs.",
-            "Its records that had not reached this peer are excluded. A member that has any reports them in 'hyperspace circle list'."
-        );
+        circle.Effects?.ToList().ForEach(Print.Lines);
+        if (circle.RecoveryKey is { } key)
+        {
+            Print.Lines($"Replaced the recovery key. The new key is: {key}\nStore this key away from this machine. It is shown only once.");
+        }
+    }
+
+    private static async Task LeaveAsync(CommandContext cli, CircleLeave request)
+    {
+        var isCircle = (await cli.CallAsync(new CircleList())).Any(circle => circle.Name == request.Name);
+        var circles = await cli.CallAsync(request);
+        var effect = isCircle ? $"Left circle '{request.Name}'." : $"Canceled the join with ticket {request.Name}.";
+        const string NoDefault = "This peer has no default circle, so new text stays private unless it runs with --share public.";
+        await cli.ReportAsync(circles, circles.Any(circle => circle.IsDefault) ? effect : $"{effect} {NoDefault}");
     }
 
     // The key is not an argument, which would stay in the shell's history.
@@ -216,7 +223,8 @@ internal static class CircleCommand
             .Label("EXPIRES", ticket => ticket.ExpiresAt)
             .Print(tickets);
 
-    private static string DescribeCreated(Circle circle) =>
+    /// <summary>Returns the message that confirms a new circle and shows its recovery key.</summary>
+    public static string DescribeCreated(Circle circle) =>
         $"Created circle '{circle.Name}'. {DescribeDefault(circle)}\nRecovery key: {circle.RecoveryKey}\n"
         + "Store this key away from this machine. It is shown only once, and restores the circle if its admins are lost.\n"
         + $"To add a peer, run: hyperspace circle invite {circle.Name}";

@@ -47,6 +47,7 @@ internal static class StatusCommand
             new("name", info.DisplayName),
             new("peer ID", info.PeerId),
             new("circles", info.Circles.Count > 0 ? info.Circles : "none (run 'hyperspace circle create NAME' to share with your team)"),
+            .. findings.Where(finding => finding.Part == PeerDiagnosis.Sync).Select(finding => new Field("sync", $"{finding.Problem} {finding.Remedy}")),
             new("network", NetworkText.DescribeMode(info.Network)),
             new("reachable", NetworkText.DescribeReachability(info.Network)),
             new("health", health.Status),

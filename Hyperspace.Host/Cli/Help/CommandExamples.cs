@@ -28,6 +28,7 @@ internal static class CommandExamples
         "circle tickets team",
         "circle revoke team TICKET_ID",
         "circle recover team",
+        "circle replace-recovery-key team",
         "circle join TICKET",
         "circle members team",
         "circle promote team ada-laptop",

@@ -21,7 +21,6 @@ namespace Hyperspace.Host.Cli.Setup;
 /// <summary>The <c>hyperspace setup</c> command. Every step can be repeated, so the command also repairs an installation.</summary>
 internal sealed class SetupCommand(ParseResult parsed, string data, CancellationToken cancellationToken)
 {
-    private const string DefaultCircle = "team";
     private const int MaxRelayWaitSeconds = 20;
     private static readonly Argument<string?> Ticket = new("TICKET")
     {
@@ -32,6 +31,10 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
     private static readonly Option<bool> NoImport = new("--no-import") { Description = "Do not import instruction files and transcripts." };
     private static readonly Option<bool> NoSkills = new("--no-skills") { Description = "Do not follow the circle's skills." };
     private static readonly Option<bool> NoAllow = new("--no-allow") { Description = "Do not let agents call the read-only tools without asking." };
+    private static readonly Option<bool> AlwaysOn = new("--always-on")
+    {
+        Description = "Set up a server that holds the circle's records for members that are never online together. Connects no coding agents.",
+    };
     private static readonly Option<bool> Refresh = new("--refresh") { Description = "Only move an existing setup to this version, as the installer does." };
 
     public static Command Create() =>
@@ -42,6 +45,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             NoImport,
             NoSkills,
             NoAllow,
+            AlwaysOn,
             Refresh,
         }
             .WithSettings(PeerSettings.All, isHidden: true)
@@ -79,6 +83,11 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         var ticket = TakeTicket();
         SavedVariables.Load(data);
         CheckUnsavedVariables(Settings.For(parsed));
+        if (parsed.GetValue(AlwaysOn))
+        {
+            return await SetUpServerAsync(ticket);
+        }
+
         var options = ReadUnattended(Settings.For(parsed));
         var service = UserService.For(data);
         var clients = ClientPlan.ForDetected(data, allowsReading: !parsed.GetValue(NoAllow));
@@ -92,22 +101,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         await StartAsync(hasManager ? service : null);
         var failedClients = clients.FindAll(client => !client.TryApply());
         using var api = ApiClient.ForDataDirectory(data);
-        var circle = await EnterCircleAsync(api, ticket);
-        if (
-            circle is not null
-            && !parsed.GetValue(NoSkills)
-            && options.SkillFolders.Installed.Count > 0
-            && !(await api.CallAsync(new SkillsList(), cancellationToken)).Following.Contains(circle.Name)
-        )
-        {
-            await api.CallAsync(new SkillsFollow(circle.Name), cancellationToken);
-        }
-
-        if (circle is null && !parsed.GetValue(NoSkills))
-        {
-            Print.Lines("Setup installed no skills, because your projects may use different circles. See 'hyperspace skills follow --help'.");
-        }
-
+        var circle = await EnterCircleAsync(api, ticket, options);
         if (circle is { Role: not "reader" })
         {
             await RepositoryCommands.OfferAsync(api, mayAsk: !parsed.GetValue(Yes), cancellationToken);
@@ -285,33 +279,40 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         }
     }
 
-    /// <summary>Creates or joins a circle, and returns it if it is the only one. With several circles, the user chooses per project.</summary>
-    private async Task<Circle?> EnterCircleAsync(ApiClient api, string? ticket)
+    private Task<Circle?> EnterCircleAsync(ApiClient api, string? ticket, PeerOptions options)
     {
-        var before = await api.CallAsync(new CircleList(), cancellationToken);
-        string[] command = ticket switch
-        {
-            not null => ["join", ticket],
-            null when before is [] => ["create", parsed.GetValue(CommonOptions.Circle) ?? DefaultCircle],
-            null => [],
-        };
+        var step = new CircleSetup(api, parsed.GetValue(NoSkills) || parsed.GetValue(AlwaysOn) ? [] : options.SkillFolders.Installed, cancellationToken);
+        return ticket is null ? step.CreateAsync(parsed.GetValue(CommonOptions.Circle)) : step.JoinAsync(ticket, parsed.GetValue(Ticket) is null);
+    }
 
-        // A rebuilt container still has its expired ticket in the environment.
-        var isRequired = parsed.GetValue(Ticket) is not null || before.All(circle => circle.Role == "removed");
-        if (command is not [] && await InvokeAsync(["circle", .. command]) != 0 && isRequired)
+    private async Task<int> SetUpServerAsync(string? ticket)
+    {
+        if (ticket is null)
         {
-            throw new CommandException("Setup is incomplete: the peer is running, but did not enter the circle. Fix the problem above, then run setup again.");
+            throw CommandException.Usage("--always-on needs a TICKET. On a member, run: hyperspace circle invite NAME --device-of me");
         }
 
-        // A user who first ran setup without the ticket would otherwise share nothing with the team.
-        var after = await api.CallAsync(new CircleList(), cancellationToken);
-        if (before is [{ Name: DefaultCircle, Members: 1, IsDefault: true }] && after.FirstOrDefault(circle => circle.Name != DefaultCircle) is { } joined)
+        var options = ReadUnattended(Settings.For(parsed));
+        var service = UserService.For(data);
+        Print.Lines($"Setup will run a peer as a {service.Title}, also while you are logged out, and store all of the circle's records in {data}.");
+        Print.Notices(new NetworkNotice(data).Describe(options.JoinsNetwork ? options.Network : NetworkMode.Off));
+        if (!parsed.GetValue(Yes))
         {
-            after = await api.CallAsync(new CircleSetDefault(joined.Name), cancellationToken);
-            Print.Lines($"Setup has made '{joined.Name}' the default for all projects, because you are alone in '{DefaultCircle}'.");
+            await Confirmation.ConfirmAsync("Continue?", "Nothing was changed.", "make these changes", cancellationToken);
         }
 
-        return after is [{ IsDefault: true } only] ? only : null;
+        await StartAsync(await UserService.RunAsync(service.Probe, cancellationToken) is null ? service : null);
+        using var api = ApiClient.ForDataDirectory(data);
+        await EnterCircleAsync(api, ticket, options);
+        var startsAtBoot =
+            await UserService.RunAsync(service.Query, cancellationToken) is null
+            && await UserService.RunAsync(["loginctl", "enable-linger"], cancellationToken) is null;
+        Print.Lines(
+            startsAtBoot
+                ? "Setup is complete. The peer starts with this machine."
+                : "The peer is running, but will not start before you log in. Have this machine run 'hyperspace start' at boot, or use the Docker image."
+        );
+        return 0;
     }
 
     private async Task InviteAsync(ApiClient api, string circle, PeerOptions options, bool expectsRelay)
@@ -336,7 +337,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         // The teammate's peer would otherwise disclose more than this user chose to.
         var privacy = (options.Network == NetworkMode.Circles ? " --network circles" : "") + (options.Share == ShareMode.None ? " --share none" : "");
         var invitation = await api.CallAsync(new CircleInvite(circle), cancellationToken);
-        Print.Lines("Send this command privately to a teammate, and stay online until they have run it:");
+        Print.Lines("Send this command privately to a teammate. They join as soon as you are both online:");
 
         // The installer cannot change the PATH of the terminal in which it ran. A teammate may also have installed a package.
         var path = OperatingSystem.IsWindows() ? "" : "PATH=\"$PATH:$HOME/.local/bin\" ";

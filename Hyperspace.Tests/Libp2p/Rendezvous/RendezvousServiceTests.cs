@@ -84,6 +84,20 @@ public sealed class RendezvousServiceTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Listing_returns_an_unknown_provider_that_can_then_be_dialed()
+    {
+        var server = await StartServerAsync();
+        var (member, _) = await StartPeerAsync([server.Address], [Everybody with { Peers = new HashSet<PeerId>() }]);
+        await UntilStepAsync(member, ConnectivityStep.Rendezvous, succeeded: true);
+        var (joiner, service) = await StartPeerAsync([server.Address], []);
+
+        var found = Assert.Single(await service.ListAsync(Everybody.Secret, CancellationToken.None).WaitAsync(HangGuard.Timeout));
+        await joiner.Switch.ConnectAsync(found with { Addresses = [] });
+
+        await joiner.UntilIdentifiedAsync(member.PeerId);
+    }
+
+    [Fact]
     public async Task Restarted_peer_reaches_the_dht_without_a_bootstrap_list()
     {
         var (server, store) = (await StartServerAsync(), new SnapshotStore());

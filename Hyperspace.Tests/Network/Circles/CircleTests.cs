@@ -55,7 +55,8 @@ public sealed class CircleTests : VirtualTimeTest
 
         ticket = await InviteAsync(_ada);
         await _ada.StopAsync();
-        await AssertRefusedAsync(_eve.CallAsync("circle.join", new { ticket }), "retry with the same ticket");
+        await _bob.StopAsync();
+        await AssertRefusedAsync(_eve.CallAsync("circle.join", new { ticket }), "pending");
     }
 
     [Fact]

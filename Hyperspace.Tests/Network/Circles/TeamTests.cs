@@ -87,7 +87,6 @@ public sealed class TeamTests : VirtualTimeTest
         await AssertRefusedAsync(JoinAsync("eve", revoked), "revoked");
         await JoinAsync("bob", kept);
 
-        // The ticket does not name Bob, so Carol refers the newcomer to him.
         await _lee.CallAsync(new CirclePromote(Team, "bob"));
         await _lee.StopAsync();
         await ExpectMembersAsync(await JoinAsync("dan", kept), "ada admin, bob admin, carol member, dan member, lee admin");
@@ -231,7 +230,9 @@ public sealed class TeamTests : VirtualTimeTest
     {
         Network.Partition(_lee);
         await Network.PassAsync(TimeSpan.FromSeconds(7));
-        var sentAt = Network.Time.GetUtcNow();
+
+        // The API reports whole milliseconds.
+        var sentAt = DateTimeOffset.FromUnixTimeMilliseconds(Network.Time.GetUtcNow().ToUnixTimeMilliseconds());
 
         await _carol.CallAsync(new LessonsAdd(First));
         await ExpectLessonsAsync([_ada], First);

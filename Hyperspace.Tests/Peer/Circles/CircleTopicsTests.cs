@@ -49,10 +49,22 @@ public sealed class CircleTopicsTests
         var before = Assert.Single(Topics);
         Assert.Equal(new[] { offline, removed }.Order(), before.Peers!.Order());
 
-        _admin.Execute(_admin.State.SetRole(new("team", "", CircleRole.None), [(removed.ToString(), "")], _admin.Signer));
+        _admin.Execute(_admin.State.SetRole("team", new(CircleRole.None, [removed.ToString()]), [""], null, _admin.Signer));
 
         Assert.Equal([(false, true), (true, false)], Topics.Select(topic => (topic.Id == before.Id, topic.IsAnnounced)));
         Assert.All(Topics, topic => Assert.Equal(offline, Assert.Single(topic.Peers!)));
+    }
+
+    [Fact]
+    public void Member_that_joined_after_a_ticket_was_issued_is_announced_under_it_until_it_expires()
+    {
+        var secret = Convert.ToHexString(CircleTopics.GetTicketSecret(_admin.Invite(isReusable: true)));
+        var member = new SimulatedMember(Random.Shared);
+        _admin.Admit(member);
+        Assert.Contains(CircleTopics.Create(member.State), topic => topic.IsAnnounced && topic.Id == secret);
+
+        member.Pass(TimeSpan.FromHours(1));
+        Assert.DoesNotContain(CircleTopics.Create(member.State), topic => topic.Id == secret);
     }
 
     [Fact]

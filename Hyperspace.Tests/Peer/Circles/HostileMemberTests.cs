@@ -52,7 +52,7 @@ public sealed class HostileMemberTests
     {
         RemoveAdminThatAppointsPuppet();
         _lost.Remove(_ada);
-        _puppet.Execute(_puppet.State.SetRole(new("team", _lost.Id, CircleRole.None), [(_lost.Id, "ff")], _puppet.Signer));
+        _puppet.Execute(_puppet.State.SetRole("team", new(CircleRole.None, [_lost.Id]), ["ff"], null, _puppet.Signer));
 
         _lost.Deliver(_carol, [.. _lost.Entries, .. _puppet.Entries]);
 

@@ -109,7 +109,7 @@ public sealed class MembershipProperties
         bob.Admit(ada);
 
         var ticket = lost.Invite();
-        lost.Execute(lost.State.Admit(ticket, ada.Id, null, "", lost.Signer, out _));
+        lost.Execute(lost.State.Admit(ada.Apply(ticket), "", lost.Signer, out _));
         lost.Remove(ada);
         lost.Remove(bob);
 
@@ -245,7 +245,7 @@ public sealed class MembershipProperties
     }
 
     [Fact]
-    public void Single_use_ticket_that_two_admins_honor_admits_nobody()
+    public void Single_use_ticket_that_two_admins_honor_keeps_one_newcomer()
     {
         var (founder, admin, first) = StartWithTwoAdmins();
         var (ticket, second) = (founder.Invite(), new SimulatedMember(_random));
@@ -254,8 +254,8 @@ public sealed class MembershipProperties
 
         Heal([founder, admin, first, second]);
 
-        AssertMembers(founder.Log, founder, admin);
-        Assert.All([first, second], peer => Assert.False(peer.IsActive || peer.Knows(founder.Log.Key!)));
+        AssertMembers(founder.Log, founder, admin, Assert.Single([first, second], peer => peer.IsActive));
+        Assert.All([first, second], peer => Assert.Equal(peer.IsActive, peer.Knows(founder.Log.Key!)));
     }
 
     [Theory]
@@ -272,7 +272,7 @@ public sealed class MembershipProperties
                 guest => guest.Id,
                 guest =>
                 {
-                    Assert.Null(founder.Execute(founder.State.Admit(ticket, guest.Id, guest.Profile, "", founder.Signer, out var pass)));
+                    Assert.Null(founder.Execute(founder.State.Admit(guest.Apply(ticket), "", founder.Signer, out var pass)));
                     return pass;
                 }
             );
@@ -295,7 +295,8 @@ public sealed class MembershipProperties
         var founder = Start(admins: 1)[0];
         var ticket = ByteString.CopyFrom(new byte[32]);
         founder.Execute(founder.State.Invite(new("team", TimeSpan.FromDays(99), true, true, TimeSpan.FromHours(1)), ticket, founder.Signer));
-        string? Admit() => founder.Execute(founder.State.Admit(ticket, new SimulatedMember(_random).Id, null, new('f', 2800), founder.Signer, out _));
+        string? Admit() =>
+            founder.Execute(founder.State.Admit(new(ticket, ByteString.Empty, new SimulatedMember(_random).Id, null), new('f', 2800), founder.Signer, out _));
 
         Assert.Contains("30 days", Enumerable.Range(0, 2000).Select(_ => Admit()).First(refusal => refusal is not null), StringComparison.Ordinal);
         founder.Pass(CircleLimits.CheckpointAge);
@@ -315,7 +316,8 @@ public sealed class MembershipProperties
 
         var names = new CircleNames(alice.Log.Roster, [(impostor.Id, MemberProfiles.Clean(impostor.Profile))]);
 
-        Assert.Equal(alice.Id, names.Resolve("alice"));
+        Assert.Equal("alice", names.GetName(alice.Id));
+        Assert.Contains("ambiguous", names.Resolve("alice", _ => true).Refusal!.Message, StringComparison.Ordinal);
         Assert.EndsWith("#" + impostor.Id[^6..], names.GetName(impostor.Id), StringComparison.Ordinal);
     }
 
@@ -369,13 +371,17 @@ public sealed class MembershipProperties
         for (var step = 0; step < 80 && peers.FindAll(peer => peer.IsActive) is { Count: > 0 } active; step++)
         {
             var (actor, other) = (active[random.Next(active.Count)], peers[random.Next(peers.Count)]);
-            Action<SimulatedMember> act = random.Next(24) switch
+            Action<SimulatedMember> act = random.Next(31) switch
             {
                 < 5 => actor.Admit,
                 < 12 => actor.Promote,
                 < 15 => actor.Remove,
                 < 16 => _ => actor.SetRole(other, CircleRole.Reader),
                 < 17 => _ => Leave(actor),
+                < 18 => _ => actor.Admit(other, actor.InviteDevice()),
+                < 19 => actor.Retire,
+                < 21 => _ => actor.Invite(isReusable: random.Next(3) == 0),
+                < 24 => _ => actor.Admit(other, actor.Log.Roster.GetOpenTickets(actor.State.Now).MinBy(t => t.Index)?.Content.Ticket.Key ?? actor.Invite()),
                 _ => actor.SyncWith,
             };
             act(other);
@@ -383,10 +389,10 @@ public sealed class MembershipProperties
 
         return peers;
 
-        // Members that know of each other only through an admin that leaves could never meet. The last member would delete the log.
+        // Members that know of each other only through a peer that leaves could never meet. The last member would delete the log.
         void Leave(SimulatedMember peer)
         {
-            peers.FindAll(_ => peer.State.GetRole(peer.Circle) == CircleRole.Admin).ForEach(peer.SyncWith);
+            peers.ForEach(peer.SyncWith);
             if (peer.IsActive && peer.Log.Roster.Members.Count() > 1)
             {
                 peer.Leave();

@@ -13,6 +13,7 @@ namespace Hyperspace.Tests.Circles;
 /// <summary>The pure state of a peer, which exchanges its membership log only when a test says so.</summary>
 internal sealed class SimulatedMember
 {
+    private static readonly System.Collections.Concurrent.ConcurrentDictionary<ByteString, KeyPair> TicketKeys = new();
     private readonly HashSet<ByteString> _keysSeen = [];
 
     public SimulatedMember(Random random, string name = "peer")
@@ -51,7 +52,14 @@ internal sealed class SimulatedMember
 
     public void Create(string recovery = "") => Execute(State.Create("team", Profile, recovery, Signer));
 
-    public void SetRole(SimulatedMember other, CircleRole role) => Execute(State.SetRole(new("team", other.Id, role), [(other.Id, "01")], Signer));
+    public void SetRole(SimulatedMember other, CircleRole role) => Execute(State.SetRole("team", new(role, [other.Id]), ["01"], null, Signer));
+
+    public void Retire(SimulatedMember other) => Execute(State.SetRole("team", new(CircleRole.None, [other.Id]) { IsRetirement = true }, ["01"], null, Signer));
+
+    /// <summary>Returns the request with which this peer redeems a ticket.</summary>
+    public Applicant Apply(ByteString ticket) => new(ticket, ByteString.CopyFrom(TicketKeys[ticket].Sign(Keys.PeerId.Bytes.Span)), Id, Profile);
+
+    public ByteString InviteDevice() => Invite(person: Log.Roster.Find(Id)?.Person);
 
     public void Promote(SimulatedMember other) => SetRole(other, CircleRole.Admin);
 
@@ -59,10 +67,12 @@ internal sealed class SimulatedMember
 
     public void Leave() => Execute(State.Leave("team", "02", Signer));
 
-    public ByteString Invite(bool isReusable = false, bool canWrite = true, TimeSpan? stay = null)
+    public ByteString Invite(bool isReusable = false, bool canWrite = true, TimeSpan? stay = null, string? person = null)
     {
-        var key = ByteString.CopyFrom(Signer.CreateKey());
-        Execute(State.Invite(new("team", TimeSpan.FromHours(1), isReusable, canWrite, stay), key, Signer));
+        var keys = KeyPair.FromSeed(Signer.CreateKey());
+        var key = ByteString.CopyFrom(keys.PublicKey.Raw.Span);
+        TicketKeys[key] = keys;
+        Execute(State.Invite(new("team", TimeSpan.FromHours(1), isReusable, canWrite, stay, person), key, Signer));
         return key;
     }
 
@@ -70,7 +80,7 @@ internal sealed class SimulatedMember
 
     /// <summary>Returns the message of the refusal, or null.</summary>
     public string? Admit(SimulatedMember other, ByteString ticket) =>
-        Execute(State.Admit(ticket, other.Id, other.Profile, "", Signer, out var pass))
+        Execute(State.Admit(other.Apply(ticket), "", Signer, out var pass))
         ?? other.Execute(other.State.Join(Id, other.Receive(Entries), Circle.GetCheckpoint(State.Now), pass, other.Signer));
 
     /// <summary>Signs an entry without the checks that an honest peer makes.</summary>

@@ -122,6 +122,13 @@ recipes() {
         kill -9 "$(peer)" $admin
         admin=
     done
+
+    # Nobody is online, so the job continues without lessons.
+    unset HYPERSPACE_DATA
+    login night
+    HYPERSPACE_TICKET=$guest bash -ec "$(sed -n 's/^ *- run: //p' "$repository/examples/ci/workflow.yml")" 2>night.log
+    grep 'continuing without' night.log
+    kill -9 "$(peer)"
 }
 
 mishaps() {

@@ -26,11 +26,12 @@ public sealed class MembershipFuzzTests
         admin.Remove(other);
         admin.Admit(other, admin.Invite(stay: TimeSpan.FromHours(1)));
         var ticket = admin.Invite(canWrite: false, stay: TimeSpan.FromHours(1));
-        admin.State.Admit(ticket, recovery.Id, null, "", admin.Signer, out var pass);
+        admin.State.Admit(recovery.Apply(ticket) with { Proof = other.Apply(ticket).Proof }, "", admin.Signer, out var pass);
         var (log, now) = (admin.Log, admin.State.Now);
         CircleEntry[] further =
         [
             new() { Review = true },
+            new() { Recovery = new SimulatedMember(random).Id },
             new() { Revoke = ticket },
             new() { IsCritical = true },
             new() { Member = new() { PeerId = member.Id } },
@@ -51,7 +52,7 @@ public sealed class MembershipFuzzTests
                     .Select(m => m.PeerId)
                     .SequenceEqual([admin.Id]);
                 Invariant.Assert(
-                    author != member || (isUnchanged && guest is null && !roster.NeedsUpgrade && !roster.IsReviewed),
+                    author != member || (isUnchanged && guest is null && !roster.NeedsUpgrade && !roster.IsReviewed && roster.Recovery == recovery.Id),
                     "A member changed the circle."
                 );
             }

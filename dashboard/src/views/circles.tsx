@@ -177,11 +177,7 @@ function ChangeDialog({ change, ...dialog }: DialogProps & { change: Change }) {
     case 'promote':
       return <Commands {...dialog} title={`Promote ${change.member.displayName}`} commands={[`circle promote ${change.circle} ${change.member.peerId}`]} />
     case 'remove':
-      return (
-        <Confirm {...dialog} title={`Remove ${change.member.displayName}?`} action="Remove" danger submit={() => peer.circle.remove({ name: change.circle, peerId: change.member.peerId })}>
-          The circle’s key is rotated and all tickets are revoked. The peer keeps the records that it has already received.
-        </Confirm>
-      )
+      return <RemoveDialog {...dialog} circle={change.circle} member={change.member} />
     case 'revoke':
       return (
         <Confirm {...dialog} title="Revoke the ticket?" action="Revoke" danger submit={() => peer.circle.revoke({ name: change.circle, ticketId: change.ticketId })}>
@@ -191,6 +187,27 @@ function ChangeDialog({ change, ...dialog }: DialogProps & { change: Change }) {
     case 'clear':
       return <Commands {...dialog} title="Clear the setting" commands={[`trust ${change.peerId} --undo`]} />
   }
+}
+
+function RemoveDialog({ circle, member, ...props }: DialogProps & { circle: string; member: CircleMember }) {
+  const [changed, setChanged] = useState<Circle>()
+  const remove = () => peer.circle.remove({ name: circle, peerId: member.peerId })
+  return changed ? (
+    <Dialog key="removed" title="Member removed" onClose={props.onDone}>
+      <form method="dialog">
+        {changed.effects?.map(effect => <p key={effect}>{effect}</p>)}
+        {changed.recoveryKey && <p>The recovery key was replaced. Store the new key away from this machine. It is shown only once.</p>}
+        {changed.recoveryKey && <pre><code>{changed.recoveryKey}</code></pre>}
+        <footer>
+          <button class="primary">Done</button>
+        </footer>
+      </form>
+    </Dialog>
+  ) : (
+    <Confirm {...props} title={`Remove ${member.displayName}?`} action="Remove" danger submit={async () => setChanged(await remove())} onDone={() => {}}>
+      The circle’s key is replaced. Removing a person’s last device also revokes all tickets. The peer keeps the records that it has already received.
+    </Confirm>
+  )
 }
 
 function CreateDialog(props: DialogProps) {

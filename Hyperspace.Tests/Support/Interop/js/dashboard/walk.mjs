@@ -266,6 +266,8 @@ try {
   await page.getByRole('link', { name: 'Circles' }).click()
   await page.getByRole('button', { name: 'Remove buyer' }).click()
   await page.getByRole('button', { name: 'Remove', exact: true }).click()
+  await page.getByText('Removed buyer.').waitFor()
+  await page.getByRole('button', { name: 'Done', exact: true }).click()
   await page.getByRole('button', { name: 'Remove buyer' }).waitFor({ state: 'detached' })
   await sell('trust.set', { peerId: (await buy('node.info', {})).peerId, relation: 'blocked' })
   await page.getByRole('cell', { name: 'blocked' }).waitFor()

@@ -1,0 +1,72 @@
+using Hyperspace.Contracts.Circles;
+
+namespace Hyperspace.Actors.Circles.Membership;
+
+/// <summary>Describes a change of roles by comparing the rosters before and after it, so that a command reports its actual effect.</summary>
+internal sealed class ChangeReport(string circle, Roster before, Roster after, CircleNames names, DateTimeOffset now)
+{
+    /// <summary>Returns one sentence for each effect.</summary>
+    public List<string> Describe(RoleChange change) =>
+        [
+            .. change.Peers.Select(DescribeRole),
+            .. change.Compromised.Select(id => $"Withdrew everything that {names.GetName(id)} wrote."),
+            .. change.Role == CircleRole.None ? DescribeRemaining(change) : [],
+            .. before.GetOpenTickets(now).Where(ticket => after.FindRevocation(ticket) is not null).OrderBy(ticket => ticket.Index).Select(DescribeRevoked),
+        ];
+
+    private static string FormatDuration(long seconds) =>
+        seconds switch
+        {
+            >= 86_400 => $"{Math.Round(seconds / 86_400.0)}d",
+            >= 3600 => $"{Math.Round(seconds / 3600.0)}h",
+            _ => $"{Math.Max(1, seconds / 60)}m",
+        };
+
+    private string DescribeRole(string id)
+    {
+        var role = after.Peers[id].Role;
+        var isChanged = before.Peers[id].Role != role;
+        if (role == CircleRole.None)
+        {
+            return isChanged ? $"Removed {names.GetName(id)}." : $"{names.GetName(id)} was no longer a member.";
+        }
+
+        return $"{names.GetName(id)} {(isChanged ? "now has" : "already had")} the role '{role.ToString().ToLowerInvariant()}'.";
+    }
+
+    private IEnumerable<string> DescribeRemaining(RoleChange change)
+    {
+        var removed = after.Peers[change.Peers[0]];
+        var name = names.GetName(removed.PeerId)!.Split('#')[0];
+        foreach (var member in after.Members.Where(member => member.Person == removed.Person || names.IsCalled(member.PeerId, name)))
+        {
+            yield return $"{names.GetName(member.PeerId)}, which has the same {(member.Person == removed.Person ? "owner" : "name")}, is still a member.";
+        }
+
+        yield return change.IsRetirement
+            ? "Replaced the circle's key, and kept its tickets. If the device was stolen, repeat the command with --compromised."
+            : "Replaced the circle's key.";
+    }
+
+    private string DescribeRevoked(LogEntry entry)
+    {
+        var ticket = entry.Content.Ticket;
+        var revoked = $"Revoked ticket {Tickets.GetId(ticket.Key)}.";
+        var owner = after.Members.FirstOrDefault(member => member.Person == ticket.Person);
+        if (owner is null && after.Find(ticket.Person) is not null)
+        {
+            return revoked;
+        }
+
+        var isForGuests = ticket.GuestS > 0;
+        string?[] options =
+        [
+            isForGuests ? $"--guest {FormatDuration(ticket.GuestS)}" : null,
+            ticket.IsReusable && !isForGuests ? "--reusable" : null,
+            ticket.CanWrite == isForGuests ? $"--role {AdmissionRules.GetRole(ticket).ToString().ToLowerInvariant()}" : null,
+            owner is null ? null : $"--device-of {owner.PeerId}",
+            $"--expires {FormatDuration(ticket.ExpiresS - (long)(entry.Envelope.Time.WallMs / 1000))}",
+        ];
+        return $"{revoked} To replace it, run: hyperspace circle invite {circle} {string.Join(' ', options.OfType<string>())}";
+    }
+}

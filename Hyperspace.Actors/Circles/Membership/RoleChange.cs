@@ -1,0 +1,84 @@
+using Hyperspace.Actors.Common;
+using Hyperspace.Contracts.Circles;
+
+namespace Hyperspace.Actors.Circles.Membership;
+
+/// <summary>The effect that a command to change a role or to remove a member has.</summary>
+/// <param name="Role">The new role.</param>
+/// <param name="Peers">The IDs of the peers that get the role.</param>
+internal sealed record RoleChange(CircleRole Role, IReadOnlyList<string> Peers)
+{
+    /// <summary>The IDs of the peers whose records are withdrawn.</summary>
+    public IReadOnlyList<string> Compromised { get; init; } = [];
+
+    /// <summary>Whether a device is removed while its owner stays, so that the tickets stay valid.</summary>
+    public bool IsRetirement { get; init; }
+
+    /// <summary>Whether a person who knows the recovery key is removed.</summary>
+    public bool ExposesRecoveryKey { get; init; }
+
+    /// <summary>Decides which peers a command means.</summary>
+    public static Reply<RoleChange> Plan(CircleCommands.SetRole set, Roster roster, CircleNames names, string self, DateTimeOffset now)
+    {
+        // A former member's records can still be withdrawn. This peer is meant only if no other peer is.
+        bool IsCandidate(AdmittedPeer peer) => set.IsCompromised || peer.IsMemberAt(now);
+        var isShared = roster.Peers.Values.Any(peer => peer.PeerId != self && IsCandidate(peer) && names.IsCalled(peer.PeerId, set.Member));
+        var found = names.Resolve(set.Member, peer => IsCandidate(peer) && !(isShared && peer.PeerId == self));
+        if (found.IsRefused)
+        {
+            return found.Refusal;
+        }
+
+        var target = found.Value.MinBy(peer => peer.PeerId == self)!;
+        var devices = roster.Peers.Values.Where(peer => peer.Person == target.Person && peer.IsMemberAt(now)).ToList();
+        var isPerson = set.IncludesDevices ?? MeansPerson(set, target, devices, names, self);
+        if (!isPerson && found.Value.Count > 1)
+        {
+            return names.Ambiguous(set.Member, found.Value);
+        }
+
+        var others = devices.Where(peer => isPerson && peer.PeerId != self && peer.Role > set.Role);
+        var change = new RoleChange(set.Role, [.. others.Prepend(target).Select(peer => peer.PeerId).Distinct()]);
+        return set.Role == CircleRole.None ? change.AsRemoval(set, roster, self, isPerson) : change;
+    }
+
+    // A person is named after their first device. A promotion, or a change among the admin's own devices, applies to one device.
+    private static bool MeansPerson(CircleCommands.SetRole set, AdmittedPeer target, List<AdmittedPeer> devices, CircleNames names, string self)
+    {
+        if (set.Role > target.Role || devices.Exists(peer => peer.PeerId == self))
+        {
+            return false;
+        }
+
+        return devices.TrueForAll(peer => peer == target) || (names.IsCalled(target.Person, set.Member) && (target.HasSeat || !set.IsCompromised));
+    }
+
+    private RoleChange AsRemoval(CircleCommands.SetRole set, Roster roster, string self, bool isPerson)
+    {
+        var target = roster.Peers[Peers[0]];
+        var isHolder = roster.RecoveryHolders.Any(holder => roster.Find(holder)?.Person == target.Person);
+        return this with
+        {
+            Peers = set.IsCompromised ? AddInvitedDevices(roster, self) : Peers,
+            Compromised = set.IsCompromised ? Peers : [],
+            IsRetirement = !isPerson && !set.IsCompromised && target.HasSeat,
+            ExposesRecoveryKey = isPerson && isHolder,
+        };
+    }
+
+    // A thief needs no admin to add a device of the victim.
+    private List<string> AddInvitedDevices(Roster roster, string self)
+    {
+        var invited = roster.Peers.Values.ToLookup(
+            peer => roster.Tickets.GetValueOrDefault(peer.Admission.Ticket) is { NeedsSeat: true } ticket ? ticket.Author : "",
+            peer => peer.PeerId
+        );
+        List<string> reached = [.. Peers];
+        for (var i = 0; i < reached.Count; i++)
+        {
+            reached.AddRange([.. invited[reached[i]].Except([self, .. reached])]);
+        }
+
+        return [.. Peers.Union(reached.Where(id => roster.Peers[id].HasSeat))];
+    }
+}

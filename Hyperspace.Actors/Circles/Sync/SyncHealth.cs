@@ -1,0 +1,78 @@
+using Hyperspace.Actors.Circles.Membership;
+using Hyperspace.Actors.Records;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Circles.Sync;
+
+/// <summary>Reports a lack of contact with a circle: a stale sync, records that no other member has, and pending joins. This type is thread-safe.</summary>
+internal sealed class SyncHealth(CurrentCircles circles, SyncTimes syncs, RecordStore store, ISwitch network)
+{
+    /// <summary>Returns the problem that describes an incomplete join.</summary>
+    public static CircleProblem Describe(PendingJoin join)
+    {
+        var leave = $"run 'hyperspace circle leave {join.TicketId}'.";
+        return join.Error.Length == 0
+            ? Warn($"The join with ticket {join.TicketId} is pending.", $"It completes by itself when a member is online. To cancel it, {leave}")
+            : Warn($"The join with ticket {join.TicketId} failed. {join.Error}", $"To dismiss this warning, {leave}");
+    }
+
+    /// <summary>Returns a circle's problem, if it has one. Reads the store only while the circle is out of contact.</summary>
+    public IEnumerable<CircleProblem> GetProblems(LocalCircle circle)
+    {
+        var state = circles.State;
+        var others = circle.Log.Roster.Members.Where(member => member.PeerId != state.Self).ToList();
+        if (others.Count == 0 || !state.IsActive(circle))
+        {
+            return [];
+        }
+
+        string?[] sentences = [DescribeSilence(circle, others, state), DescribeWaiting(circle, others, state.Now)];
+        var remedy =
+            "Records travel while two members are online. If that is rare, add an always-on member: run 'hyperspace setup TICKET --always-on' "
+            + $"on a server, with a ticket from 'hyperspace circle invite {circle.Name} --device-of {CircleCommands.Me}'.";
+        return string.Join(' ', sentences.OfType<string>()) is { Length: > 0 } problem ? [Warn(problem, remedy)] : [];
+    }
+
+    private static CircleProblem Warn(string problem, string remedy) => new(IsBroken: false, problem, remedy) { IsAboutSync = true };
+
+    // The user's own devices say nothing about the team, unless they relay a teammate's records.
+    private string? DescribeSilence(LocalCircle circle, List<AdmittedPeer> others, CirclesState state)
+    {
+        var person = circle.Log.Roster.Find(state.Self)?.Person;
+        var teammates = others.FindAll(member => member.Person != person) is { Count: > 0 } people ? people : others;
+        var last = FindLastSync(circle, teammates);
+        if (state.Now - last < CircleLimits.StaleSyncAge)
+        {
+            return null;
+        }
+
+        var silence = state.Now - (new[] { last, FindLastWrite(circle, teammates) }.Max() ?? circle.ChangedAt);
+        return silence < CircleLimits.StaleSyncAge ? null : $"'{circle.Name}' has not synced with a teammate for {silence.Days} days.";
+    }
+
+    private string? DescribeWaiting(LocalCircle circle, List<AdmittedPeer> others, DateTimeOffset now)
+    {
+        var last = FindLastSync(circle, others) ?? FindLastWrite(circle, others);
+        var isConnected = network.ConnectedPeers.Concat(network.LimitedPeers).Intersect(others.Select(member => PeerId.Parse(member.PeerId))).Any();
+        if (isConnected && now - (last ?? circle.ChangedAt) < 2 * CircleLimits.SyncInterval)
+        {
+            return null;
+        }
+
+        return store.CountOwnText(circle.Id, last?.ToUnixTimeMilliseconds() ?? 0) switch
+        {
+            0 => null,
+            1 => $"1 record is waiting to reach a member of '{circle.Name}'.",
+            var count => $"{count} records are waiting to reach a member of '{circle.Name}'.",
+        };
+    }
+
+    private DateTimeOffset? FindLastSync(LocalCircle circle, List<AdmittedPeer> members) => members.Max(member => syncs.Find(circle.Id, member.PeerId));
+
+    private DateTimeOffset? FindLastWrite(LocalCircle circle, List<AdmittedPeer> members)
+    {
+        var writes = store.GetLatestWrites(circle.Id);
+        return members.Max(member => writes.GetValueOrDefault(member.PeerId)) is > 0 and var ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : null;
+    }
+}
