@@ -27,7 +27,7 @@ internal sealed partial class AudienceModel : IWorkloadModel
     /// <summary>Returns a new marker that its author and the circle's present and future members may receive.</summary>
     public string MarkForCircle(TestPeer author)
     {
-        var marker = MarkFor([author, .. _workload.Members.Possible]);
+        var marker = MarkFor([author, .. _workload.Members.GetReaders(author)]);
         _workload.Members.Joining += peer => _readers[marker].Add(peer);
         return marker;
     }

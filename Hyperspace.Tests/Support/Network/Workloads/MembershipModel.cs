@@ -12,7 +12,7 @@ internal sealed class MembershipModel(Workload workload, TestPeer member, TestPe
     // A peer's membership changes at most once in a round, so that the result does not depend on how concurrent changes are ordered.
     private readonly HashSet<TestPeer> _changing = [];
     private readonly Dictionary<TestPeer, Func<Task<bool>>> _unacknowledged = [];
-    private string _recoveryKey = "";
+    private readonly HashSet<(TestPeer Admin, TestPeer Removed)> _reported = [];
 
     /// <summary>Raised before a peer tries to join.</summary>
     public event Action<TestPeer>? Joining;
@@ -25,8 +25,20 @@ internal sealed class MembershipModel(Workload workload, TestPeer member, TestPe
     /// <summary>The members after all requested changes.</summary>
     public IReadOnlySet<TestPeer> Expected => _members;
 
-    /// <summary>The peers that some member may consider to be members. A removal is not known everywhere until the round has ended.</summary>
-    public IEnumerable<TestPeer> Possible => _members.Union(_changing);
+    public string FirstRecoveryKey { get; private set; } = "";
+
+    /// <summary>Returns the peers that may receive an author's next record. During a round, only the admin that reported a removal must know of it.</summary>
+    public IEnumerable<TestPeer> GetReaders(TestPeer author) => _members.Union(_changing).Where(peer => !_reported.Contains((author, peer)));
+
+    /// <summary>Records a join between rounds.</summary>
+    public void Add(TestPeer peer)
+    {
+        _members.Add(peer);
+        Joining?.Invoke(peer);
+    }
+
+    /// <summary>Records a removal between rounds. The peers' texts must stay, and they must receive no later text.</summary>
+    public void Remove(IEnumerable<TestPeer> peers) => _members.ExceptWith(peers);
 
     /// <summary>Returns whether a peer has been a member since the round began.</summary>
     public bool IsSettled(TestPeer peer) => _members.Contains(peer) && !_changing.Contains(peer);
@@ -62,7 +74,7 @@ internal sealed class MembershipModel(Workload workload, TestPeer member, TestPe
         {
             _members.Remove(admin);
             await workload.ExpectAsync(CheckAsync);
-            await workload.TryAsync(admin, new CircleRecover(Circle, _recoveryKey), Circle);
+            await workload.TryAsync(admin, new CircleRecover(Circle, FirstRecoveryKey), Circle);
             _members.Add(admin);
         }
 
@@ -71,7 +83,7 @@ internal sealed class MembershipModel(Workload workload, TestPeer member, TestPe
 
     public async Task CreateAsync()
     {
-        _recoveryKey = (await workload.Admins[0].CallAsync(new CircleCreate(Circle))).RecoveryKey!;
+        FirstRecoveryKey = (await workload.Admins[0].CallAsync(new CircleCreate(Circle))).RecoveryKey!;
         await workload.Admins[1].JoinAsync(workload.Admins[0]);
         await member.JoinAsync(workload.Admins[0]);
         await workload.Admins[0].CallAsync(new CirclePromote(Circle, workload.Admins[1].Id));
@@ -82,6 +94,7 @@ internal sealed class MembershipModel(Workload workload, TestPeer member, TestPe
     public Task BeginRoundAsync()
     {
         _changing.Clear();
+        _reported.Clear();
         _unacknowledged.Clear();
 
         // The round's changes follow an entry that only a later version understands.
@@ -107,9 +120,7 @@ internal sealed class MembershipModel(Workload workload, TestPeer member, TestPe
         {
             _members.Remove(subject);
             Leaving?.Invoke(subject);
-            change = isAdmin
-                ? async () => await workload.TryAsync(admin, new CircleRemove(Circle, subject.Id), subject.Name) is not null
-                : async () => await workload.TryAsync(subject, new CircleLeave(Circle), Circle) is not null;
+            change = isAdmin ? () => RemoveAsync(admin, subject) : async () => await workload.TryAsync(subject, new CircleLeave(Circle), Circle) is not null;
         }
 
         if (!await change())
@@ -152,7 +163,20 @@ internal sealed class MembershipModel(Workload workload, TestPeer member, TestPe
         }
     }
 
-    private async Task<bool> JoinAsync(TestPeer admin, TestPeer peer) =>
-        await workload.TryAsync(admin, new CircleInvite(Circle), peer.Name) is { } invitation
-        && await workload.TryAsync(peer, new CircleJoin(invitation.Ticket), $"through {admin}") is not null;
+    private async Task<bool> RemoveAsync(TestPeer admin, TestPeer peer) =>
+        await workload.TryAsync(admin, new CircleRemove(Circle, peer.Id), peer.Name) is not null && _reported.Add((admin, peer));
+
+    // A join is never final within its round: it is void if the member that honored the ticket was being removed.
+    private async Task<bool> JoinAsync(TestPeer admin, TestPeer peer)
+    {
+        if (
+            await workload.TryAsync(peer, new CircleList(), Circle) is not [{ Role: "member" }]
+            && await workload.TryAsync(admin, new CircleInvite(Circle), peer.Name) is { } invitation
+        )
+        {
+            await workload.TryAsync(peer, new CircleJoin(invitation.Ticket), $"through {admin}");
+        }
+
+        return false;
+    }
 }

@@ -45,11 +45,16 @@ internal abstract class TextModel(Workload workload) : IWorkloadModel
             return;
         }
 
-        var isShared = random.Next(4) > 0 && workload.Members.Expected.Contains(peer);
+        await WriteAsync(peer, isShared: random.Next(4) > 0 && workload.Members.Expected.Contains(peer), random);
+    }
+
+    /// <summary>Writes a new text for the circle, or for its author alone.</summary>
+    public async Task WriteAsync(TestPeer peer, bool isShared, Random random)
+    {
         var text = new Text(peer, isShared ? workload.Audiences.MarkForCircle(peer) : workload.Audiences.MarkFor(peer), isShared);
         _texts.Add(text);
 
-        // A removal accepts only the texts that have reached the admin. A private text exists on one disk only.
+        // A removal accepts only the texts that have reached another member. A private text exists on one disk only.
         workload.Disasters.LosingData += victim => text.Exists = !isShared && victim == peer ? null : text.Exists;
         workload.Members.Leaving += leaving => _ = isShared && !text.IsSettled && leaving == peer && _texts.Remove(text);
 

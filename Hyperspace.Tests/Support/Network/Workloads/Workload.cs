@@ -173,6 +173,8 @@ internal sealed class Workload
         await ExpectAllAsync();
         await Members.RemoveHostileAdminAsync(random, _texts);
         await RunRoundAsync(random, _texts, StepsPerRound / 3);
+        await new TeamEvents(this, _texts[0], random).RunAsync();
+        await ExpectAllAsync();
         await Task.WhenAll(Network.Peers.Select(peer => peer.KillAsync()));
         Audiences.CheckDisks();
     }
