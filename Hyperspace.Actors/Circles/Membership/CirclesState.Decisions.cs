@@ -251,6 +251,7 @@ internal sealed partial record CirclesState
                             Accepted = MembershipLog.ToBytes(accepted),
                             IsCompromised = change.Compromised.Contains(id),
                             IsRetired = change.IsRetirement,
+                            CutoffMs = (ulong)Now.ToUnixTimeMilliseconds(),
                         },
                     }
                 );
@@ -337,6 +338,7 @@ internal sealed partial record CirclesState
         {
             PeerId = Self,
             Accepted = MembershipLog.ToBytes(accepted),
+            CutoffMs = (ulong)Now.ToUnixTimeMilliseconds(),
             IsRetired = others.Exists(member => member.Person == circle.Log.Roster.Peers[Self].Person),
         };
         return Append(circle, [new() { Member = departure }], signer, [.. EndJoins(circle.Id), new CircleEvents.Left(circle.Id)]);

@@ -141,7 +141,7 @@ internal sealed record Roster
     public Dictionary<string, ulong> GetCutoffTimes() =>
         Peers
             .Values.Where(peer => peer.Cutoffs.Exists(entry => !entry.IsDeparture) && !peer.Cutoffs.Exists(entry => entry.Change!.IsCompromised))
-            .ToDictionary(peer => peer.PeerId, peer => peer.Cutoffs.Concat(peer.Grants).Min(entry => entry.Envelope.Time.WallMs));
+            .ToDictionary(peer => peer.PeerId, peer => peer.Cutoffs.Concat(peer.Grants).Min(entry => entry.Change!.CutoffMs));
 
     /// <summary>Returns the authors whose records the circle accepts.</summary>
     public CircleAuthors GetAuthors(string circleId)

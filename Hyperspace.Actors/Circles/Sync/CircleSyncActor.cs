@@ -146,6 +146,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
         _unnotified.RemoveWhere(link => changed.Contains(link.CircleId) || state.Find(link.CircleId) is null);
         _unnotified.UnionWith(circles.Where(c => changed.Contains(c.Id)).SelectMany(c => ToLinks(c, c.GetPeersToNotify(state.Self, state.Now))));
+        _unnotified.UnionWith(_links.Keys.Where(link => changed.Contains(link.CircleId)).Where(IsOwedItsRemoval));
         var wanted = circles
             .Where(c => c.HasLeft || state.IsActive(c))
             .SelectMany(c => ToLinks(c, _services.Circles.GetMembers(c)))
@@ -178,6 +179,11 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
         PublishProfile();
     }
+
+    // A connected peer that misses the announcement of its removal would otherwise consider itself a member until its hourly sync.
+    private bool IsOwedItsRemoval(Link link) =>
+        State.Find(link.CircleId)?.Log.Roster.FindEnd(link.Peer.ToString())?.Author == State.Self
+        && _services.Network.ConnectedPeers.Concat(_services.Network.LimitedPeers).Contains(link.Peer);
 
     private void ScheduleJoins(TimeSpan delay)
     {
