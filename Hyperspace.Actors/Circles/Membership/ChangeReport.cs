@@ -44,7 +44,7 @@ internal sealed class ChangeReport(string circle, Roster before, Roster after, C
         }
 
         yield return change.IsRetirement
-            ? "Replaced the circle's key, and kept its tickets. If the device was stolen, repeat the command with --compromised."
+            ? $"Replaced the circle's key, and kept its tickets. If the device was stolen, remove {removed.PeerId} with --device --compromised."
             : "Replaced the circle's key.";
     }
 

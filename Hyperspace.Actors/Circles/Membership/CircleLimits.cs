@@ -51,6 +51,9 @@ internal static class CircleLimits
     /// <summary>The maximum number of a circle's open tickets under which a member announces itself. The longest-lived tickets come first.</summary>
     public const int MaxAnnouncedTickets = 3;
 
+    /// <summary>The time before an admin's removal from which only the text that its remover has is kept. The margin covers wrong clocks.</summary>
+    public static readonly TimeSpan AdminCutoffMargin = TimeSpan.FromHours(3);
+
     /// <summary>The maximum delay between attempts to complete a pending join.</summary>
     public static readonly TimeSpan MaxJoinDelay = TimeSpan.FromMinutes(2);
 

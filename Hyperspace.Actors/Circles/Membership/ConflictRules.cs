@@ -142,14 +142,18 @@ internal sealed class ConflictRules
         }
     }
 
-    private LogEntry? FindLostSeat(LogEntry entry) => GetDemotions(entry).FirstOrDefault(d => d.IsRemoval && IsValid(d)) ?? FindVoidGrant(entry);
+    // When an admin retires a device, the admins' tickets that it honored stay valid.
+    private LogEntry? FindLostSeat(LogEntry entry) =>
+        GetDemotions(entry)
+            .FirstOrDefault(d => d.IsRemoval && IsValid(d) && !(d is { IsRetirement: true, NeedsAdmin: true } && entry.Ticket?.NeedsAdmin == true))
+        ?? FindVoidGrant(entry);
 
-    // A single-use ticket survives the concurrent removal of an unrelated person.
+    // A single-use ticket survives the removal of an unrelated person only if the remover did not know the ticket, and so did not report it as revoked.
     private static bool Cancels(LogEntry revocation, LogEntry use)
     {
         var ticket = use.Ticket!;
         var terms = ticket.Content.Ticket;
-        var isRelated = terms.IsReusable || (!use.Change!.Proof.IsEmpty && terms.Person == revocation.Target?.Person);
+        var isRelated = terms.IsReusable || (!use.Change!.Proof.IsEmpty && (revocation.Follows(ticket) || terms.Person == revocation.Target?.Person));
         var isBarred = (isRelated || use.NeedsSeat) && revocation.Bars(use.Subject, ticket);
         return !revocation.Follows(use) && (isBarred || (isRelated ? revocation.Revokes(ticket) : revocation.Withdraws(ticket)));
     }

@@ -20,26 +20,33 @@ internal sealed record RoleChange(CircleRole Role, IReadOnlyList<string> Peers)
     /// <summary>Decides which peers a command means.</summary>
     public static Reply<RoleChange> Plan(CircleCommands.SetRole set, Roster roster, CircleNames names, string self, DateTimeOffset now)
     {
-        // A former member's records can still be withdrawn. This peer is meant only if no other peer is.
-        bool IsCandidate(AdmittedPeer peer) => set.IsCompromised || peer.IsMemberAt(now);
-        var isShared = roster.Peers.Values.Any(peer => peer.PeerId != self && IsCandidate(peer) && names.IsCalled(peer.PeerId, set.Member));
-        var found = names.Resolve(set.Member, peer => IsCandidate(peer) && !(isShared && peer.PeerId == self));
+        var found = Find(set, names, self, now);
         if (found.IsRefused)
         {
             return found.Refusal;
         }
 
-        var target = found.Value.MinBy(peer => peer.PeerId == self)!;
+        var target = found.Value[0];
         var devices = roster.Peers.Values.Where(peer => peer.Person == target.Person && peer.IsMemberAt(now)).ToList();
         var isPerson = set.IncludesDevices ?? MeansPerson(set, target, devices, names, self);
-        if (!isPerson && found.Value.Count > 1)
+        if (found.Value.Count > 1 && !(set.IncludesDevices ?? (isPerson && !set.IsCompromised)))
         {
             return names.Ambiguous(set.Member, found.Value);
         }
 
-        var others = devices.Where(peer => isPerson && peer.PeerId != self && peer.Role > set.Role);
+        var owned = set.IsCompromised ? roster.Peers.Values.Where(peer => peer.Person == target.Person) : devices.Where(peer => peer.Role > set.Role);
+        var others = owned.Where(peer => isPerson && peer.PeerId != self);
         var change = new RoleChange(set.Role, [.. others.Prepend(target).Select(peer => peer.PeerId).Distinct()]);
         return set.Role == CircleRole.None ? change.AsRemoval(set, roster, self, isPerson) : change;
+    }
+
+    // A former member's records can still be withdrawn. A retired device's name means its owner only on request, so that a retry removes nobody else.
+    private static Reply<List<AdmittedPeer>> Find(CircleCommands.SetRole set, CircleNames names, string self, DateTimeOffset now)
+    {
+        var found = names.Resolve(set.Member, peer =>
+            (set.IsCompromised || peer.IsMemberAt(now)) && (set.IncludesDevices == true || names.IsCalled(peer.PeerId, set.Member))
+        );
+        return found.Value is { Count: > 1 } devices ? devices.FindAll(peer => peer.PeerId != self) : found;
     }
 
     // A person is named after their first device. A promotion, or a change among the admin's own devices, applies to one device.

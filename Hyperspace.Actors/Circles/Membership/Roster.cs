@@ -107,6 +107,14 @@ internal sealed record Roster
     /// <summary>Returns the entry that revoked a ticket for all peers or for the given peer, or null.</summary>
     public LogEntry? FindRevocation(LogEntry ticket, string peerId = "") => Revocations.Find(entry => entry.Revokes(ticket) || entry.Bars(peerId, ticket));
 
+    /// <summary>Returns the entry that voided the admission of a member whom an admin's concurrent promotion keeps in the circle, or null.</summary>
+    public LogEntry? FindOverruled(AdmittedPeer member) =>
+        VoidedBy.TryGetValue(member.PeerId, out var voided)
+        && voided.Epoch == member.Epoch
+        && member.Grants.TrueForAll(grant => !grant.IsAdmission && !grant.Follows(voided.Cause))
+            ? voided.Cause
+            : null;
+
     /// <summary>Returns whether an admin has ever removed a peer.</summary>
     public bool WasRemoved(string peerId) => Revocations.Exists(entry => entry is { IsRemoval: true, IsDeparture: false } && entry.Subject == peerId);
 

@@ -112,6 +112,24 @@ internal sealed class CircleHealth(CurrentCircles circles, TimeProvider time)
             );
         }
 
+        if (circle.Log.Entries.FindLast(e => e.Content.HasRecovery && e.Author == state.Self) is { } own && !roster.RecoveryGrant!.Includes(own))
+        {
+            yield return new(
+                false,
+                $"The recovery key of '{circle.Name}' that this peer printed is void. The key of {names.GetName(roster.RecoveryGrant.Author)} counts.",
+                $"Run 'hyperspace circle replace-recovery-key {circle.Name}'."
+            );
+        }
+
+        foreach (var member in roster.Members.Where(member => roster.FindOverruled(member)?.Index >= circle.GetCheckpoint(state.Now)))
+        {
+            yield return new(
+                false,
+                $"{names.GetName(member.PeerId)} is in '{circle.Name}' only because an admin promoted it, unaware that its ticket was revoked or used.",
+                $"If it should be out, run 'hyperspace circle remove {circle.Name} {member.PeerId}'."
+            );
+        }
+
         foreach (var (lost, kept) in roster.DoubleUses.Where(use => Math.Max(use.Key.Index, use.Value.Index) >= circle.GetCheckpoint(state.Now)))
         {
             if (circle.Log.FindMember(lost.Subject) is null && circle.Log.FindMember(kept.Subject) is not null)

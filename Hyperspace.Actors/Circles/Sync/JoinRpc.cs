@@ -83,7 +83,7 @@ internal sealed class JoinRpc(
         var admitted = await FindMemberAsync(join).ConfigureAwait(false);
         if (!admitted.IsRefused)
         {
-            return await AdoptAsync(admitted.Value).ConfigureAwait(false);
+            return ReportUnusedTicket(await AdoptAsync(admitted.Value).ConfigureAwait(false), join);
         }
 
         return IsTemporary(admitted.Refusal) ? await DeferAsync(join, admitted.Refusal).ConfigureAwait(false) : admitted.Refusal;
@@ -125,6 +125,18 @@ internal sealed class JoinRpc(
 
     private static bool IsTemporary(Refusal? refusal) => refusal?.Code is ErrorCodes.PeerUnreachable or ErrorCodes.NotFound;
 
+    private Reply<CircleView> ReportUnusedTicket(Reply<CircleView> joined, PendingJoin join)
+    {
+        var state = circles.State;
+        var unused = new CircleProblem(false, "This peer was already a member, so the ticket was not used.", "To use it, leave the circle first.");
+        return joined.Value is { } view && state.Find(view.Id)?.Log.FindMember(state.Self) is { IsGuest: false } self && self.Admission.Ticket != join.Key
+            ? view with
+            {
+                Problems = [.. view.Problems, unused],
+            }
+            : joined;
+    }
+
     private async Task<Reply<CircleView>> DeferAsync(PendingJoin join, Refusal cause)
     {
         // A rebuilt container presents its ticket again.
@@ -139,7 +151,10 @@ internal sealed class JoinRpc(
             ? ""
             : " The ticket contains only local addresses. If the members are on another network, ask for a new ticket.";
         return deferred.Refusal
-            ?? new Refusal(ErrorCodes.PeerUnreachable, $"The join is pending, and completes by itself when a member is online. {cause.Message}{hint}");
+            ?? new Refusal(
+                ErrorCodes.PeerUnreachable,
+                $"The join is pending, and completes if a member is online before the ticket expires. {cause.Message}{hint}"
+            );
     }
 
     private async Task<Reply<CircleView>> AdoptAsync(CircleMessages.Adopt adopt)

@@ -111,7 +111,7 @@ internal static class CircleCommand
         if (known is [{ Members: 1 } unused] && await client.CallAsync(new CircleList(), cancellationToken) is [{ Members: > 1 }])
         {
             Print.Notices(
-                $"The circle replaces '{unused.Name}', in which you were alone. Your earlier lessons still reach your agents, and are private.",
+                $"The circle replaces '{unused.Name}', in which you were alone, and ends its tickets. Your earlier lessons stay, and are private.",
                 $"To share one, run: hyperspace lessons publish ID --audience {joined.Name}"
             );
         }
@@ -146,7 +146,7 @@ internal static class CircleCommand
 
             // Only the ticket goes to stdout, so that a script can capture it.
             Print.Notices($"This ticket admits {peers} until {invitation.ExpiresAt.ToLocalTime():yyyy-MM-dd HH:mm}.");
-            Print.Notices($"Send it privately. Any member that is online can honor it. {next}");
+            Print.Notices($"Send it privately. Any member that is online and in sync can honor it. {next}");
             Print.Lines(invitation.Ticket);
         });
     }
@@ -162,11 +162,22 @@ internal static class CircleCommand
 
     private static async Task LeaveAsync(CommandContext cli, CircleLeave request)
     {
-        var isCircle = (await cli.CallAsync(new CircleList())).Any(circle => circle.Name == request.Name);
+        var left = (await cli.CallAsync(new CircleList())).FirstOrDefault(circle => circle.Name == request.Name);
+        var revoked = left is { Role: "admin", Members: > 1 } ? await ListEndingTicketsAsync(cli, request.Name) : [];
         var circles = await cli.CallAsync(request);
-        var effect = isCircle ? $"Left circle '{request.Name}'." : $"Canceled the join with ticket {request.Name}.";
+        Print.Notices(revoked.Select(ticket => $"Revoked ticket {ticket.Id}, which this peer issued. Another admin must replace it."));
+        var effect = left is not null ? $"Left circle '{request.Name}'." : $"Canceled the join with ticket {request.Name}.";
         const string NoDefault = "This peer has no default circle, so new text stays private unless it runs with --share public.";
         await cli.ReportAsync(circles, circles.Any(circle => circle.IsDefault) ? effect : $"{effect} {NoDefault}");
+    }
+
+    // A device's tickets outlive its departure only if its owner stays.
+    private static async Task<IEnumerable<OpenTicket>> ListEndingTicketsAsync(CommandContext cli, string circle)
+    {
+        var members = await cli.CallAsync(new CircleMembers(circle));
+        var self = members.Single(member => member.Status == "this peer");
+        var isLastDevice = members.Count(member => member.Person == self.Person) == 1;
+        return (await cli.CallAsync(new CircleTickets(circle))).Where(ticket => isLastDevice && ticket.IssuedBy == self.DisplayName);
     }
 
     // The key is not an argument, which would stay in the shell's history.

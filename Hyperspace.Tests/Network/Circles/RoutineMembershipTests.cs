@@ -149,6 +149,17 @@ public sealed class RoutineMembershipTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Name_of_a_retired_device_means_its_owner_only_with_all_devices()
+    {
+        var phone = await JoinAsync("phone", await _ada.CallAsync(new CircleInvite(Team, DeviceOf: "bob")));
+        await _ada.CallAsync(new CircleRemove(Team, "bob", Device: true));
+
+        await AssertRefusedAsync(_ada.CallAsync(new CircleRemove(Team, "bob", Device: true)), "not a member");
+        await ExpectMembersAsync(_ada, _ada, phone);
+        await AssertEffectAsync(_ada, new CircleRemove(Team, "bob", AllDevices: true), "Removed phone.");
+    }
+
+    [Fact]
     public async Task Stolen_device_is_removed_with_the_devices_that_it_added()
     {
         var phone = await JoinAsync("phone", await _bob.CallAsync(OwnDevice));
@@ -185,6 +196,7 @@ public sealed class RoutineMembershipTests : VirtualTimeTest
         await carol.CallAsync(new LessonsAdd(First));
         await _ada.CallAsync(new CirclePromote(Team, "bob"));
         await _ada.StopAsync();
+        var lost = _bob.Id;
         var key = (await _bob.CallAsync(new CircleRemove(Team, "ada"))).RecoveryKey!;
         await _bob.StopAsync();
         await _ada.StartAsync();
@@ -194,7 +206,8 @@ public sealed class RoutineMembershipTests : VirtualTimeTest
         await AssertRefusedAsync(_ada.CallAsync(new CircleRecover(Team, _recoveryKey, address)), "replaced");
         var laptop = await Network.StartAsync("bob");
         await laptop.CallAsync(new CircleRecover(Team, key, address));
-        await laptop.CallAsync(new CircleRemove(Team, "bob"));
+        await AssertRefusedAsync(laptop.CallAsync(new CircleRemove(Team, "bob")), "ambiguous");
+        await laptop.CallAsync(new CircleRemove(Team, lost));
 
         await ExpectMembersAsync(carol, carol, laptop);
         await ExpectLessonsAsync([laptop], First);

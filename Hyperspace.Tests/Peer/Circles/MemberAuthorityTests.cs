@@ -98,9 +98,24 @@ public sealed class MemberAuthorityTests
     }
 
     [Fact]
-    public void Device_that_joins_at_an_unaware_member_is_removed_with_its_owner()
+    public void Newcomer_stays_if_the_device_that_admitted_it_is_retired_concurrently()
     {
-        var ticket = _ada.Invite(person: _bob.Id);
+        var ticket = _ada.Invite();
+        _ada.SyncWith(_bob);
+        _ada.Retire(_bob);
+        _bob.Admit(_other, ticket);
+
+        _other.SyncWith(_ada);
+
+        Assert.NotNull(_ada.Log.FindMember(_other.Id));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Ticket_that_a_removal_revoked_admits_nobody_through_an_unaware_member(bool isForDevice)
+    {
+        var ticket = _ada.Invite(person: isForDevice ? _bob.Id : null);
         _ada.Admit(_other);
         _ada.Remove(_bob);
 

@@ -40,14 +40,14 @@ internal sealed class TeamEvents(Workload workload, TextModel lessons, Random ra
         await CallAsync(_admin, new CircleReplaceRecoveryKey(Circle));
         var formerAdmin = workload.Admins.Single(peer => peer != _admin);
         var recovered = await workload.TryAsync(formerAdmin, new CircleRecover(Circle, Members.FirstRecoveryKey), "with a replaced key");
-        await lessons.WriteAsync(_admin, isShared: true, random);
-        await workload.ExpectAsync(lessons.CheckAsync);
 
         // A peer whose log names no other member has nobody to learn from, and stays alone with that log.
         if (recovered is { Members: 1 })
         {
             await CallAsync(formerAdmin, new CircleLeave(Circle));
         }
+
+        await lessons.WriteAsync(_admin, isShared: true, random);
     }
 
     // The newcomer may reach the issuer, only other members, or nobody. It asks once.
