@@ -203,11 +203,18 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
         var scope = (chosen is { IsPrivateProject: true } ? chosen : own ?? chosen)
             ?? Combine(roots.Select(Path.GetDirectoryName).Append(source).Select(outer => Find(outer, nesting + 1)));
 
+        // Without a remote, only the first commit links this repository to a missing one. That can keep text private, but cannot let it out.
+        var isGuess = own is null && self.Remote.Length == 0 && roots.Except([repository.Root, self.Path]).Any();
+        if (isGuess && scope is { Audience.IsPrivate: false } && scope.Audience != FindByPath(self.Path)?.Audience)
+        {
+            return Unbound;
+        }
+
         // A fork, or a copy of a template, may or may not be the same project.
         return scope ?? (related.Exists(known => FindByPath(known.Path) is { } other && other.Audience != fallback.Audience) ? Unbound : null);
     }
 
-    // Without a remote, a copy could be a new project from a template. It is the same project only if the original has moved.
+    // Without a remote, a copy could be a new project from a template. It can be the same project only if the original has moved.
     private static bool IsClone(RepositoryIdentity known, RepositoryIdentity self) =>
         known.Remote == self.Remote && (self.Remote.Length > 0 || !Directory.Exists(known.Path));
 

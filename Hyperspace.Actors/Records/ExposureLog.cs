@@ -120,7 +120,9 @@ public sealed class ExposureLog
             return false;
         }
 
-        return entry.Reader == LocalReader.ShellId || (IsRun(entry) && reader.Id is LocalReader.ShellId or LocalReader.ScriptId);
+        // A restarted MCP server has a new run ID, but the same folder.
+        var mayBeRestart = reader.Folder.Length > 0 && reader.Folder == entry.Folder;
+        return entry.Reader == LocalReader.ShellId || (IsRun(entry) && (mayBeRestart || reader.Id is LocalReader.ShellId or LocalReader.ScriptId));
     }
 
     private bool IsRecent(long hour) => hour >= Hour - UnnamedHours;

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Client;
+using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Interop;
@@ -67,7 +68,7 @@ public sealed class DashboardTests : RealTimeTest
             await File.WriteAllTextAsync((string)wallet["chainsFile"]!, chains.ToJsonString());
         }
 
-        var link = (await seller.CallAsync("dashboard.link", new { }))!["url"]!.GetValue<string>();
+        var link = (await seller.CallAsPersonAsync(new DashboardLink())).Url;
         var (buyerToken, sellerToken) = (await File.ReadAllTextAsync(buyer.TokenFile), await File.ReadAllTextAsync(seller.Process.TokenFile));
         var seen = await NpmFolder.RunScriptAsync(
             Folder,

@@ -55,15 +55,36 @@ public sealed record AgentAction(string Tool, string Arguments)
             _ => null,
         };
 
-    /// <summary>Returns every folder in which the action edits a file or runs a command, apart from the working directory.</summary>
+    /// <summary>Returns the existing folder that a path or a glob names or lies in, or null if there is none.</summary>
+    public static string? FindExistingFolder(string? workingDirectory, string path) =>
+        GetFolder(workingDirectory, path.Split('*', 2)[0]) is var folder && Directory.Exists(folder) ? folder : null;
+
+    /// <summary>Returns every folder in which the action edits a file.</summary>
+    public IEnumerable<string> ListEditedFolders(string? workingDirectory) => Edits.Select(edit => GetFolder(workingDirectory, edit.Path));
+
+    /// <summary>Returns the existing folders that the commands' arguments name, and that the commands may therefore read.</summary>
+    public IEnumerable<string> ListNamedFolders(string? workingDirectory)
+    {
+        var current = workingDirectory ?? "";
+        foreach (var command in Commands)
+        {
+            var folders = command.Words.Skip(1).Select(word => FindExistingFolder(current, word.Split('=', 2)[^1]));
+            foreach (var folder in folders.OfType<string>())
+            {
+                yield return folder;
+            }
+
+            if (command.Words is ["cd" or "pushd", .., var target])
+            {
+                current = FindExistingFolder(current, target) ?? current;
+            }
+        }
+    }
+
+    /// <summary>Returns every folder in which the action runs a command, apart from the working directory.</summary>
     public IEnumerable<string> ListFolders(string? workingDirectory)
     {
         var current = workingDirectory ?? "";
-        foreach (var edit in Edits)
-        {
-            yield return Path.GetDirectoryName(Path.Combine(current, ExpandHome(edit.Path))) ?? current;
-        }
-
         foreach (var command in Commands)
         {
             if (command.Words is ["cd" or "pushd", .., var folder])
@@ -78,6 +99,12 @@ public sealed record AgentAction(string Tool, string Arguments)
                 yield return Path.Combine(current, ExpandHome(other));
             }
         }
+    }
+
+    private static string GetFolder(string? workingDirectory, string path)
+    {
+        var full = Path.Combine(workingDirectory ?? "", ExpandHome(path));
+        return Directory.Exists(full) ? full : Path.GetDirectoryName(full) ?? full;
     }
 
     private static string ExpandHome(string path) =>

@@ -120,8 +120,8 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
 
     private static CircleCommands.SetDefault ToCommand(Dto.CircleSetDefault request)
     {
-        // A binding lets a coding agent's text out, so the agent cannot make one.
-        if (RequestScope.Caller.IsCodingAgent && request.Name != PeerDirectoryExtensions.PrivateName)
+        // A binding lets a coding agent's text out, so the agent cannot make one. Binding a folder is the same choice as listing it.
+        if ((RequestScope.Caller.IsCodingAgent || request.Folder is not null) && request.Name != PeerDirectoryExtensions.PrivateName)
         {
             RequestScope.Caller.RequirePerson();
         }

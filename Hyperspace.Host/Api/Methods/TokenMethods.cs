@@ -40,6 +40,12 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
             throw JsonRpcException.BadParams("A token cannot be bound to the public. Pass a circle's name, or 'private'.");
         }
 
+        // The repository check applies neither to a circle's token nor to a program, which an agent could become with any token of this scope.
+        if (scope == TokenScope.Agent && (RequestScope.Caller.IsCodingAgent || audience is { IsPrivate: false }))
+        {
+            RequestScope.Caller.RequirePerson();
+        }
+
         // Private text of a circle's project belongs to that circle, which a private token must not read.
         audience = audience is { IsPrivate: true } && !project.IsPrivateProject ? Audience.Private : audience;
         var limit = (request.Limit ?? 1).ToAmount(Currency.Usdc);
@@ -49,6 +55,8 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
 
     private async Task<Dto.DashboardAddress> CreateLinkAsync()
     {
+        // A dashboard session can approve.
+        RequestScope.Caller.RequirePerson();
         var name = $"link-{RandomNumberGenerator.GetHexString(8, lowercase: true)}";
         var (link, code) = await tokens.CreateAsync(name, TokenScope.Link, DashboardLimits.CodeLifetime);
         return new($"{server.Features.GetRequiredFeature<IServerAddressesFeature>().Addresses.First()}/#code={code}", ToApi(link).ExpiresAt!.Value);

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Actors.Learning.Reflection;
+using Hyperspace.Actors.Learning.Triggers;
 using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 
@@ -29,6 +30,10 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
     /// <summary>The folder in which the tool runs, or null if it is unknown. A shell tool can name a folder other than <see cref="Folder"/>.</summary>
     public string? ToolFolder =>
         Command is not null && (Arguments.FindString("workdir") ?? Arguments.FindString("dir_path")) is { } path ? Path.Combine(Folder ?? "", path) : Folder;
+
+    /// <summary>The existing folder of the tool's file or search, or null. Claude Code reports a read only after it has run.</summary>
+    public string? FileFolder =>
+        (FilePath ?? Arguments.FindString("dir_path") ?? Arguments.FindString("pattern")) is { } path ? AgentAction.FindExistingFolder(Folder, path) : null;
 
     /// <summary>The client's name for the event, which the response must repeat.</summary>
     public string? EventName => Json.FindString("hook_event_name");

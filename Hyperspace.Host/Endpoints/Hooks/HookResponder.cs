@@ -1,6 +1,5 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Circles;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Hooks;
@@ -53,26 +52,11 @@ internal sealed class HookResponder(
         return await advisor.RespondAsync(context, observed, Format, cancellationToken);
     }
 
-    private static List<string?> ListCheckouts(HookInput input, HookEvent observed)
-    {
-        var entered = (observed as HookEvent.ToolRequested)?.Action.ListFolders(input.ToolFolder) ?? [];
-        List<string?> folders = [input.Folder, input.ToolFolder, .. entered];
-        var checkouts = folders.Distinct().Select(folder => GitRepository.Find(folder)?.Root).ToList();
-
-        // A folder outside Git is a place of work too, unless it is the parent of the repositories that the agent enters.
-        var plain = checkouts[0] is null ? ProjectFolders.Normalize(input.Folder ?? "") : null;
-        if (plain is not null && checkouts.Exists(checkout => checkout is not null && !FilePaths.IsInside(plain, checkout)))
-        {
-            checkouts.Add(plain);
-        }
-
-        return checkouts;
-    }
-
     private void Track(HookInput input, HookEvent observed)
     {
         bool? isCalling = input.CallsPeer || observed is HookEvent.PromptSubmitted ? observed is HookEvent.ToolRequested : null;
-        exposures.OnSession(LocalReader.ForSession(input.Session, input.Folder), isCalling, input.ReadsWeb, ListCheckouts(input, observed));
+        var places = new WorkPlaces(input, directory.Projects).List((observed as HookEvent.ToolRequested)?.Action);
+        exposures.OnSession(LocalReader.ForSession(input.Session, input.Folder), isCalling, input.ReadsWeb, places);
         if (observed is HookEvent.PromptSubmitted)
         {
             repositories.Remember(input.Folder);

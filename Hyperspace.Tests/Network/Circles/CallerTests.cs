@@ -100,6 +100,37 @@ public sealed class CallerTests : VirtualTimeTest, IDisposable
         Assert.True(await agent.CallAsync(new LessonsAdd("Secret.", Replaces: held.Id, Audience: "private")) is { Audience: "private", HeldFor: null });
     }
 
+    [Fact]
+    public async Task Exposure_without_hooks_outlives_a_restart_of_the_mcp_server()
+    {
+        var agent = CreateAgent();
+        Assert.Matches("for the circle", await RememberAsync(agent));
+        await agent.McpAsync("call_tool", new { tool = $"{Network.Peers.Single(peer => peer != _ada).Id}/forecast" });
+        Assert.Matches("stays private", await RememberAsync(agent));
+        Assert.Matches("stays private", await RememberAsync(agent with { Run = "restarted" }));
+        Assert.Matches("for the circle", await RememberAsync(CreateAgent() with { Folder = _git["blog"] }));
+    }
+
+    [Fact]
+    public async Task Only_a_person_opens_the_dashboard_or_binds_a_token_or_a_folder_to_a_circle()
+    {
+        var agent = CreateAgent();
+        var program = agent with { User = "program" };
+        foreach (var caller in new[] { agent, program })
+        {
+            await AssertRefusedAsync(caller, new DashboardLink());
+            await AssertRefusedAsync(caller, new TokenCreate("named", Audience: "team"));
+            await AssertRefusedAsync(caller, new CircleSetDefault("team", _git[""]));
+        }
+
+        await AssertRefusedAsync(agent, new TokenCreate("unbound"));
+        await program.CallAsync(new TokenCreate("unbound"));
+        await _ada.CallAsPersonAsync(new CircleSetDefault("team", program.Folder));
+        await AssertRefusedAsync(program, new TokenCreate("implied"));
+        Assert.Equal("team", (await _ada.CallAsPersonAsync(new TokenCreate("named", Audience: "team"))).Token.Audience);
+        Assert.Matches("#code=", (await _ada.CallAsPersonAsync(new DashboardLink())).Url);
+    }
+
     private static MemoryStore CreateNote(string? audience) => new(JsonSerializer.SerializeToElement(Guid.NewGuid()), Shared: true, Audience: audience);
 
     private static async Task AssertRefusedAsync<T>(TestCaller caller, IRequest<T> request) =>

@@ -3,6 +3,7 @@ using System.Text;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Circles.Membership;
 using Hyperspace.Actors.Records;
+using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
@@ -132,8 +133,8 @@ public sealed class CircleTests : VirtualTimeTest
         await _ada.CallAsync("circle.create", new { name = "club" });
         Assert.Equal("private", await GetDefaultAsync(null));
         await _ada.CallAsync("circle.setDefault", new { name = "home" });
-        await _ada.CallAsync("circle.setDefault", new { name = "work", folder = link });
-        await AssertRefusedAsync(_ada.CallAsync("circle.setDefault", new { name = "work", folder = "/a\0b" }), "absolute path");
+        await _ada.CallAsPersonAsync(new CircleSetDefault("work", link));
+        await AssertRefusedAsync(_ada.CallAsPersonAsync(new CircleSetDefault("work", "/a\0b")), "absolute path");
         await _ada.RestartAsync();
 
         Assert.Equal(

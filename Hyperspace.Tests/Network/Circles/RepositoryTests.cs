@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Network;
 
@@ -167,6 +168,72 @@ public sealed class RepositoryTests : VirtualTimeTest, IDisposable
         await _bob.CallAsync(new CircleSetDefault("private", agent.Folder));
         Assert.Equal("private", await WriteAsync(agent));
         await AssertRefusedAsync(agent, new LessonsAdd("Secret.", Audience: "team"), "Nothing was saved");
+    }
+
+    [Fact]
+    public async Task Reading_an_unlisted_repository_or_editing_a_plain_folder_keeps_a_session_private()
+    {
+        await ListAsync(_ada, "shop");
+        _git.Create("jobs");
+        await _bob.CallAsync(new CircleSetDefault("private", Directory.CreateDirectory(_git["diary"]).FullName));
+        (string Event, string Tool, object Arguments)[] calls =
+        [
+            ("PostToolUse", "Read", new { file_path = _git["jobs/letter.md"] }),
+            ("PostToolUse", "Grep", new { pattern = "salary", path = "../jobs" }),
+            ("PostToolUse", "Glob", new { pattern = "../jobs/**/*.md" }),
+            ("PreToolUse", "Bash", new { command = "cat ../jobs/*.md | head" }),
+            ("PreToolUse", "Bash", new { command = "cd .. && grep -r salary jobs" }),
+            ("PreToolUse", "Bash", new { command = "cat ../diary/today.md" }),
+            ("PreToolUse", "Bash", new { command = "echo 1 > ../taxes/return.csv" }),
+            ("PreToolUse", "Write", new { file_path = "/home/bob/taxes/return.csv" }),
+        ];
+        foreach (var (name, tool, arguments) in calls)
+        {
+            var agent = CreateAgent(_git["shop"]);
+            Assert.Equal("team", await agent.WithHooksAsync(WriteAsync));
+            await agent.ToolHookAsync(name, tool, arguments);
+            Assert.Equal((arguments, "private"), (arguments, await agent.WithHooksAsync(WriteAsync)));
+        }
+
+        var above = CreateAgent(_git[""]);
+        await above.HookAsync("PreToolUse", "cat shop/README.md");
+        Assert.Equal("private", await above.WithHooksAsync(WriteAsync));
+    }
+
+    [Fact]
+    public async Task Temporary_files_configuration_and_dependencies_leave_a_session_shared()
+    {
+        await ListAsync(_ada, "shop");
+        var agent = CreateAgent(_git["shop"]);
+        string[] commands =
+        [
+            $"echo 1 > /dev/null; echo 1 > {Path.GetTempPath()}scratch/out; cp a /tmp; cp /tmp/a {agent.Folder}",
+            $"echo 1 > {KnownClients.FindAgent("claude")!.Folder}/plans/plan.md",
+            $"cd {_git.Create(".cargo/git/serde")} && cat lib.rs",
+            $"cat {_git.Create("shop/library")}/README.md /etc/hosts {_git.AddWorktree("shop", "fix")}/README.md; ls ..",
+            $"git commit -m '{new string('x', 5_000)}/y' ''",
+        ];
+        foreach (var command in commands)
+        {
+            await agent.HookAsync("PreToolUse", command);
+            Assert.Equal((command, "team"), (command, await agent.WithHooksAsync(WriteAsync)));
+        }
+    }
+
+    [Fact]
+    public async Task First_commit_of_a_bound_repository_lets_no_text_out_of_a_copy()
+    {
+        await _bob.CallAsPersonAsync(new CircleSetDefault("team", _git.Create("template")));
+        var fork = CreateAgent(_git.Clone("template", "fork", "git@example.com:bob/fork.git"));
+        var copy = CreateAgent(_git.Clone("template", "copy"));
+        _git.Git("copy", "remote", "remove", "origin");
+        Assert.Equal("private", await WriteAsync(copy));
+
+        Directory.Move(_git["template"], _git["archive"]);
+        Assert.Equal("private", await WriteAsync(fork));
+        Assert.Equal("private", await WriteAsync(copy));
+        await _bob.CallAsPersonAsync(new CircleSetDefault("team", copy.Folder));
+        Assert.Equal("team", await WriteAsync(copy));
     }
 
     private static async Task AssertRefusedAsync<T>(TestCaller caller, IRequest<T> request, string reason) =>

@@ -296,7 +296,10 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         http.DefaultRequestHeaders.Add("Accept", "application/json, text/event-stream");
         http.DefaultRequestHeaders.Add(RequestScope.UserHeader, user);
         http.DefaultRequestHeaders.Add(RequestScope.RunHeader, run);
-        http.DefaultRequestHeaders.Add(RequestScope.FolderHeader, Uri.EscapeDataString(_project.FullName));
+
+        // Without hooks, only their folders tell two agents apart.
+        var folder = run == "fresh" ? _project.CreateSubdirectory(run) : _project;
+        http.DefaultRequestHeaders.Add(RequestScope.FolderHeader, Uri.EscapeDataString(folder.FullName));
         using var response = await Network.RunAsync(
             http.PostAsJsonAsync(
                 run is null ? "rpc" : "mcp",

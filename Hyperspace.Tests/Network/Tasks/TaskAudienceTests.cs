@@ -2,6 +2,7 @@ using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Network;
 
@@ -92,7 +93,7 @@ public sealed class TaskAudienceTests : VirtualTimeTest
         var (work, secret) = (Path.Combine(Path.GetTempPath(), "work"), Path.Combine(Path.GetTempPath(), "secret"));
         await Caller.CallAsync("circle.create", new { name = "work" });
         await Caller.CallAsync("circle.setDefault", new { name = TestNetwork.CircleName });
-        await Caller.CallAsync("circle.setDefault", new { name = "work", folder = work });
+        await Caller.CallAsPersonAsync(new CircleSetDefault("work", work));
         await Caller.CallAsync("circle.setDefault", new { name = "private", folder = secret });
         await using var worker = await ServeAsync(Member, "scoped");
         var tool = await FindAsync(Caller, "scoped");

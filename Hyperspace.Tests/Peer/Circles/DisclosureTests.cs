@@ -40,7 +40,7 @@ public sealed partial class DisclosureTests : RealTimeTest
         "pay reason",
     ];
 
-    /// <summary>The methods that reject every generated call, because they need a partner or an object that this test does not set up.</summary>
+    /// <summary>The methods that reject every generated call, because they need a person, a partner or an object that this test does not set up.</summary>
     private static readonly string[] RejectedMethods =
     [
         "bridge.agentCard",
@@ -54,6 +54,7 @@ public sealed partial class DisclosureTests : RealTimeTest
         "circle.remove",
         "circle.removeRepository",
         "circle.revoke",
+        "dashboard.link",
         "learning.endReflection",
         "lessons.review",
         "matrix.unregister",
@@ -239,7 +240,7 @@ public sealed partial class DisclosureTests : RealTimeTest
                     "trust.set" => new { peerId = KeyPair.Generate().PeerId.ToString() },
                     "node.connect" => new { multiaddr = stranger.Process.Listen[0] },
                     "circle.members" or "circle.tickets" or "circle.invite" or "circle.configure" or "circle.leave" => new { name = spareCircle },
-                    "circle.setDefault" => new { name = spareCircle, folder = Path.Combine(Path.GetTempPath(), planter.Plant("circle.setDefault folder")) },
+                    "circle.setDefault" => new { name = "private", folder = Path.Combine(Path.GetTempPath(), planter.Plant("circle.setDefault folder")) },
                     "bridge.announceA2AAgent" => new
                     {
                         agentCard = new

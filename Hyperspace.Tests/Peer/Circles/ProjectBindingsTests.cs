@@ -64,11 +64,12 @@ public sealed class ProjectBindingsTests : IDisposable
     [Theory]
     [InlineData(Origin)]
     [InlineData(null)]
-    public void Choice_follows_a_moved_repository_and_does_not_pass_to_its_successor(string? origin)
+    public void Choice_follows_a_moved_repository_only_by_its_remote_and_does_not_pass_to_its_successor(string? origin)
     {
         Bind(_git.Create("current", origin), Client);
         Directory.Move(_git["current"], _git["moved"]);
-        Assert.Equal(Client, Resolve(_git["moved"]).Audience);
+        Assert.Equal(origin is not null, Resolve(_git["moved"]).Audience == Client);
+        Assert.Equal(origin is null, Resolve(_git["moved"]).IsPrivateProject);
         Assert.Equal(ScopeKind.Unbound, Resolve(_git.Create("current", "git@example.com:two/backend.git")).Kind);
     }
 

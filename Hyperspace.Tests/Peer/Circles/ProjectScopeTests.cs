@@ -5,6 +5,7 @@ using System.Text.RegularExpressions;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Client;
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Endpoints.Hooks;
 using Hyperspace.Tests.Loop;
@@ -48,8 +49,8 @@ public sealed partial class ProjectScopeTests : RealTimeTest
         (_user, _ann, _bob) = (await Network.StartAsync("user"), await Network.StartAsync("ann"), await Network.StartAsync("bob"));
         await Network.CreateCircleAsync([_ann, _user], "a");
         await Network.CreateCircleAsync([_bob, _user], "b");
-        await _user.CallAsync("circle.setDefault", new { name = "a", folder = _git.Create("one/backend", "git@example.com:one/backend.git") });
-        await _user.CallAsync("circle.setDefault", new { name = "b", folder = _git.Create("two/backend", "git@example.com:two/backend.git") });
+        await _user.CallAsPersonAsync(new CircleSetDefault("a", _git.Create("one/backend", "git@example.com:one/backend.git")));
+        await _user.CallAsPersonAsync(new CircleSetDefault("b", _git.Create("two/backend", "git@example.com:two/backend.git")));
     }
 
     public override async Task DisposeAsync()
@@ -65,7 +66,7 @@ public sealed partial class ProjectScopeTests : RealTimeTest
     [InlineData("private")]
     public async Task Nothing_planted_in_one_project_reaches_the_other_project_or_its_circle(string audience)
     {
-        await _user.CallAsync("circle.setDefault", new { name = audience, folder = ProjectA });
+        await _user.CallAsPersonAsync(new CircleSetDefault(audience, ProjectA));
         await _user.CallAsync("circle.setDefault", new { name = "b" });
         var planter = new MarkerPlanter(_user) { Folder = _git.AddWorktree("one/backend", "fix") };
         var ids = await PlantAsync(planter);
@@ -157,7 +158,7 @@ public sealed partial class ProjectScopeTests : RealTimeTest
         }
 
         Assert.Contains("circle use", await HookAsync(_user, folder));
-        await _user.CallAsync("circle.setDefault", new { name = "a", folder });
+        await _user.CallAsPersonAsync(new CircleSetDefault("a", folder));
         await _user.RestartAsync();
         Assert.Contains("QF413", await HookAsync(_user, folder));
         Assert.Equal("", await HookAsync(_user, ProjectB));
@@ -179,7 +180,7 @@ public sealed partial class ProjectScopeTests : RealTimeTest
     [Fact]
     public async Task Token_that_is_bound_to_a_circle_uses_it_and_no_other()
     {
-        var token = (await _user.CallAsync("token.create", new { name = "ci", audience = "b" }))["secret"]!.ToString();
+        var token = (await _user.CallAsPersonAsync(new TokenCreate("ci", Audience: "b"))).Secret;
         Assert.Equal("b", (string?)(await SendAsync(null, "lessons.add", new { text = Topic }, token: token))["result"]!["audience"]);
         (string? Folder, string? Audience, string Circle)[] attempts =
         [
@@ -199,18 +200,7 @@ public sealed partial class ProjectScopeTests : RealTimeTest
     public async Task Token_cannot_widen_its_scope_or_see_the_business_of_another_circle()
     {
         async Task<string> CreateAsync(string? folder, string scope, string? audience) =>
-            (
-                await CallAsync(
-                    folder,
-                    "token.create",
-                    new
-                    {
-                        name = scope + audience,
-                        scope,
-                        audience,
-                    }
-                )
-            )["secret"]!.ToString();
+            (await new TestCaller(_user, "person", folder ?? "").CallAsync(new TokenCreate(scope + audience, scope, Audience: audience))).Secret;
 
         await _user.CallAsync("micropayments.channel.open", new { payee = _ann.Id, budget = 0.1 });
         var bound = await CreateAsync(null, "agent", "b");
@@ -290,7 +280,7 @@ public sealed partial class ProjectScopeTests : RealTimeTest
         await CallAsync(ProjectB, "memory.store", new { content = "Published.", audience = "public" });
         await CallAsync(ProjectB, "memory.store", new { content = "Own." });
 
-        var token = (await CallAsync(ProjectB, "token.create", new { name = "agent" }))["secret"]!.ToString();
+        var token = (await new TestCaller(_user, "person", ProjectB).CallAsync(new TokenCreate("agent"))).Secret;
         Assert.Equal(1, (int)(await SendAsync(null, "memory.forget", new { all = true }, token: token))["result"]!["forgotten"]!);
         Assert.Equal(3, (await CallAsync(ProjectA, "memory.list", new { })).AsArray().Count);
     }

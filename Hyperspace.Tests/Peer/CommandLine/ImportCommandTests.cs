@@ -64,7 +64,8 @@ public sealed class ImportCommandTests(PeerProcessFixture peer) : IClassFixture<
 
         await peer.CallAsync("circle.create", new JsonObject { ["name"] = "team" });
         await peer.CallAsync("circle.setDefault", new JsonObject { ["name"] = "private" });
-        await peer.CallAsync("circle.setDefault", new JsonObject { ["name"] = "team", ["folder"] = Path.Combine(_home.FullName, "webshop") });
+        var bound = await Cli.RunAsync(null, "circle", "use", "team", "--folder", Path.Combine(_home.FullName, "webshop"), "--data", peer.DataDirectory);
+        Assert.True(bound.ExitCode == 0, bound.Errors);
 
         Assert.Equal(["private diary", "private webshop"], await GetRecipientsAsync());
         Assert.Equal(["private diary", "team webshop"], await GetRecipientsAsync("--share"));

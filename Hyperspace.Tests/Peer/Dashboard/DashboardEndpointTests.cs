@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.WebSockets;
+using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Host;
 
 namespace Hyperspace.Tests.Dashboard;
@@ -57,7 +58,7 @@ public sealed class DashboardEndpointTests(PeerProcessFixture peer) : IClassFixt
 
     private async Task<string> CodeAsync()
     {
-        var url = (await peer.CallAsync("dashboard.link"))["result"]!["url"]!.GetValue<string>();
+        var url = (await Cli.RunAsync(null, "dashboard", "--no-open", "--data", peer.DataDirectory)).Output.Trim();
         Assert.StartsWith($"{Origin}/#code=", url, StringComparison.Ordinal);
         return url[(url.IndexOf('=', StringComparison.Ordinal) + 1)..];
     }

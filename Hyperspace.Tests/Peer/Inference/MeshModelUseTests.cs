@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Network;
@@ -22,7 +23,7 @@ public sealed class MeshModelUseTests : RealTimeTest
         var (work, secret) = (Path.Combine(Path.GetTempPath(), "work"), Path.Combine(Path.GetTempPath(), "secret"));
         await buyer.CallAsync("circle.create", new { name = "work" });
         await buyer.CallAsync("circle.setDefault", new { name = TestNetwork.CircleName });
-        await buyer.CallAsync("circle.setDefault", new { name = "work", folder = work });
+        await buyer.CallAsPersonAsync(new CircleSetDefault("work", work));
         await buyer.CallAsync("circle.setDefault", new { name = "private", folder = secret });
 
         Assert.False(await ReachesSellerAsync(secret, null));

@@ -50,15 +50,18 @@ internal sealed record TestCaller(TestPeer Peer, string User, string Folder = ""
     }
 
     /// <summary>Sends one of Claude Code's hook events about a shell command, and returns the peer's text.</summary>
-    public Task<string> HookAsync(string name, string command = "", string? workdir = null)
+    public Task<string> HookAsync(string name, string command = "", string? workdir = null) => ToolHookAsync(name, "Bash", new { command, workdir });
+
+    /// <summary>Sends one of Claude Code's hook events about any tool, and returns the peer's text.</summary>
+    public Task<string> ToolHookAsync(string name, string tool, object arguments)
     {
         var fields = new
         {
             hook_event_name = name,
             session_id = Session,
             cwd = Folder,
-            tool_name = "Bash",
-            tool_input = new { command, workdir },
+            tool_name = tool,
+            tool_input = arguments,
         };
         var input = new HookInput("claude", JsonSerializer.SerializeToElement(fields));
         return Peer.Network.RunAsync(Peer.Get<HookResponder>().RespondAsync(input, input.ReadEvent()!, HookMode.Deny, default));
