@@ -11,11 +11,16 @@ internal sealed class ConflictRules
     private readonly ILookup<string, LogEntry> _demotions;
 
     // Each void entry, with the entry that caused this.
-    private readonly Dictionary<LogEntry, LogEntry> _void = [];
+    private readonly Dictionary<LogEntry, LogEntry> _void;
 
-    private ConflictRules(List<LogEntry> entries)
+    // The promotions that an earlier pass found to rest on a void admission.
+    private readonly Dictionary<LogEntry, LogEntry> _voidPromotions;
+
+    private ConflictRules(List<LogEntry> entries, Dictionary<LogEntry, LogEntry> voidPromotions)
     {
         _entries = entries;
+        _voidPromotions = voidPromotions;
+        _void = new(voidPromotions);
         _undecided = [.. entries.Where(e => e.NeedsAdmin || e.IsRecovery)];
         _demotions = entries.Where(e => e.IsDemotion).ToLookup(e => e.Subject);
     }
@@ -33,7 +38,8 @@ internal sealed class ConflictRules
         }
 
         var common = frontier.Max?.After ?? new Roster();
-        return branches.Count == 0 ? common : new ConflictRules([.. branches.OrderBy(e => e.Depth).ThenBy(e => e.Id, StringComparer.Ordinal)]).ApplyTo(common);
+        var ordered = branches.OrderBy(e => e.Depth).ThenBy(e => e.Id, StringComparer.Ordinal);
+        return branches.Count == 0 ? common : new ConflictRules([.. ordered], []).ApplyTo(common);
     }
 
     private Roster ApplyTo(Roster common)
@@ -56,8 +62,30 @@ internal sealed class ConflictRules
 
         VoidPuppetDemotions(mutual);
         VoidAdmissions();
-        return common.Apply(_entries, _void, mutual);
+
+        // A void promotion changes who was an admin, so everything is decided again. Each pass voids at least one more promotion.
+        var promotions = FindVoidPromotions().ToList();
+        return promotions.Count == 0
+            ? common.Apply(_entries, _void, mutual)
+            : new ConflictRules(_entries, new(_voidPromotions.Concat(promotions))).ApplyTo(common);
     }
+
+    private IEnumerable<KeyValuePair<LogEntry, LogEntry>> FindVoidPromotions()
+    {
+        var admissions = _entries.Where(entry => entry.IsAdmission).ToLookup(entry => (entry.Subject, entry.Epoch));
+        foreach (var promotion in _entries.Where(e => e is { Change: not null, IsAdmission: false, IsDemotion: false, IsRemoval: false } && IsValid(e)))
+        {
+            var known = admissions[(promotion.Subject, promotion.Epoch)].Where(promotion.Follows).ToList();
+            if (known.Count > 0 && known.TrueForAll(_void.ContainsKey) && OutranksPromotion(_void[known[^1]], known[^1]))
+            {
+                yield return new(promotion, _void[known[^1]]);
+            }
+        }
+    }
+
+    // Only an admin's entry or ticket does, or a member could unseat an admin with a backdated entry. Stored logs have no proofs, and keep their members.
+    private static bool OutranksPromotion(LogEntry cause, LogEntry admission) =>
+        admission.Change is { Proof.IsEmpty: false } && (cause.NeedsAdmin || (cause.Ticket is { NeedsAdmin: true } && cause.Ticket == admission.Ticket));
 
     // The entries from which an entry's author has its authority.
     private static ImmutableList<LogEntry> GetGrants(LogEntry entry) => entry.IsRecovery ? [entry.Before.RecoveryGrant!] : entry.Actor!.Grants;
@@ -120,8 +148,7 @@ internal sealed class ConflictRules
         }
     }
 
-    // A member can honor a ticket while it is unaware that the ticket is void, revoked or used. Tickets appoint no admins, so only later entries of
-    // ordinary members depend on the result, and one pass in causal order suffices.
+    // A member can honor a ticket while it is unaware that the ticket is void, revoked or used. The entries are decided in causal order.
     private void VoidAdmissions()
     {
         var revocations = _entries.FindAll(entry => entry.IsRevocation && IsValid(entry));
@@ -129,13 +156,13 @@ internal sealed class ConflictRules
         var uses = candidates.ToLookup(entry => entry.Ticket);
         foreach (var entry in candidates)
         {
-            var cause = entry.NeedsSeat ? FindLostSeat(entry) : null;
+            List<LogEntry?> causes = [entry.NeedsSeat ? FindLostSeat(entry) : null];
             if (entry.Ticket is { } ticket)
             {
-                cause ??= _void.GetValueOrDefault(ticket) ?? revocations.Find(r => Cancels(r, entry)) ?? FindRival(entry, uses[ticket]);
+                causes.AddRange([_void.GetValueOrDefault(ticket), .. revocations.Where(r => Cancels(r, entry)), FindRival(entry, uses[ticket])]);
             }
 
-            if (cause is not null)
+            if (causes.OfType<LogEntry>().MaxBy(other => OutranksPromotion(other, entry)) is { } cause)
             {
                 _void[entry] = cause;
             }

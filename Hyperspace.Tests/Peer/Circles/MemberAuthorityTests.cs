@@ -125,6 +125,71 @@ public sealed class MemberAuthorityTests
         Assert.Null(_other.Log.FindMember(_puppet.Id));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Promotion_keeps_neither_the_new_device_of_a_removed_person_nor_its_newcomer(bool revokesOwnTicket)
+    {
+        var newcomer = new SimulatedMember(new Random(7));
+        _ada.Admit(_other);
+        _ada.Promote(_other);
+        _ada.SyncWith(_other);
+        var ticket = _bob.InviteDevice();
+        _other.SyncWith(_bob);
+        Assert.Null(_other.Admit(_puppet, ticket));
+        _other.Promote(_puppet);
+        _other.SyncWith(_puppet);
+        Assert.Null(_puppet.Admit(newcomer, _puppet.Invite()));
+        _other.SyncWith(_puppet);
+        _other.Promote(newcomer);
+        _bob.Deliver(_ada, revokesOwnTicket ? [.. _bob.Entries, _bob.Forge(new() { Revoke = ticket })] : []);
+        _ada.Remove(_bob);
+
+        _ada.SyncWith(_other);
+        _puppet.SyncWith(_ada);
+
+        Assert.Equal([_ada.Id, _other.Id], _ada.Log.Roster.Members.Select(member => member.PeerId));
+        Assert.False(_puppet.IsActive || _puppet.Knows(_ada.Log.Key!));
+
+        _ada.Admit(_puppet);
+        _ada.Promote(_puppet);
+        var reopened = _ada.Log.Merge([_bob.Forge(new(), MembershipLog.Read(_bob.Entries[..3]))]);
+        Assert.Equal([_ada.Id, _other.Id, _puppet.Id], reopened.Roster.Members.Select(member => member.PeerId));
+        Assert.Equal(CircleRole.Admin, reopened.FindMember(_puppet.Id)!.Role);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Promotion_keeps_the_loser_of_a_double_use_only_in_a_stored_log_without_proofs(bool hasProof)
+    {
+        var ticket = _ada.Invite();
+        _ada.SyncWith(_bob);
+        Assert.Null(_bob.Admit(_other, ticket));
+        _ada.Invite();
+        Assert.Null(_ada.Execute(_ada.State.Admit(hasProof ? _puppet.Apply(ticket) : new(ticket, ByteString.Empty, _puppet.Id, null), "", _ada.Signer, out _)));
+        _ada.Promote(_puppet);
+
+        var merged = _ada.Log.Merge(_bob.Entries);
+
+        Assert.NotNull(merged.FindMember(_other.Id));
+        Assert.Equal(hasProof, merged.FindMember(_puppet.Id) is null);
+    }
+
+    [Fact]
+    public void Member_cannot_unseat_an_admin_by_backdating_the_revocation_of_its_ticket()
+    {
+        var ticket = _bob.InviteDevice();
+        _bob.SyncWith(_ada);
+        _ada.Admit(_other, ticket);
+        _ada.Promote(_other);
+
+        var roster = _ada.Log.Merge([_bob.Forge(new() { Revoke = ticket })]).Roster;
+
+        Assert.Equal(CircleRole.Admin, roster.Peers[_other.Id].Role);
+        Assert.NotNull(roster.FindOverruled(roster.Peers[_other.Id]));
+    }
+
     [Fact]
     public void Retired_device_returns_neither_with_a_kept_ticket_nor_with_the_ticket_of_a_member()
     {
