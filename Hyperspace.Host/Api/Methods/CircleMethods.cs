@@ -21,7 +21,7 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
                 async (Dto.CircleCreate r, CancellationToken ct) =>
                 {
                     var created = await AskAsync<CircleCreated>(new CircleCommands.Create(r.Name), ct);
-                    return ToApi(created.Circle) with { RecoveryKey = created.RecoveryKey };
+                    return WithRecoveryKey(ToApi(created.Circle), created.RecoveryKey);
                 }
             ),
             ApiMethod.Create(
@@ -85,7 +85,19 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
     private async Task<Dto.Circle> AskForChangeAsync(object command, CancellationToken cancellationToken)
     {
         var changed = await AskAsync<CircleChanged>(command, cancellationToken);
-        return ToApi(changed.Circle) with { RecoveryKey = changed.RecoveryKey, Effects = changed.Effects };
+        return WithRecoveryKey(ToApi(changed.Circle) with { Effects = changed.Effects }, changed.RecoveryKey);
+    }
+
+    // The key admits an admin from any machine and outlives every token, so only the owner receives it.
+    private static Dto.Circle WithRecoveryKey(Dto.Circle circle, string? key)
+    {
+        if (key is null || RequestScope.Caller.IsOwner)
+        {
+            return circle with { RecoveryKey = key };
+        }
+
+        var remedy = $"Nobody has the circle's new recovery key. To get one, run 'hyperspace circle replace-recovery-key {circle.Name}' now.";
+        return circle with { Effects = [.. circle.Effects ?? [], remedy] };
     }
 
     private async Task<IReadOnlyList<Dto.Circle>> AskForCirclesAsync(object command, CancellationToken cancellationToken) =>

@@ -193,6 +193,46 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
         }
     }
 
+    [Fact]
+    public async Task Dashboard_gets_no_recovery_key_by_creating_a_circle_or_by_removing_a_founder()
+    {
+        var founder = new PeerProcessFixture();
+        await founder.InitializeAsync();
+        try
+        {
+            var key = (string)(await founder.CallAsync("circle.create", new() { ["name"] = "team" }))["result"]!["recoveryKey"]!;
+            var ticket = (string)(await founder.CallAsync("circle.invite", new() { ["name"] = "team" }))["result"]!["ticket"]!;
+            await _peer.CallAsync("circle.join", new() { ["ticket"] = ticket });
+            await _peer.CallAsync("circle.recover", new() { ["name"] = "team", ["recoveryKey"] = key });
+
+            await AssertWithheldAsync("circle.remove", new { name = "team", peerId = $"{founder.PeerId}" });
+            await AssertWithheldAsync("circle.create", new { name = "club" });
+        }
+        finally
+        {
+            await founder.DisposeAsync();
+        }
+
+        async Task AssertWithheldAsync(string method, object @params)
+        {
+            using var socket = await OpenSocketAsync(await CreateAsync(TokenScope.Dashboard));
+            var reply = (
+                await CallAsync(
+                    socket,
+                    new
+                    {
+                        jsonrpc = "2.0",
+                        id = 1,
+                        method,
+                        @params,
+                    }
+                )
+            ).ToJsonString();
+            Assert.DoesNotContain("hsrecovery1", reply, StringComparison.Ordinal);
+            Assert.Contains("new recovery key. To get one", reply, StringComparison.Ordinal);
+        }
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

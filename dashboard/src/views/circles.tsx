@@ -196,8 +196,6 @@ function RemoveDialog({ circle, member, ...props }: DialogProps & { circle: stri
     <Dialog key="removed" title="Member removed" onClose={props.onDone}>
       <form method="dialog">
         {changed.effects?.map(effect => <p key={effect}>{effect}</p>)}
-        {changed.recoveryKey && <p>The recovery key was replaced. Store the new key away from this machine. It is shown only once.</p>}
-        {changed.recoveryKey && <pre><code>{changed.recoveryKey}</code></pre>}
         <footer>
           <button class="primary">Done</button>
         </footer>
@@ -214,12 +212,12 @@ function CreateDialog(props: DialogProps) {
   const [name, setName] = useState('')
   const [created, setCreated] = useState<Circle>()
   return created ? (
-    <Dialog key="created" title="Save the recovery key" onClose={props.onDone}>
+    <Dialog key="created" title="Get a recovery key" onClose={props.onDone}>
       <form method="dialog">
-        <p>Store this key away from this machine. It is shown only once, and restores the circle if its admins are lost.</p>
-        <pre><code>{created.recoveryKey}</code></pre>
+        <p>The key restores the circle if its admins are lost. A browser cannot read it. Use a terminal:</p>
+        <pre><code>hyperspace circle replace-recovery-key {created.name}</code></pre>
         <footer>
-          <button class="primary">I have saved the key</button>
+          <button class="primary">Done</button>
         </footer>
       </form>
     </Dialog>
