@@ -19,6 +19,9 @@ public sealed record DerivedLesson(string Tool, string Text, string? Replaces = 
 /// <summary>The lessons of an answer that the runs support, and the reason for each rejection.</summary>
 public sealed record CuratedAnswer(IReadOnlyList<DerivedLesson> Lessons, IReadOnlyList<string> Rejected)
 {
+    /// <summary>Whether the answer was not in the requested format.</summary>
+    internal bool IsUnreadable { get; init; }
+
     /// <summary>The failures that the model declared to be checks.</summary>
     internal IReadOnlyList<CallFailure> Checks { get; init; } = [];
 }
@@ -33,7 +36,7 @@ public static partial class LessonCurator
     {
         if (Parse(answer) is not { } proposals)
         {
-            return new([], ["""The answer is not JSON of the form {"lessons":[{"tool","text","quote"}]}."""]);
+            return new([], ["""The answer is not JSON of the form {"lessons":[{"tool","text","quote"}]}."""]) { IsUnreadable = true };
         }
 
         var lessons = new List<DerivedLesson>();

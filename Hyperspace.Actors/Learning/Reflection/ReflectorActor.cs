@@ -21,6 +21,9 @@ namespace Hyperspace.Actors.Learning.Reflection;
 /// </summary>
 internal sealed class ReflectorActor : HandlerActor, IWithTimers
 {
+    private const string UnreadableNotice =
+        "No lesson was learned, because the model did not answer the reflection prompt with JSON. If this recurs, name another model in 'reflection-model'.";
+
     private static readonly TimeSpan SaveTimeout = TimeSpan.FromSeconds(10);
 
     // Runs that end close together share one request to the configured model.
@@ -138,7 +141,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         var now = Time.GetUtcNow();
         if (!IsEnabled || _state.SelectBatch(isEligible, now) is not [var first, ..] runs)
         {
-            return Nothing;
+            return _state.IsUnanswered(isEligible) ? Nothing with { Notice = Announce(UnreadableNotice) } : Nothing;
         }
 
         var tools = runs.SelectMany(recent => recent.Run.Failures).Select(failure => failure.Call.Tool).Distinct().ToList();

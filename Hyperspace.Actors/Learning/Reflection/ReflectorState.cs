@@ -10,6 +10,9 @@ internal sealed record RecentRun(string Id, ReflectionTopic Topic, ProjectScope 
 {
     /// <summary>Whether the run has a failure that no model has reflected on often enough.</summary>
     public bool IsNew { get; init; }
+
+    /// <summary>Whether the model's answer about the run was unreadable. Recording the run again then asks again.</summary>
+    public bool IsUnanswered { get; init; }
 }
 
 /// <summary>A request to a model that awaits its answer.</summary>
@@ -44,7 +47,7 @@ internal sealed class ReflectorState
         // An adapter records a run again when its reward arrives.
         if (_runs.FindIndex(known => IsSame(known, added)) is >= 0 and var index)
         {
-            _runs[index] = added with { IsNew = _runs[index].IsNew };
+            _runs[index] = added with { IsNew = _runs[index].IsNew || _runs[index].IsUnanswered };
             return [];
         }
 
@@ -84,6 +87,9 @@ internal sealed class ReflectorState
         return batch;
     }
 
+    /// <summary>Returns whether the answer about the latest eligible run was unreadable.</summary>
+    public bool IsUnanswered(Func<RecentRun, bool> isEligible) => _runs.LastOrDefault(isEligible) is { IsUnanswered: true };
+
     public void Begin(OpenReflection reflection) => _open.Add(reflection);
 
     /// <summary>Returns a reflection that awaits its answer, or null.</summary>
@@ -97,7 +103,7 @@ internal sealed class ReflectorState
     {
         Checks = [.. Checks.Concat(answer.Checks).TakeLast(ReflectionLimits.MaxRuns)];
         _open.Remove(reflection);
-        _runs = _runs.ConvertAll(recent => reflection.Runs.Any(done => IsSame(done, recent)) ? recent with { IsNew = false } : recent);
+        _runs = _runs.ConvertAll(recent => reflection.Runs.Any(done => IsSame(done, recent)) ? recent with { IsNew = false, IsUnanswered = answer.IsUnreadable } : recent);
     }
 
     // Outside text affects every lesson of its prompt, so such runs get a prompt of their own.

@@ -242,6 +242,20 @@ public sealed class ReflectionTests : VirtualTimeTest
         Assert.Equal(sharesResults, recorded.Redacted is null);
     }
 
+    [Fact]
+    public async Task Unreadable_answer_is_reported_and_the_repeated_run_is_reflected_on_again()
+    {
+        await FailRefundAsync(1);
+        await _ada.CallAsync(new LearningEndReflection((await BeginAsync()).Id!, "Your refund is on its way."));
+
+        var next = await BeginAsync();
+        Assert.Null(next.Id);
+        Assert.StartsWith("No lesson was learned", next.Notice, StringComparison.Ordinal);
+
+        await FailRefundAsync(1);
+        Assert.Single((await ReflectAsync(Rule, Error)).Lessons);
+    }
+
     private static JsonElement ToJson(object value) => JsonSerializer.SerializeToElement(value);
 
     private static AgentCall Call(string tool, object arguments, string? error = null) => new(tool, JsonSerializer.Serialize(arguments), error, error is null);
