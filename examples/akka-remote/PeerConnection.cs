@@ -14,8 +14,8 @@ using Hyperspace.Contracts.Wire;
 namespace AkkaRemote;
 
 /// <summary>
-/// An actor system that sends requests to a peer over Akka.Remote, and follows the peer's leader through a failover. If your program already has an actor
-/// system, add this class's settings and TLS setup to it instead. This type is thread-safe.
+/// An actor system that sends requests to a peer over Akka.Remote, and follows the peer's leader through a failover. Run it beside your own actor
+/// system, whose nodes would reject each other with these TLS settings. This type is thread-safe.
 /// </summary>
 public sealed class PeerConnection : IAsyncDisposable
 {
