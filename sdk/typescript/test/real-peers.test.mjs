@@ -151,7 +151,7 @@ test('a worker resumes serving after its peer restarts', { skip }, async () => {
 
 test("the documentation's worker sample serves tasks until it is interrupted", { skip }, async () => {
   const page = readFileSync(new URL('../../../docs/sdk.md', import.meta.url), 'utf8')
-  const sample = page.split('```ts\n').map(text => text.split('```')[0]).find(text => text.includes('recursive.serve'))
+  const sample = page.split('```js\n').map(text => text.split('```')[0]).find(text => text.includes('recursive.serve'))
   const file = join(folder, 'sample.mjs')
   writeFileSync(file, sample.replace('@hyperspace/sdk', new URL('../dist/esm/index.js', import.meta.url).href))
   await worker.node.info()
