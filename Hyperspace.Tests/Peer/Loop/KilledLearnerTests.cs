@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Matrix.Model;
+using Hyperspace.Client;
+using Hyperspace.Host.Api;
 using Hyperspace.Tests.Network;
 using Xunit.Abstractions;
 
@@ -37,8 +39,12 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : RealTimeTest(
             await _neighbour.Api.CallAsync("tool.register", tool.AsObject());
         }
 
+        // Another client searches, because the lessons of a client that has read a stranger's text are held.
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        http.DefaultRequestHeaders.Add(HyperspaceClientOptions.ClientHeader, "searcher");
+        using var searcher = new ApiClient(http, _victim.ApiUrl, _victim.Token);
         await Eventually.PollAsync(
-            () => _victim.Api.CallAsync("matrix.search", new JsonObject { ["query"] = "storm", ["limit"] = 100 }),
+            () => searcher.CallAsync("matrix.search", new JsonObject { ["query"] = "storm", ["limit"] = 100 }),
             hits => hits!.AsArray().Count(hit => (string?)hit!["provider"] == _neighbour.Id) == 2 * LearningStorm.Capabilities
         );
     }
