@@ -103,7 +103,9 @@ internal sealed class ReflectorState
     {
         Checks = [.. Checks.Concat(answer.Checks).TakeLast(ReflectionLimits.MaxRuns)];
         _open.Remove(reflection);
-        _runs = _runs.ConvertAll(recent => reflection.Runs.Any(done => IsSame(done, recent)) ? recent with { IsNew = false, IsUnanswered = answer.IsUnreadable } : recent);
+        _runs = _runs.ConvertAll(recent =>
+            reflection.Runs.Any(done => IsSame(done, recent)) ? recent with { IsNew = false, IsUnanswered = answer.IsUnreadable } : recent
+        );
     }
 
     // Outside text affects every lesson of its prompt, so such runs get a prompt of their own.

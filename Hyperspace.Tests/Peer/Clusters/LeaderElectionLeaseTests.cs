@@ -75,7 +75,7 @@ public sealed class LeaderElectionLeaseTests(PostgresServer server) : IDisposabl
         Assert.Equal(PostgresSchema.FencedErrorCode, fenced.SqlState);
 
         Assert.Contains("newer version", await RefusalAsync("UPDATE hyperspace.peer SET schema_version = 99"), StringComparison.Ordinal);
-        Assert.Contains("too old", await RefusalAsync("ALTER TABLE hyperspace.peer DROP COLUMN schema_version"), StringComparison.Ordinal);
+        Assert.Contains("earlier development version", await RefusalAsync("ALTER TABLE hyperspace.peer DROP COLUMN schema_version"), StringComparison.Ordinal);
 
         async Task<string> RefusalAsync(string change)
         {

@@ -8,7 +8,14 @@ namespace Hyperspace.Tests.CommandLine;
 public sealed class CliErrorTranslatorTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     // Messages name these methods unchanged, because the command line has no equivalent. node.watch appears only in a subscription key.
-    private static readonly string[] MethodsWithoutCommand = ["bridge.announceA2AAgent", "node.watch", "rpc.discover", "tool.stream"];
+    private static readonly string[] MethodsWithoutCommand =
+    [
+        "learning.beginReflection",
+        "bridge.announceA2AAgent",
+        "node.watch",
+        "rpc.discover",
+        "tool.stream",
+    ];
 
     [Theory]
     [InlineData("task get x1", "Not found. Call recursive.list to list the tasks.", "Not found. Run 'hyperspace task list' to list the tasks.")]

@@ -82,8 +82,8 @@ public sealed class ConfigurationFileTests : IDisposable
         await File.WriteAllTextAsync(FileName, """{"max-credit":3}""");
         var cliResult = await Cli.RunAsync(new Dictionary<string, string> { ["HYPERSPACE_PROFILE"] = "relay" }, "config", "get", "--data", _directory.FullName);
         var rows = cliResult.Output.Split('\n').Select(line => string.Join(' ', line.Split(' ', StringSplitOptions.RemoveEmptyEntries))).ToList();
-        Assert.Contains("profile relay HYPERSPACE_PROFILE", rows);
-        Assert.Contains($"max-credit 3 {FileName}: max-credit", rows);
-        Assert.Contains("api-port 7420 default", rows);
+        Assert.Contains("profile relay (from HYPERSPACE_PROFILE)", rows);
+        Assert.Contains($"max-credit 3 (from {FileName}: max-credit)", rows);
+        Assert.Contains("api-port 7420", rows);
     }
 }
