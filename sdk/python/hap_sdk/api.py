@@ -243,7 +243,7 @@ class AgentGuidance(Record):
     instructions: str
     """The text to append to a copy of the model's instructions. Empty if no lesson applies, or if the request had a run."""
     allowed: bool
-    """Whether the agent may call its model. False only if the budget is spent."""
+    """Whether the agent may call its model. False only if the budget is spent, or its session has ended or does not exist."""
     warnings: List[str]
     """Messages to log for the developer."""
     max_cost: Optional[float]
@@ -522,7 +522,9 @@ class Circle(Record):
     problems: List[str]
     """The conditions that need attention, each with its remedy."""
     recovery_key: Optional[str]
-    """The secret for circle.recover. Only circle.create returns it, and no peer stores it."""
+    """The secret for circle.recover. Only the call that creates or replaces it returns it, and no peer stores it."""
+    effects: Optional[List[str]]
+    """For circle.remove and circle.promote, the sentences that describe what has changed."""
 
 
 class CircleInvitation(Record):
@@ -552,9 +554,22 @@ class CircleMember(Record):
     version: str
     """The member's software and its version."""
     last_sync: Optional[str]
-    """The time at which this peer last exchanged records with the member, or null if that has not happened since it started."""
+    """The time at which this peer last exchanged records with the member, or null if that has never happened."""
     expires_at: Optional[str]
     """The end of a guest's membership, or null. Guests are listed only while they are connected."""
+
+
+class CircleRepository(Record):
+    """A repository of a circle."""
+
+    circle: str
+    """The circle's name."""
+    project: str
+    """The name under which lessons are recorded. A linked fork has the name of its project."""
+    address: Optional[str]
+    """The remote as "host/path", or "local:" and a hash. Null if the project has lessons in the circle, but is not listed."""
+    added_by: Optional[str]
+    """The name of the member that listed the repository, or null if it is not listed."""
 
 
 class ClusterProcess(Record):
@@ -1436,7 +1451,7 @@ class OpenTicket(Record):
     id: str
     """The ID to pass to circle.revoke."""
     issued_by: str
-    """The name of the admin that issued the ticket."""
+    """The name of the member that issued the ticket."""
     role: str
     """The role of the admitted peers: "member" or "reader"."""
     expires_at: str
@@ -2746,12 +2761,14 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "bridge.announceA2AAgent",
         "bridge.registerMCPServer",
         "bridge.storeMCPLogin",
+        "circle.addRepository",
         "circle.configure",
         "circle.getDefault",
         "circle.join",
         "circle.list",
         "circle.members",
         "circle.promote",
+        "circle.repositories",
         "circle.revoke",
         "circle.setDefault",
         "circle.tickets",

@@ -58,6 +58,7 @@ export const methods = {
   "bridge.registerMCPServer": true,
   "bridge.settleMPP": "idempotencyKey",
   "bridge.storeMCPLogin": true,
+  "circle.addRepository": true,
   "circle.configure": true,
   "circle.create": false,
   "circle.getDefault": true,
@@ -69,6 +70,9 @@ export const methods = {
   "circle.promote": true,
   "circle.recover": false,
   "circle.remove": false,
+  "circle.removeRepository": false,
+  "circle.replaceRecoveryKey": false,
+  "circle.repositories": true,
   "circle.revoke": true,
   "circle.setDefault": true,
   "circle.tickets": true,
@@ -220,15 +224,17 @@ export interface Api {
     storeMCPLogin(params: BridgeStoreMCPLoginParams, options?: CallOptions): Promise<StoredLogin>
   }
   circle: {
+    /** Adds a repository to the circle, so that all members' coding agents share their work in it. Only a person can call this method. */
+    addRepository(params?: CircleAddRepositoryParams, options?: CallOptions): Promise<CircleRepository>
     /** Changes the settings of a circle. An omitted setting stays unchanged. */
     configure(params: CircleConfigureParams, options?: CallOptions): Promise<Circle>
     /** Creates a circle, which is a private group of peers. This peer is its first admin. A first and only circle is the default. */
     create(params: CircleCreateParams, options?: CallOptions): Promise<Circle>
     /** Returns the default audience for runs, lessons and shared notes. */
     getDefault(params?: CircleGetDefaultParams, options?: CallOptions): Promise<DefaultAudience>
-    /** Issues a ticket that admits a peer to a circle. Only admins can invite. Any admin that is online can honor the ticket. */
+    /** Issues a ticket that admits a peer to a circle. Admins invite anyone, and members their own devices. Any online member honors it. */
     invite(params: CircleInviteParams, options?: CallOptions): Promise<CircleInvitation>
-    /** Joins a circle with a ticket. Returns when the circle's lessons are searchable. */
+    /** Joins a circle with a ticket. Returns when the circle's lessons are searchable. If no member is online, the call fails with PEER_UNREACHABLE, and the peer completes the join by itself later. */
     join(params: CircleJoinParams, options?: CallOptions): Promise<Circle>
     /** Leaves a circle, and returns the remaining circles. The last admin must promote another member first. */
     leave(params: CircleLeaveParams, options?: CallOptions): Promise<Circle[]>
@@ -238,15 +244,21 @@ export interface Api {
     members(params: CircleMembersParams, options?: CallOptions): Promise<CircleMember[]>
     /** Changes another member's role. Only admins can change roles. */
     promote(params: CirclePromoteParams, options?: CallOptions): Promise<Circle>
-    /** Makes this peer an admin of a circle of which it is a member, or from which it was removed. */
+    /** Makes this peer an admin of a circle by means of its recovery key. */
     recover(params: CircleRecoverParams, options?: CallOptions): Promise<Circle>
-    /** Removes a member, rotates the circle's key and revokes all tickets. The circle keeps the member's records that this peer has, and accepts no others. Only admins can remove members. */
+    /** Removes a person or retires a device, and replaces the circle's key. Removing a person also revokes all tickets, and replaces the recovery key if that person had it. The circle keeps their earlier records. Only admins can remove members. */
     remove(params: CircleRemoveParams, options?: CallOptions): Promise<Circle>
-    /** Revokes a ticket and the access of its guest readers, and returns the open tickets. Only admins can revoke tickets. */
+    /** Removes a repository from the circle, and returns the remaining ones. Text that was already shared stays shared. */
+    removeRepository(params: CircleRemoveRepositoryParams, options?: CallOptions): Promise<CircleRepository[]>
+    /** Replaces a lost or disclosed recovery key, and returns the new key. Only admins can replace it. */
+    replaceRecoveryKey(params: CircleReplaceRecoveryKeyParams, options?: CallOptions): Promise<Circle>
+    /** Lists the circle's repositories, followed by the unlisted projects that the circle's lessons name. */
+    repositories(params?: Record<string, never>, options?: CallOptions): Promise<CircleRepository[]>
+    /** Revokes a ticket and the access of its guest readers, and returns the open tickets. A member can revoke only its own tickets. */
     revoke(params: CircleRevokeParams, options?: CallOptions): Promise<OpenTicket[]>
     /** Sets the default audience for runs, lessons and shared notes, and returns all circles. */
     setDefault(params: CircleSetDefaultParams, options?: CallOptions): Promise<Circle[]>
-    /** Lists the open tickets of all admins of a circle. The list contains no secrets. */
+    /** Lists the open tickets of a circle. The list contains no secrets. */
     tickets(params: CircleTicketsParams, options?: CallOptions): Promise<OpenTicket[]>
   }
   dashboard: {
@@ -543,7 +555,7 @@ export interface Api {
 
 /** The parameters of agent.step. */
 export interface AgentStepParams {
-  /** The task type, a tag such as "support". Any text is accepted and normalized. Default: "general". */
+  /** The task type, a tag such as "support". Its lessons about no particular tool are returned too, unless it is "general". Default: "general". */
   taskType?: string | null | undefined
   /** The name of the agent's model. Default: "". */
   model?: string | null | undefined
@@ -649,6 +661,14 @@ export interface BridgeStoreMCPLoginParams {
   login: Record<string, unknown>
 }
 
+/** The parameters of circle.addRepository. */
+export interface CircleAddRepositoryParams {
+  /** The absolute path of a folder in a clone of the repository. Defaults to the caller's project folder. */
+  folder?: string | null | undefined
+  /** Whether to list it as a new project although it shares its history with a listed one, as a copy of a template does. Default: false. */
+  separate?: boolean | null | undefined
+}
+
 /** The parameters of circle.configure. */
 export interface CircleConfigureParams {
   /** The circle's name. */
@@ -683,7 +703,7 @@ export interface CircleInviteParams {
   role?: "member" | "reader" | null | undefined
   /** If set, the ticket admits any number of guests, such as CI jobs, whose memberships expire after this time. */
   guestSeconds?: number | null | undefined
-  /** The peer ID or name of a member. The admitted peers are further devices of that member's owner. */
+  /** The peer ID or name of a member, or "me". The admitted peers are further devices of that member's owner. */
   deviceOf?: string | null | undefined
 }
 
@@ -691,11 +711,13 @@ export interface CircleInviteParams {
 export interface CircleJoinParams {
   /** The ticket from circle.invite. */
   ticket: string
+  /** Whether the circle replaces this peer's only circle, "team", if nobody else used it. A circle of that name always does. Default: false. */
+  replaceUnused?: boolean | null | undefined
 }
 
 /** The parameters of circle.leave. */
 export interface CircleLeaveParams {
-  /** The circle's name. */
+  /** The circle's name, or the ticket ID of a pending join. */
   name: string
 }
 
@@ -719,20 +741,36 @@ export interface CirclePromoteParams {
 export interface CircleRecoverParams {
   /** The circle's name. */
   name: string
-  /** The key that circle.create returned. */
+  /** The circle's latest recovery key. */
   recoveryKey: string
+  /** The multiaddr of an online member, which a new or removed machine needs. The key then identifies the circle. */
+  from?: string | null | undefined
 }
 
 /** The parameters of circle.remove. */
 export interface CircleRemoveParams {
   /** The circle's name. */
   name: string
-  /** The member's peer ID or display name. */
+  /** A peer ID, or a current member's name. A person's name means all their devices. */
   peerId: string
   /** Whether to exclude the member's earlier records too. This also works for a member that was removed before. Default: false. */
   compromised?: boolean | null | undefined
   /** Whether to remove all linked devices of the member's owner, except this peer. Default: false. */
   allDevices?: boolean | null | undefined
+  /** Whether to remove only this device, because its owner stays. The tickets stay valid unless the device is compromised. Default: false. */
+  device?: boolean | null | undefined
+}
+
+/** The parameters of circle.removeRepository. */
+export interface CircleRemoveRepositoryParams {
+  /** A project's name, or one of its addresses. */
+  name: string
+}
+
+/** The parameters of circle.replaceRecoveryKey. */
+export interface CircleReplaceRecoveryKeyParams {
+  /** The circle's name. */
+  name: string
 }
 
 /** The parameters of circle.revoke. */
@@ -1651,7 +1689,7 @@ export interface SkillsAddParams {
 
 /** The parameters of skills.follow. */
 export interface SkillsFollowParams {
-  /** The circle's name. The default is the project's circle. */
+  /** The circle's name, or its ID if "into" is set. The default is the project's circle. */
   audience?: string | null | undefined
   /** Whether to stop following. Installed skills stay. Default: false. */
   stop?: boolean | null | undefined
@@ -2103,7 +2141,7 @@ export interface AgentCard {
 export interface AgentGuidance {
   /** The text to append to a copy of the model's instructions. Empty if no lesson applies, or if the request had a run. */
   instructions: string
-  /** Whether the agent may call its model. False only if the budget is spent. */
+  /** Whether the agent may call its model. False only if the budget is spent, or its session has ended or does not exist. */
   allowed: boolean
   /** Messages to log for the developer. */
   warnings: string[]
@@ -2365,8 +2403,10 @@ export interface Circle {
   records: number
   /** The conditions that need attention, each with its remedy. */
   problems: string[]
-  /** The secret for circle.recover. Only circle.create returns it, and no peer stores it. */
+  /** The secret for circle.recover. Only the call that creates or replaces it returns it, and no peer stores it. */
   recoveryKey?: string | null
+  /** For circle.remove and circle.promote, the sentences that describe what has changed. */
+  effects?: string[] | null
 }
 
 /** An invitation to a circle. */
@@ -2393,10 +2433,22 @@ export interface CircleMember {
   person: string
   /** The member's software and its version. */
   version: string
-  /** The time at which this peer last exchanged records with the member, or null if that has not happened since it started. */
+  /** The time at which this peer last exchanged records with the member, or null if that has never happened. */
   lastSync: string | null
   /** The end of a guest's membership, or null. Guests are listed only while they are connected. */
   expiresAt: string | null
+}
+
+/** A repository of a circle. */
+export interface CircleRepository {
+  /** The circle's name. */
+  circle: string
+  /** The name under which lessons are recorded. A linked fork has the name of its project. */
+  project: string
+  /** The remote as "host/path", or "local:" and a hash. Null if the project has lessons in the circle, but is not listed. */
+  address: string | null
+  /** The name of the member that listed the repository, or null if it is not listed. */
+  addedBy: string | null
 }
 
 /** A process of a peer, as of its last heartbeat. */
@@ -3215,7 +3267,7 @@ export interface OpenQuestion {
 export interface OpenTicket {
   /** The ID to pass to circle.revoke. */
   id: string
-  /** The name of the admin that issued the ticket. */
+  /** The name of the member that issued the ticket. */
   issuedBy: string
   /** The role of the admitted peers: "member" or "reader". */
   role: string

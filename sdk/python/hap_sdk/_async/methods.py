@@ -38,7 +38,8 @@ class AgentMethods(Methods):
         When a run ends, pass it to record it. Pass the usage with any call to get a budget verdict. Runs stay on this peer, and only
         their lessons are shared.
 
-        task_type: The task type, a tag such as "support". Any text is accepted and normalized. Default: general.
+        task_type: The task type, a tag such as "support". Its lessons about no particular tool are returned too, unless it is
+            "general". Default: general.
         model: The name of the agent's model. Default: .
         tools: The names of the offered tools. A tool of the network is named by its ID.
         task: All of the user's messages in the conversation. Lessons that repeat their words are not shared.
@@ -229,6 +230,17 @@ class BridgeMethods(Methods):
 class CircleMethods(Methods):
     """circle.*"""
 
+    async def add_repository(self, *, folder: Optional[str] = None, separate: Optional[bool] = None) -> api.CircleRepository:
+        """Adds a repository to the circle, so that all members' coding agents share their work in it. Only a person can call this
+        method.
+
+        folder: The absolute path of a folder in a clone of the repository. Defaults to the caller's project folder.
+        separate: Whether to list it as a new project although it shares its history with a listed one, as a copy of a template does.
+            Default: False.
+        """
+        params = {"folder": folder, "separate": separate}
+        return await self._caller.call("circle.addRepository", params, api.CircleRepository)
+
     async def configure(self, name: str, *, share_results: Optional[bool] = None, review_lessons: Optional[bool] = None) -> api.Circle:
         """Changes the settings of a circle. An omitted setting stays unchanged.
 
@@ -265,14 +277,15 @@ class CircleMethods(Methods):
         guest_seconds: Optional[int] = None,
         device_of: Optional[str] = None,
     ) -> api.CircleInvitation:
-        """Issues a ticket that admits a peer to a circle. Only admins can invite. Any admin that is online can honor the ticket.
+        """Issues a ticket that admits a peer to a circle. Admins invite anyone, and members their own devices. Any online member honors
+        it.
 
         name: The circle's name.
         expires_in_seconds: The ticket's lifetime, in seconds. Default: 86400.
         reusable: Whether the ticket admits any number of peers, such as servers. Default: False.
         role: The role of the admitted peers. The default is "reader" for guests, and "member" otherwise.
         guest_seconds: If set, the ticket admits any number of guests, such as CI jobs, whose memberships expire after this time.
-        device_of: The peer ID or name of a member. The admitted peers are further devices of that member's owner.
+        device_of: The peer ID or name of a member, or "me". The admitted peers are further devices of that member's owner.
         """
         params = {
             "name": name,
@@ -284,18 +297,21 @@ class CircleMethods(Methods):
         }
         return await self._caller.call("circle.invite", params, api.CircleInvitation)
 
-    async def join(self, ticket: str) -> api.Circle:
-        """Joins a circle with a ticket. Returns when the circle's lessons are searchable.
+    async def join(self, ticket: str, *, replace_unused: Optional[bool] = None) -> api.Circle:
+        """Joins a circle with a ticket. Returns when the circle's lessons are searchable. If no member is online, the call fails with
+        PEER_UNREACHABLE, and the peer completes the join by itself later.
 
         ticket: The ticket from circle.invite.
+        replace_unused: Whether the circle replaces this peer's only circle, "team", if nobody else used it. A circle of that name
+            always does. Default: False.
         """
-        params = {"ticket": ticket}
+        params = {"ticket": ticket, "replaceUnused": replace_unused}
         return await self._caller.call("circle.join", params, api.Circle)
 
     async def leave(self, name: str) -> List[api.Circle]:
         """Leaves a circle, and returns the remaining circles. The last admin must promote another member first.
 
-        name: The circle's name.
+        name: The circle's name, or the ticket ID of a pending join.
         """
         params = {"name": name}
         return await self._caller.call("circle.leave", params, api.Circle)
@@ -323,13 +339,14 @@ class CircleMethods(Methods):
         params = {"name": name, "peerId": peer_id, "role": role}
         return await self._caller.call("circle.promote", params, api.Circle)
 
-    async def recover(self, name: str, recovery_key: str) -> api.Circle:
-        """Makes this peer an admin of a circle of which it is a member, or from which it was removed.
+    async def recover(self, name: str, recovery_key: str, *, from_: Optional[str] = None) -> api.Circle:
+        """Makes this peer an admin of a circle by means of its recovery key.
 
         name: The circle's name.
-        recovery_key: The key that circle.create returned.
+        recovery_key: The circle's latest recovery key.
+        from_: The multiaddr of an online member, which a new or removed machine needs. The key then identifies the circle.
         """
-        params = {"name": name, "recoveryKey": recovery_key}
+        params = {"name": name, "recoveryKey": recovery_key, "from": from_}
         return await self._caller.call("circle.recover", params, api.Circle)
 
     async def remove(
@@ -339,21 +356,44 @@ class CircleMethods(Methods):
         *,
         compromised: Optional[bool] = None,
         all_devices: Optional[bool] = None,
+        device: Optional[bool] = None,
     ) -> api.Circle:
-        """Removes a member, rotates the circle's key and revokes all tickets. The circle keeps the member's records that this peer has,
-        and accepts no others. Only admins can remove members.
+        """Removes a person or retires a device, and replaces the circle's key. Removing a person also revokes all tickets, and replaces
+        the recovery key if that person had it. The circle keeps their earlier records. Only admins can remove members.
 
         name: The circle's name.
-        peer_id: The member's peer ID or display name.
+        peer_id: A peer ID, or a current member's name. A person's name means all their devices.
         compromised: Whether to exclude the member's earlier records too. This also works for a member that was removed before. Default:
             False.
         all_devices: Whether to remove all linked devices of the member's owner, except this peer. Default: False.
+        device: Whether to remove only this device, because its owner stays. The tickets stay valid unless the device is compromised.
+            Default: False.
         """
-        params = {"name": name, "peerId": peer_id, "compromised": compromised, "allDevices": all_devices}
+        params = {"name": name, "peerId": peer_id, "compromised": compromised, "allDevices": all_devices, "device": device}
         return await self._caller.call("circle.remove", params, api.Circle)
 
+    async def remove_repository(self, name: str) -> List[api.CircleRepository]:
+        """Removes a repository from the circle, and returns the remaining ones. Text that was already shared stays shared.
+
+        name: A project's name, or one of its addresses.
+        """
+        params = {"name": name}
+        return await self._caller.call("circle.removeRepository", params, api.CircleRepository)
+
+    async def replace_recovery_key(self, name: str) -> api.Circle:
+        """Replaces a lost or disclosed recovery key, and returns the new key. Only admins can replace it.
+
+        name: The circle's name.
+        """
+        params = {"name": name}
+        return await self._caller.call("circle.replaceRecoveryKey", params, api.Circle)
+
+    async def repositories(self) -> List[api.CircleRepository]:
+        """Lists the circle's repositories, followed by the unlisted projects that the circle's lessons name."""
+        return await self._caller.call("circle.repositories", {}, api.CircleRepository)
+
     async def revoke(self, name: str, ticket_id: str) -> List[api.OpenTicket]:
-        """Revokes a ticket and the access of its guest readers, and returns the open tickets. Only admins can revoke tickets.
+        """Revokes a ticket and the access of its guest readers, and returns the open tickets. A member can revoke only its own tickets.
 
         name: The circle's name.
         ticket_id: The ID from circle.invite or circle.tickets.
@@ -372,7 +412,7 @@ class CircleMethods(Methods):
         return await self._caller.call("circle.setDefault", params, api.Circle)
 
     async def tickets(self, name: str) -> List[api.OpenTicket]:
-        """Lists the open tickets of all admins of a circle. The list contains no secrets.
+        """Lists the open tickets of a circle. The list contains no secrets.
 
         name: The circle's name.
         """
@@ -849,7 +889,7 @@ class LessonsMethods(Methods):
         *,
         id: Optional[str] = None,
         error: Optional[str] = None,
-        result: Optional[Literal["recurred", "stopped", "changed", "repeated", null]] = None,
+        result: Optional[Literal["recurred", "stopped", "changed", "repeated", None]] = None,
         day: Optional[str] = None,
         limit: Optional[int] = None,
     ) -> List[api.LessonEvent]:
@@ -1880,7 +1920,7 @@ class SkillsMethods(Methods):
     ) -> api.SkillPage:
         """Keeps a circle's skills installed, with admins' updates, approvals and takedowns. Executable content waits for approval.
 
-        audience: The circle's name. The default is the project's circle.
+        audience: The circle's name, or its ID if "into" is set. The default is the project's circle.
         stop: Whether to stop following. Installed skills stay. Default: False.
         into: The parent folders, as for skills.install.
         """
