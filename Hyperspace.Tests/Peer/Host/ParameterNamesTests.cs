@@ -16,8 +16,11 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
     [Fact]
     public async Task Invalid_value_is_rejected_with_the_parameter_name()
     {
-        // Any JSON that fits into a request is a valid task output.
-        foreach (var (method, path, member) in AllMembers().Where(place => (place.Method.Name, place.Member.Name) != ("recursive.complete", "output")))
+        // Any JSON that fits into a request is a valid task output, and the peer shortens the values of a run.
+        var limited = AllMembers()
+            .Where(place => (place.Method.Name, place.Member.Name) != ("recursive.complete", "output"))
+            .Where(place => place.Member.Type != typeof(JsonElement) || place.Member.MaxLength != ApiLimits.MaxRequestBytes);
+        foreach (var (method, path, member) in limited)
         {
             var wrong = member.Type == typeof(JsonElement) && !member.IsObject ? JsonValue.Create(TooLong) : JsonNode.Parse("[[0]]")!;
             var error = await ErrorAsync(method, path, member.Name, wrong);

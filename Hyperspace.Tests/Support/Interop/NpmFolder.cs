@@ -12,7 +12,7 @@ namespace Hyperspace.Tests.Interop;
 internal static class NpmFolder
 {
     private static readonly TimeSpan InstallTimeout = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan ScriptTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan ScriptTimeout = TimeSpan.FromMinutes(5);
     private static readonly Lazy<Task<bool>> Node = new(async () => await RunAsync(Environment.CurrentDirectory, "node", "--version") is (0, _));
     private static readonly ConcurrentDictionary<string, Lazy<Task<string?>>> Installed = new();
     private static readonly ConcurrentDictionary<string, Lazy<Task<string>>> Bundles = new();

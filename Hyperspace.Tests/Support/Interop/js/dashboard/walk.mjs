@@ -226,7 +226,8 @@ try {
   await page.getByRole('row', { name: /Delivered for an action.*action changed/ }).waitFor()
   await inspect('Lesson')
   const attempts = [{ name: 'shell', input: 'make', ok: false, error: 'zstd.h: No such file' }, { name: 'shell', input: 'make deps all', durationMs: 5200 }]
-  await sell('selfImproving.recordTrajectory', { taskType: 'ci-fix', input: 'Fix the release build', steps: attempts, reward: 1 })
+  // A circle's run has no errors unless the circle shares results.
+  await sell('selfImproving.recordTrajectory', { taskType: 'ci-fix', input: 'Fix the release build', steps: attempts, reward: 1, audience: 'private' })
   await page.getByRole('link', { name: 'Runs', exact: true }).click()
   await page.getByLabel('Task type').selectOption('ci-fix')
   await page.getByRole('link', { name: 'Fix the release build' }).click()
