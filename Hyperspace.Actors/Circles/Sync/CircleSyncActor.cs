@@ -219,7 +219,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
     private void SyncWithRandomMembers()
     {
-        _services.Syncs.Save();
+        _services.Syncs.SaveDaily();
         DropGuests();
         var connected = _services.Network.ConnectedPeers.Concat(_services.Network.LimitedPeers).ToHashSet();
 
@@ -302,7 +302,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
     private void OnSyncCompleted(SyncCompleted completed)
     {
-        _services.Syncs.Save();
+        _services.Syncs.SaveDaily();
         if (!_links.TryGetValue(completed.Link, out var state))
         {
             return;

@@ -15,6 +15,7 @@ internal sealed partial class SyncTimes(CurrentCircles circles, PeerOptions opti
     private readonly Lock _gate = new();
     private readonly string _path = Path.Combine(options.DataDirectory, FileName);
     private bool _isChanged;
+    private DateTimeOffset _nextSave;
 
     private Dictionary<(string CircleId, string PeerId), DateTimeOffset> Times => field ??= Load();
 
@@ -37,6 +38,18 @@ internal sealed partial class SyncTimes(CurrentCircles circles, PeerOptions opti
         }
     }
 
+    /// <summary>Saves at most once a day, so that an idle peer lets its disk sleep. A crash then loses less time than makes a sync stale.</summary>
+    public void SaveDaily()
+    {
+        lock (_gate)
+        {
+            if (time.GetUtcNow() >= _nextSave)
+            {
+                Save();
+            }
+        }
+    }
+
     /// <summary>Forgets former members, and writes the file if a time has changed. A lost write only makes the sync look older, so it is not flushed.</summary>
     public void Save()
     {
@@ -48,6 +61,7 @@ internal sealed partial class SyncTimes(CurrentCircles circles, PeerOptions opti
             }
 
             _isChanged = false;
+            _nextSave = time.GetUtcNow().AddDays(1);
             var state = circles.State;
             var gone = Times.Keys.Where(key => state.Find(key.CircleId) is not { } circle || !circles.IsMember(circle, key.PeerId));
             gone.ToList().ForEach(key => Times.Remove(key));
