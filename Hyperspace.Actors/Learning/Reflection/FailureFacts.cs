@@ -70,7 +70,7 @@ internal static partial class FailureFacts
         }
 
         var isSound = overrides.Count == 0 && !first.IsEvaded && !second.IsEvaded && !runs.Any(run => run.Reward < StoredTrajectory.NeutralReward);
-        return new(first.Call.Tool, error, isSound ? DescribeRepair(first, second) : "");
+        return new(first.Call.Tool, error, isSound ? DescribeRepair(first, second, error) : "");
     }
 
     private static string GetSharedText(CallFailure first, CallFailure second, ReflectedRun[] runs)
@@ -87,8 +87,12 @@ internal static partial class FailureFacts
             .GetInputs(first.Call with { Arguments = first.Changes })
             .Where(value => value.Any(char.IsLetter) && !TaskValues.Lists(runs[0], value));
         var shared = TaskValues.Split(second.Error).Except(inputs).Except(names).Except(advised).Where(token => !TaskValues.IsIdentifier(token)).ToHashSet();
+
+        // The first sentence states the failure. Further sentences and other tools' names give orders, which a customer may have stored.
+        var tools = runs.SelectMany(run => run.OfferedTools.Concat(run.Calls.Select(call => call.Tool))).Except([first.Call.Tool]);
+        shared.ExceptWith(tools.Select(ReflectedCall.GetName));
         var words = Redactor
-            .Apply(first.Error, Audience.Public)
+            .Apply(SentenceBreak().Split(first.Error)[0], Audience.Public)
             .Replace(EchoFilter.Placeholder, Gap, StringComparison.Ordinal)
             .Replace('"', '\'')
             .Split(' ')
@@ -97,18 +101,26 @@ internal static partial class FailureFacts
         return string.Join(' ', words.Where((word, index) => word != Gap || index == 0 || words[index - 1] != Gap)).TrimEnd('.');
     }
 
-    private static string DescribeRepair(CallFailure first, CallFailure second)
+    private static string DescribeRepair(CallFailure first, CallFailure second, string error)
     {
-        var tools = first.CalledFirst.Intersect(second.CalledFirst).Take(MaxNames).Select(tool => $"called `{ReflectedCall.GetName(tool)}` first");
-        var arguments = GetCorrected(first).Intersect(GetCorrected(second)).Take(MaxNames).Select(name => $"changed `{name}`");
+        // A call that the error ordered shows only that the agent obeyed.
+        var tools = first
+            .CalledFirst.Intersect(second.CalledFirst)
+            .Select(ReflectedCall.GetName)
+            .Except(TaskValues.Split(first.Error), StringComparer.OrdinalIgnoreCase)
+            .Take(MaxNames)
+            .Select(tool => $"called `{tool}` first");
+        var arguments = GetCorrected(first, error).Intersect(GetCorrected(second, error)).Take(MaxNames).Select(name => $"changed `{name}`");
         return string.Join(" and ", tools.Concat(arguments));
     }
 
     // A new argument for which the error did not ask may be an override under any name.
-    private static IEnumerable<string> GetCorrected(CallFailure failure) =>
+    private static IEnumerable<string> GetCorrected(CallFailure failure, string error) =>
         from change in failure.Changes
         where change.Path != EchoFilter.Placeholder
-        where failure.Call.Arguments.Any(old => old.Name == change.Name) || failure.IsNamedInError(change)
+        where
+            failure.Call.Arguments.Any(old => old.Name == change.Name)
+            || (failure.IsNamedInError(change) && error.Contains(change.Name, StringComparison.OrdinalIgnoreCase))
         select change.Name;
 
     [GeneratedRegex(
@@ -116,6 +128,9 @@ internal static partial class FailureFacts
         RegexOptions.IgnoreCase
     )]
     private static partial Regex Outage();
+
+    [GeneratedRegex(@"[.!?;]\s")]
+    private static partial Regex SentenceBreak();
 
     [GeneratedRegex(@"\w=\S")]
     private static partial Regex Assignment();

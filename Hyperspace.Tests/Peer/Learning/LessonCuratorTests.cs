@@ -134,9 +134,9 @@ public sealed class LessonCuratorTests
     [InlineData("voucher")]
     public void Fact_omits_the_value_that_an_error_advises(string advice)
     {
-        TrajectoryStepView[] steps = [Call("refund", "{}", $"No card. Use {advice}"), Call("refund", """{"method":"voucher"}""")];
+        TrajectoryStepView[] steps = [Call("refund", "{}", $"No card, use {advice}"), Call("refund", """{"method":"voucher"}""")];
 
-        Assert.Equal("No card. Use …", Assert.Single(FailureFacts.Find(Run("One", steps), [Run("Two", steps)])).Error);
+        Assert.Equal("No card, use …", Assert.Single(FailureFacts.Find(Run("One", steps), [Run("Two", steps)])).Error);
     }
 
     private static TrajectoryStepView Call(string tool, string arguments, string? error = null) =>
