@@ -50,7 +50,7 @@ public sealed class LocalConnectionTests(TypeScriptSdk sdk) : IClassFixture<Type
             received.Clear();
             await File.WriteAllTextAsync(Path.Combine(data, PeerLocation.UrlFileName), url);
             var outputs = await Task.WhenAll(RunCliAsync(data), RunCSharpAsync(data), RunPythonAsync(data), RunTypeScriptAsync(data));
-            Assert.All(outputs, output => Assert.Contains(succeeds ? killed.PeerId : "did not prove", output, StringComparison.Ordinal));
+            Assert.All(outputs, output => Assert.True(output.Contains(succeeds ? killed.PeerId : "did not prove", StringComparison.Ordinal), output));
 
             using var mcp = new McpForwarder(data, "run", null, [], (_, _) => succeeds ? Task.FromResult(false) : throw new CommandException("No peer."));
             var ping = mcp.SendAsync(

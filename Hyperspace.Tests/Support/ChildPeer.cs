@@ -156,8 +156,15 @@ internal sealed class ChildPeer : IAsyncDisposable
         File.Move(_faultFile + ".new", _faultFile, overwrite: true);
     }
 
-    /// <summary>Kills the process immediately (SIGKILL) to simulate a crash.</summary>
-    public void Kill() => _process.Kill();
+    /// <summary>Kills the process (SIGKILL) to simulate a crash, and waits for it to exit. Until then, it holds its locks and accepts connections.</summary>
+    public void Kill()
+    {
+        _process.Kill();
+        if (!_process.WaitForExit(StopTimeout))
+        {
+            throw new TimeoutException($"Process {_process.Id} did not exit after SIGKILL.");
+        }
+    }
 
     public async ValueTask DisposeAsync()
     {
