@@ -6,7 +6,7 @@ RUN dotnet fsi build.fsx -- pack
 
 FROM debian:bookworm-slim
 RUN apt-get update \
- && apt-get install -y --no-install-recommends bubblewrap ca-certificates libsecp256k1-1 libssl3 libstdc++6 \
+ && apt-get install -y --no-install-recommends bubblewrap ca-certificates libssl3 libstdc++6 \
  && rm -rf /var/lib/apt/lists/* \
  && useradd --system --uid 7421 --user-group --no-create-home --home-dir /data --shell /usr/sbin/nologin hyperspace \
  && install -d -o hyperspace -g hyperspace -m 700 /data

@@ -18,36 +18,6 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
     private const int RecoverableSize = 65;
     private const int PointSize = 65;
 
-    private static readonly string[] LibraryNames = GetLibraryNames();
-
-    private static readonly string[] RequiredExports =
-    [
-        "secp256k1_context_create",
-        "secp256k1_context_randomize",
-        "secp256k1_ec_pubkey_create",
-        "secp256k1_ec_pubkey_serialize",
-        "secp256k1_ecdsa_sign_recoverable",
-        "secp256k1_ecdsa_recover",
-        "secp256k1_ecdsa_recoverable_signature_parse_compact",
-        "secp256k1_ecdsa_recoverable_signature_serialize_compact",
-    ];
-
-    private static string[] GetLibraryNames()
-    {
-        int[] versions = [6, 5, 2, 1, 0];
-        if (OperatingSystem.IsWindows())
-        {
-            return [.. versions.Select(version => $"libsecp256k1-{version}.dll"), "libsecp256k1.dll", "secp256k1.dll"];
-        }
-
-        if (OperatingSystem.IsMacOS())
-        {
-            return [.. versions.Select(version => $"libsecp256k1.{version}.dylib"), "libsecp256k1.dylib"];
-        }
-
-        return [.. versions.Select(version => $"libsecp256k1.so.{version}"), "libsecp256k1.so"];
-    }
-
     private readonly IntPtr _context;
 
     private LibSecp256k1(IntPtr context) => _context = context;
@@ -55,27 +25,12 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
     /// <inheritdoc/>
     public string Name => "libsecp256k1";
 
-    /// <summary>Loads the native library. Returns null if the library is not installed or lacks the recovery module.</summary>
-    public static ISecp256k1? TryLoad()
-    {
-        foreach (var name in LibraryNames)
-        {
-            if (!NativeLibrary.TryLoad(name, out var handle))
-            {
-                continue;
-            }
-
-            if (RequiredExports.All(symbol => NativeLibrary.TryGetExport(handle, symbol, out _)))
-            {
-                NativeLibrary.SetDllImportResolver(typeof(LibSecp256k1).Assembly, (requested, _, _) => requested == Library ? handle : IntPtr.Zero);
-                return new LibSecp256k1(CreateRandomizedContext());
-            }
-
-            NativeLibrary.Free(handle);
-        }
-
-        return null;
-    }
+    /// <summary>Loads the bundled native library. Returns null on a platform for which none is bundled.</summary>
+    public static ISecp256k1? TryLoad() =>
+        NativeLibrary.TryLoad(Library, typeof(LibSecp256k1).Assembly, null, out var handle)
+        && NativeLibrary.TryGetExport(handle, "secp256k1_ecdsa_recover", out _)
+            ? new LibSecp256k1(CreateRandomizedContext())
+            : null;
 
     /// <inheritdoc/>
     public bool IsPrivateKey(ReadOnlySpan<byte> privateKey) => SignatureRules.IsScalar(privateKey);

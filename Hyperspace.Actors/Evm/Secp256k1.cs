@@ -1,6 +1,6 @@
 namespace Hyperspace.Actors.Evm;
 
-/// <summary>Selects the secp256k1 implementation once, at startup: libsecp256k1 if it is installed, or NBitcoin's port otherwise.</summary>
+/// <summary>Selects the secp256k1 implementation once, at startup: the bundled libsecp256k1, or NBitcoin's port if that does not load.</summary>
 internal static class Secp256k1
 {
     /// <summary>

@@ -32,7 +32,7 @@ Architecture: $architecture
 Maintainer: The Hyperspace authors <maintainers@hyperspace.invalid>
 Installed-Size: $(du -sk "$root/usr" | cut -f 1)
 Depends: adduser, ca-certificates, libc6 (>= 2.34), libgcc-s1, libssl3t64 | libssl3, libstdc++6
-Recommends: bubblewrap, slirp4netns, nftables, curl, libsecp256k1-2 | libsecp256k1-1
+Recommends: bubblewrap, slirp4netns, nftables, curl
 Section: net
 Priority: optional
 Description: peer-to-peer network for agents

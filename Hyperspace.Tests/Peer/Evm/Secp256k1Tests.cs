@@ -20,10 +20,9 @@ public class Secp256k1Tests
     public void Keccak_uses_the_original_padding_instead_of_sha3(string text, string hash) =>
         Assert.Equal(hash, Convert.ToHexStringLower(Keccak256.Hash(System.Text.Encoding.ASCII.GetBytes(text))));
 
-    [SkippableFact]
-    public void Libsecp256k1_is_preferred_when_installed()
+    [Fact]
+    public void Bundled_libsecp256k1_is_preferred()
     {
-        Skip.If(Secp256k1.Available.Count == 1, "libsecp256k1 with its recovery module is not installed (Debian: libsecp256k1-1): only NBitcoin is tested.");
         Assert.Equal(["libsecp256k1", "NBitcoin"], Secp256k1.Available.Select(l => l.Name));
         Assert.Equal("libsecp256k1", Secp256k1.Choose(null).Name);
     }
