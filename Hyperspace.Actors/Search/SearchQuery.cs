@@ -19,7 +19,18 @@ internal readonly record struct TextMatch(double Lexical, int Terms, double? Cos
 
     /// <summary>Returns the match with an item's cosine, if the item has one.</summary>
     public TextMatch With<TKey>(Dictionary<TKey, double>? cosines, TKey key)
-        where TKey : notnull => cosines?.TryGetValue(key, out var cosine) == true ? this with { Cosine = cosine } : this;
+        where TKey : notnull
+    {
+        if (cosines is null || !cosines.TryGetValue(key, out var cosine))
+        {
+            return this;
+        }
+
+        return this with
+        {
+            Cosine = cosine,
+        };
+    }
 }
 
 /// <summary>The distinct terms of a query, and their weights.</summary>
@@ -58,7 +69,8 @@ internal sealed class SearchQuery(string text)
     public static double GetWeight(uint term, int textsWithTerm, int texts)
     {
         var size = Math.Max(MinCollectionSize, texts) + 1;
-        return Math.Min(CommonTerms.Contains(term) ? CommonWeight : 1, Math.Log(size / (textsWithTerm + 0.5)) / Math.Log(size / 1.5));
+        var rarity = Math.Log(size / (textsWithTerm + 0.5)) / Math.Log(size / 1.5);
+        return Math.Min(IsCommon(term) ? CommonWeight : 1, rarity);
     }
 
     /// <summary>Scores a list of texts that are not in an index. Each text is given by its distinct terms.</summary>
@@ -68,11 +80,16 @@ internal sealed class SearchQuery(string text)
         var wanted = Terms.ToHashSet();
         foreach (var (number, terms) in texts.Index())
         {
-            index.Put(number, new WordCounts(terms.Where(wanted.Contains).ToDictionary(term => term, _ => 1), terms.Count, IsQuestion: false));
+            var counts = terms.Where(wanted.Contains).ToDictionary(term => term, _ => 1);
+            index.Put(number, new WordCounts(counts, terms.Count, IsQuestion: false));
         }
 
         var matches = new TextMatch[index.Count];
-        index.Search(this, matches.Length).ForEach(hit => matches[hit.Key] = hit.Match);
+        foreach (var (number, match) in index.Search(this, matches.Length))
+        {
+            matches[number] = match;
+        }
+
         return matches;
     }
 }

@@ -6,6 +6,7 @@ internal sealed class TextIndex<TKey>
 {
     private const int MinRemovedForCompaction = 1024;
     private const int Removed = -1;
+    private const double GuessWeight = 0.5;
 
     // Chance matches grow in proportion to the length of a query, so beyond this weight the divisor does too.
     private const double LongQueryWeight = 32;
@@ -23,7 +24,9 @@ internal sealed class TextIndex<TKey>
     public void Put(TKey key, WordCounts words)
     {
         Remove(key);
-        _postings.Add(_numbers[key] = _texts.Count, words.Terms);
+        var number = _texts.Count;
+        _numbers[key] = number;
+        _postings.Add(number, words.Terms);
         _texts.Add((key, words.Length));
         _totalLength += words.Length;
     }
@@ -40,9 +43,7 @@ internal sealed class TextIndex<TKey>
         _texts[number] = (key, Removed);
         if (_texts.Count - Count > Math.Max(MinRemovedForCompaction, Count))
         {
-            var count = 0;
-            _postings.Renumber([.. _texts.Select(text => text.Length == Removed ? Removed : _numbers[text.Key] = count++)]);
-            _texts.RemoveAll(text => text.Length == Removed);
+            Compact();
         }
     }
 
@@ -56,17 +57,7 @@ internal sealed class TextIndex<TKey>
     /// <param name="isVisible">Selects the texts that may be returned.</param>
     public List<(TKey Key, TextMatch Match)> Search(SearchQuery query, int limit, Dictionary<TKey, double>? cosines = null, Func<TKey, bool>? isVisible = null)
     {
-        _sums = _sums.Length < _texts.Count ? new (float, int)[2 * _texts.Count] : _sums;
-        Array.Clear(_sums);
-        var norm = new LengthNorm((double)Count / Math.Max(1, _totalLength));
-        var queryWeight = 0.0;
-        foreach (var (index, term) in query.Terms.Union(query.Guesses).Index())
-        {
-            var weight = GetWeight(term) * (index < query.Terms.Count ? 1 : 0.5);
-            queryWeight += weight;
-            AddScores(term, weight, norm);
-        }
-
+        var queryWeight = SumScores(query);
         var scale = 1 / Math.Sqrt((queryWeight + 2) * Math.Max(1, queryWeight / LongQueryWeight));
         var best = new PriorityQueue<(TKey, TextMatch), (double Score, int Number)>();
         var minScore = 0.0;
@@ -79,14 +70,57 @@ internal sealed class TextIndex<TKey>
 
             var (key, length) = _texts[number];
             var match = new TextMatch(scale * _sums[number].Score, _sums[number].Terms).With(cosines, key);
-            if (length != Removed && match.Score > minScore && isVisible?.Invoke(key) != false)
+            var isCandidate = length != Removed && match.Score > minScore;
+            if (!isCandidate || (isVisible is not null && !isVisible(key)))
             {
-                best.Enqueue((key, match), (match.Score, number));
-                minScore = best.Count > limit && best.TryDequeue(out _, out var worst) ? worst.Score : minScore;
+                continue;
+            }
+
+            best.Enqueue((key, match), (match.Score, number));
+            if (best.Count > limit)
+            {
+                var (_, worst) = best.Dequeue();
+                minScore = worst.Score;
             }
         }
 
         return [.. best.UnorderedItems.OrderByDescending(hit => hit.Priority).Select(hit => hit.Element)];
+    }
+
+    private void Compact()
+    {
+        var newNumbers = new int[_texts.Count];
+        Array.Fill(newNumbers, Removed);
+        _texts.RemoveAll(text => text.Length == Removed);
+        for (var number = 0; number < _texts.Count; number++)
+        {
+            var key = _texts[number].Key;
+            newNumbers[_numbers[key]] = number;
+            _numbers[key] = number;
+        }
+
+        _postings.Renumber(newNumbers);
+    }
+
+    /// <summary>Computes each text's sum for a query. Returns the total weight of the query's terms.</summary>
+    private double SumScores(SearchQuery query)
+    {
+        if (_sums.Length < _texts.Count)
+        {
+            _sums = new (float, int)[2 * _texts.Count];
+        }
+
+        Array.Clear(_sums);
+        var norm = new LengthNorm((double)Count / Math.Max(1, _totalLength));
+        var queryWeight = 0.0;
+        foreach (var (index, term) in query.Terms.Union(query.Guesses).Index())
+        {
+            var weight = GetWeight(term) * (index < query.Terms.Count ? 1 : GuessWeight);
+            queryWeight += weight;
+            AddScores(term, weight, norm);
+        }
+
+        return queryWeight;
     }
 
     private void AddScores(uint term, double weight, LengthNorm norm)

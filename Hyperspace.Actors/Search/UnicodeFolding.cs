@@ -81,9 +81,20 @@ internal static class UnicodeFolding
 
             // A voiced kana directly follows its base in the code chart, and a semi-voiced kana follows that.
             ((>= 'か' and <= 'ほ') or (>= 'カ' and <= 'ホ'), '\u3099' or '\u309A') => (char)(first + second - '\u3098'),
-            _ when Compositions.TryGetValue(second, out var pairs) && pairs.IndexOf(first, StringComparison.Ordinal) is var at && at % 2 == 0 => pairs[at + 1],
-            _ => null,
+            _ => FindComposition(first, second),
         };
+
+    private static char? FindComposition(char letter, char mark)
+    {
+        if (!Compositions.TryGetValue(mark, out var pairs))
+        {
+            return null;
+        }
+
+        var at = pairs.IndexOf(letter, StringComparison.Ordinal);
+        var isBaseLetter = at >= 0 && at % 2 == 0;
+        return isBaseLetter ? pairs[at + 1] : null;
+    }
 
     // A zero-width space separates words, so it stays.
     private static bool IsIgnored(char c) =>

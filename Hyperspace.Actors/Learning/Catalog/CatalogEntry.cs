@@ -17,13 +17,32 @@ public abstract record CatalogEntry(string Id, string TaskType, string Text, str
     /// <summary>Returns the entry as a scope may see it, or null if the entry is outside the scope or its author is a stranger there.</summary>
     public CatalogEntry? In(ProjectScope scope, IPeerDirectory directory)
     {
-        var entry = this switch
+        var entry = RestrictTo(scope);
+        if (entry is null)
         {
-            LessonEntry { Lesson.Origins.Count: > 0 } shared => shared.Lesson.In(scope) is { } view ? new LessonEntry(TaskType, view) : null,
-            _ => scope.Includes(Audience, (this as LessonEntry)?.Lesson.Project) ? this : null,
-        };
-        entry = entry is LessonEntry { Lesson: { Files.Count: > 0 } lesson } ? new LessonEntry(TaskType, lesson.InCheckout(scope)) : entry;
-        return entry is not null && directory.In(scope).IsTrusted(entry.Author, entry.Audience) ? entry : null;
+            return null;
+        }
+
+        if (entry is LessonEntry { Lesson: { Files.Count: > 0 } lesson })
+        {
+            entry = new LessonEntry(TaskType, lesson.InCheckout(scope));
+        }
+
+        var isTrusted = directory.In(scope).IsTrusted(entry.Author, entry.Audience);
+        return isTrusted ? entry : null;
+    }
+
+    private CatalogEntry? RestrictTo(ProjectScope scope)
+    {
+        var lesson = (this as LessonEntry)?.Lesson;
+        if (lesson is { Origins.Count: > 0 })
+        {
+            // The lesson was reported to several audiences, of which the scope may include only some.
+            var visible = lesson.In(scope);
+            return visible is null ? null : new LessonEntry(TaskType, visible);
+        }
+
+        return scope.Includes(Audience, lesson?.Project) ? this : null;
     }
 }
 

@@ -49,7 +49,12 @@ internal sealed class LessonCatalog
     {
         lock (_gate)
         {
-            return _byId.TryGetValue(idPrefix, out var entry) ? [entry] : [.. _ids.GetViewBetween(idPrefix, idPrefix + char.MaxValue).Select(id => _byId[id])];
+            if (_byId.TryGetValue(idPrefix, out var entry))
+            {
+                return [entry];
+            }
+
+            return [.. _ids.GetViewBetween(idPrefix, idPrefix + char.MaxValue).Select(id => _byId[id])];
         }
     }
 
@@ -68,25 +73,21 @@ internal sealed class LessonCatalog
     {
         lock (_gate)
         {
-            change = new([.. change.Upserted.Where(entry => entry != _byId.GetValueOrDefault(entry.Id))], [.. change.Removed.Where(_ids.Remove)]);
-            foreach (var id in change.Removed)
+            var upserted = change.Upserted.Where(entry => entry != _byId.GetValueOrDefault(entry.Id)).ToList();
+            var removed = change.Removed.Distinct().Where(_byId.ContainsKey).ToList();
+            foreach (var id in removed)
             {
-                if (_byId.Remove(id, out var old) && _byTaskType[old.TaskType].Remove(id) && _byTaskType[old.TaskType].Count == 0)
-                {
-                    _byTaskType.Remove(old.TaskType);
-                }
+                Remove(_byId[id]);
             }
 
-            foreach (var entry in change.Upserted)
+            foreach (var entry in upserted)
             {
-                var entries = _byTaskType[entry.TaskType] = GetEntries(entry.TaskType);
-                entries[entry.Id] = _byId[entry.Id] = entry;
-                _ids.Add(entry.Id);
+                Upsert(entry);
             }
 
-            if (change.Upserted.Count + change.Removed.Count > 0)
+            if (upserted.Count > 0 || removed.Count > 0)
             {
-                _observers?.Invoke(change);
+                _observers?.Invoke(new CatalogChange(upserted, removed));
             }
         }
     }
@@ -96,6 +97,27 @@ internal sealed class LessonCatalog
     {
         _updateLessons = updateLessons;
         _updateRuns = updateRuns;
+    }
+
+    private void Upsert(CatalogEntry entry)
+    {
+        var entries = GetEntries(entry.TaskType);
+        entries[entry.Id] = entry;
+        _byTaskType[entry.TaskType] = entries;
+        _byId[entry.Id] = entry;
+        _ids.Add(entry.Id);
+    }
+
+    private void Remove(CatalogEntry entry)
+    {
+        _ids.Remove(entry.Id);
+        _byId.Remove(entry.Id);
+        var entries = _byTaskType[entry.TaskType];
+        entries.Remove(entry.Id);
+        if (entries.Count == 0)
+        {
+            _byTaskType.Remove(entry.TaskType);
+        }
     }
 
     private Dictionary<string, CatalogEntry> GetEntries(string taskType) => _byTaskType.GetValueOrDefault(taskType) ?? [];

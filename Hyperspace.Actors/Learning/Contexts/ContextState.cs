@@ -19,23 +19,30 @@ internal sealed record ContextState(ImmutableList<ContextHanded> Open, Immutable
     public static ContextState Empty { get; } = new([], []);
 
     /// <summary>Returns a refusal if a context is unknown or a run has already used it, and null otherwise.</summary>
-    public Refusal? ValidateContextId(string contextId) =>
-        Open.Exists(context => context.ContextId == contextId)
-            ? null
-            : new Refusal(
-                ErrorCodes.InvalidParams,
-                (Closed.Contains(contextId) ? "This contextId was already used for another run. " : "The contextId is not valid for this task type. ")
-                    + "Call learning.context to get a new context, or record the run without contextId."
-            );
+    public Refusal? ValidateContextId(string contextId)
+    {
+        if (Open.Exists(context => context.ContextId == contextId))
+        {
+            return null;
+        }
+
+        var cause = Closed.Contains(contextId) ? "This contextId was already used for another run." : "The contextId is not valid for this task type.";
+        return new Refusal(ErrorCodes.InvalidParams, $"{cause} Call learning.context to get a new context, or record the run without contextId.");
+    }
 
     /// <summary>
     /// Returns the context that a run names, or else those that its session received before the run. Later contexts are excluded, because a run can be
     /// delivered again after the session has received the contexts for its next run.
     /// </summary>
-    public ImmutableList<ContextHanded> FindUsedBy(StoredTrajectory run, RunOrigin origin) =>
-        Open.FindAll(context =>
-            origin.ContextId is { } id ? context.ContextId == id : context.SessionId == origin.SessionId?.Value && context.HandedMs <= run.Parse().RecordedMs
-        );
+    public ImmutableList<ContextHanded> FindUsedBy(StoredTrajectory run, RunOrigin origin)
+    {
+        if (origin.ContextId is { } id)
+        {
+            return Open.FindAll(context => context.ContextId == id);
+        }
+
+        return Open.FindAll(context => context.SessionId == origin.SessionId?.Value && context.HandedMs <= run.Parse().RecordedMs);
+    }
 
     /// <summary>Returns the outcomes of the examples that a run was shown. A repair had help, so it says nothing about them.</summary>
     public static IEnumerable<Outcome> GetOutcomes(StoredTrajectory run, IEnumerable<ContextHanded> contexts) =>
@@ -45,7 +52,11 @@ internal sealed record ContextState(ImmutableList<ContextHanded> Open, Immutable
         select new Outcome(OutcomeKind.Exemplar, shown.Key, Outcome.ResultOf(run.IsSuccess), new Audience(shown.Value)) { Occasion = context.ContextId };
 
     /// <summary>Returns the state after a context was issued.</summary>
-    public ContextState Apply(ContextHanded e) => this with { Open = (Open.Count < MaxContexts ? Open : Open.RemoveAt(0)).Add(e) };
+    public ContextState Apply(ContextHanded e)
+    {
+        var retained = Open.Count < MaxContexts ? Open : Open.RemoveAt(0);
+        return this with { Open = retained.Add(e) };
+    }
 
     /// <summary>Returns the state after a local run was recorded.</summary>
     public ContextState Apply(RunEnded e) =>

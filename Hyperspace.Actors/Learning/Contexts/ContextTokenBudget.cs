@@ -41,7 +41,15 @@ internal static class ContextTokenBudget
         Func<string, int> countTokens
     )
     {
-        var remainingTokens = budget ?? int.MaxValue;
+        var totalTokens = budget ?? int.MaxValue;
+        var remainingTokens = totalTokens;
+        var trusted = bullets.Where(bullet => bullet.Authors > 0).ToList();
+        var eligible = trusted.Count > 0 ? trusted : bullets;
+        var chosen = Take(eligible.Take(Math.Max(maxBullets, MaxCandidates)), maxBullets, ToPromptText);
+        var maxExamples = budget is null ? DefaultExemplarCount : MaxExemplars;
+        var examples = Take(exemplars.Select(exemplar => exemplar.Run).Take(MaxCandidates), maxExamples, ToPromptText);
+        return new FittedContext(chosen, examples, totalTokens - remainingTokens);
+
         IReadOnlyList<T> Take<T>(IEnumerable<T> candidates, int maxCount, Func<T, string> format)
         {
             var taken = new List<T>();
@@ -53,7 +61,13 @@ internal static class ContextTokenBudget
                 }
 
                 var text = format(candidate);
-                if (text.Length <= (long)remainingTokens * MaxCharactersPerToken && countTokens(text) is var tokens && tokens <= remainingTokens)
+                if (text.Length > (long)remainingTokens * MaxCharactersPerToken)
+                {
+                    continue;
+                }
+
+                var tokens = countTokens(text);
+                if (tokens <= remainingTokens)
                 {
                     taken.Add(candidate);
                     remainingTokens -= tokens;
@@ -62,11 +76,6 @@ internal static class ContextTokenBudget
 
             return taken;
         }
-
-        var trusted = bullets.Where(bullet => bullet.Authors > 0).ToList();
-        var chosen = Take((trusted.Count > 0 ? trusted : bullets).Take(Math.Max(maxBullets, MaxCandidates)), maxBullets, ToPromptText);
-        var examples = Take(exemplars.Select(exemplar => exemplar.Run).Take(MaxCandidates), budget is null ? DefaultExemplarCount : MaxExemplars, ToPromptText);
-        return new FittedContext(chosen, examples, (budget ?? int.MaxValue) - remainingTokens);
     }
 
     /// <summary>Formats a bullet as a line of a prompt.</summary>

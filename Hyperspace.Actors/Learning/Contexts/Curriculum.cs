@@ -26,8 +26,10 @@ internal static class Curriculum
     /// <param name="limit">The maximum number of goals to return.</param>
     public static IReadOnlyList<CurriculumGoal> SelectGoals(IReadOnlyList<StoredTrajectory> runs, Func<string, double> getWeight, int limit)
     {
-        var repaired = runs.Where(run => run.IsVerifiedRepair && getWeight(run.Author) > 0).Select(run => run.Repairs!).ToHashSet(StringComparer.Ordinal);
-        var goals = runs.Where(run => !run.IsRepair && run.HasInput && getWeight(run.Author) > 0).GroupBy(run => run.Goal, StringComparer.Ordinal);
+        var repairs = runs.Where(run => run.IsVerifiedRepair && getWeight(run.Author) > 0);
+        var repaired = repairs.Select(run => run.Repairs!).ToHashSet(StringComparer.Ordinal);
+        var attempts = runs.Where(run => !run.IsRepair && run.HasInput && getWeight(run.Author) > 0);
+        var goals = attempts.GroupBy(run => run.Goal, StringComparer.Ordinal);
         return
         [
             .. PracticeRules
@@ -47,7 +49,8 @@ internal static class Curriculum
         var tried = 0.0;
         var attempts = 0L;
         var peers = 0;
-        foreach (var author in runs.GroupBy(run => run.Author, StringComparer.Ordinal).OrderBy(author => author.Key, StringComparer.Ordinal))
+        var authors = runs.GroupBy(run => run.Author, StringComparer.Ordinal);
+        foreach (var author in authors.OrderBy(author => author.Key, StringComparer.Ordinal))
         {
             var counts = author.GroupBy(run => run.Goal, StringComparer.Ordinal).Select(same => CountAttempts([.. same])).ToList();
             var tries = counts.Sum(count => count.Tries);
@@ -65,18 +68,12 @@ internal static class Curriculum
             return null;
         }
 
-        var explanation = string.Create(
-            CultureInfo.InvariantCulture,
-            $"{rate:P0} of {attempts} attempts by {peers} {(peers == 1 ? "peer" : "peers")} succeeded."
-        );
-        return new CurriculumGoal(goal, runs[0].Parse().Input, Math.Round(rate, 4), attempts, Math.Round(PracticeRules.GetTaskReward(rate), 4), explanation)
-        {
-            FailedTrajectoryId = runs.Where(run => run.IsFailure && !repaired.Contains(run.Id))
-                .OrderByDescending(run => run.Time)
-                .ThenBy(run => run.Id, StringComparer.Ordinal)
-                .FirstOrDefault()
-                ?.Id,
-        };
+        var noun = peers == 1 ? "peer" : "peers";
+        var explanation = string.Create(CultureInfo.InvariantCulture, $"{rate:P0} of {attempts} attempts by {peers} {noun} succeeded.");
+        var value = Math.Round(PracticeRules.GetTaskReward(rate), 4);
+        var unrepaired = runs.Where(run => run.IsFailure && !repaired.Contains(run.Id));
+        var latestFailure = unrepaired.OrderByDescending(run => run.Time).ThenBy(run => run.Id, StringComparer.Ordinal).FirstOrDefault();
+        return new CurriculumGoal(goal, runs[0].Parse().Input, Math.Round(rate, 4), attempts, value, explanation) { FailedTrajectoryId = latestFailure?.Id };
     }
 
     /// <summary>
@@ -86,6 +83,11 @@ internal static class Curriculum
     private static (long Tries, long Successes) CountAttempts(IReadOnlyList<StoredTrajectory> runs)
     {
         var last = runs.OrderByDescending(run => run.Tries).ThenByDescending(run => run.Successes).ThenBy(run => run.Id, StringComparer.Ordinal).First();
-        return last.Tries > runs.Count ? (last.Tries, Math.Min(last.Successes, last.Tries)) : (runs.Count, runs.Count(run => run.IsSuccess));
+        if (last.Tries > runs.Count)
+        {
+            return (last.Tries, Math.Min(last.Successes, last.Tries));
+        }
+
+        return (runs.Count, runs.Count(run => run.IsSuccess));
     }
 }

@@ -47,12 +47,17 @@ public sealed class DeliveryLog(OutcomeLog log, TimeProvider time)
 
     /// <summary>Records that a session met a lesson's error. Returns false unless that is the session's first result after receiving the lesson.</summary>
     /// <remarks>An error after a stopped action does not count against the lesson: if the agent went ahead, the warning was right.</remarks>
-    internal bool TryMarkRecurred(string id, ObservedSession session) =>
-        TryMark(id, session, OutcomeResult.Failed, own => own.TrueForAll(e => e.Result == (int)OutcomeResult.Used) ? own.LastOrDefault() : null);
+    internal bool TryMarkRecurred(string id, ObservedSession session) => TryMark(id, session, OutcomeResult.Failed, FindLatestIfUnjudged);
 
     /// <summary>Records what became of the latest action that a lesson stopped in a session.</summary>
     internal void MarkAction(string id, ObservedSession session, OutcomeResult result) =>
         TryMark(id, session, result, own => own.FindLast(e => e.Occasion == DeliveryOccasions.Action));
+
+    private static ObservedEvent? FindLatestIfUnjudged(List<ObservedEvent> deliveries)
+    {
+        var isJudged = deliveries.Exists(delivery => delivery.Result != (int)OutcomeResult.Used);
+        return isJudged ? null : deliveries.LastOrDefault();
+    }
 
     private bool TryMark(string id, ObservedSession session, OutcomeResult result, Func<List<ObservedEvent>, ObservedEvent?> choose) =>
         log.Update(OutcomeKind.Delivery, id, session.Scope.Private, known =>
@@ -63,6 +68,7 @@ public sealed class DeliveryLog(OutcomeLog log, TimeProvider time)
                 return known;
             }
 
-            return known.With(known.Wire.Events.Select(e => ReferenceEquals(e, chosen) ? new ObservedEvent(e) { Result = (int)result } : e));
+            var marked = new ObservedEvent(chosen) { Result = (int)result };
+            return known.With(known.Wire.Events.Select(delivery => ReferenceEquals(delivery, chosen) ? marked : delivery));
         });
 }

@@ -40,19 +40,31 @@ public sealed class ErrorLog(OutcomeLog log, TimeProvider time)
     internal bool TryMarkRequested(ErrorSignature error, ObservedSession session)
     {
         var request = new Outcome(OutcomeKind.Failure, session.Group + error.Text, OutcomeResult.Used, session.Scope.Private);
-        return log.Update(request.Kind, request.Subject, request.Audience, known => known.Count(request.Result) > 0 ? known : known.With(request, log.Today));
+        return log.Update(request.Kind, request.Subject, request.Audience, known =>
+        {
+            var wasRequested = known.Count(request.Result) > 0;
+            return wasRequested ? known : known.With(request, log.Today);
+        });
     }
 
-    private static ObservedError Read(OutcomeHistory history) =>
-        new(new(history.Subject[ObservedSession.GroupLength..]), history.Subject[..ObservedSession.GroupLength], history.Wire.Events);
+    private static ObservedError Read(OutcomeHistory history)
+    {
+        var group = history.Subject[..ObservedSession.GroupLength];
+        var signature = new ErrorSignature(history.Subject[ObservedSession.GroupLength..]);
+        return new ObservedError(signature, group, history.Wire.Events);
+    }
 
     private IEnumerable<ObservedEvent> GetEvents(OutcomeKind kind, string subject, ProjectScope scope) =>
         log.Find(kind, subject).Where(history => scope.Includes(history.Audience)).SelectMany(history => history.Wire.Events).DistinctBy(e => e.Session);
 
-    private bool AddOnce(OutcomeKind kind, string subject, ObservedSession session) =>
-        log.Update(kind, subject, session.Scope.Private, known =>
-            known.Wire.Events.Any(e => e.Session == session.Id)
-                ? known
-                : known.With(known.Wire.Events.Append(session.CreateEvent(time.GetUtcNow())).TakeLast(RecordLimits.MaxObservedSessions))
-        );
+    private bool AddOnce(OutcomeKind kind, string subject, ObservedSession session) => log.Update(kind, subject, session.Scope.Private, known =>
+        {
+            if (known.Wire.Events.Any(e => e.Session == session.Id))
+            {
+                return known;
+            }
+
+            var events = known.Wire.Events.Append(session.CreateEvent(time.GetUtcNow()));
+            return known.With(events.TakeLast(RecordLimits.MaxObservedSessions));
+        });
 }

@@ -26,7 +26,11 @@ internal sealed partial class LessonQuotes
     public bool Holds(string line) => Messages.GetValue(line, Parse).Endings.Exists(ending => _words.Contains(ending, StringComparison.Ordinal));
 
     /// <summary>Returns whether the lesson holds a line, or has a part of it in quotation marks.</summary>
-    public bool Quotes(string line) => Holds(line) || _quotes.Exists(quote => Messages.GetValue(line, Parse).Words.Contains(quote, StringComparison.Ordinal));
+    public bool Quotes(string line)
+    {
+        var words = Messages.GetValue(line, Parse).Words;
+        return Holds(line) || _quotes.Exists(quote => words.Contains(quote, StringComparison.Ordinal));
+    }
 
     private static Message Parse(string line)
     {
@@ -37,7 +41,14 @@ internal sealed partial class LessonQuotes
         if (!SystemMessage().IsMatch(words))
         {
             var parts = line.Split(": ");
-            endings.AddRange(parts.Select((_, i) => ToWords(string.Join(": ", parts[i..]))).Skip(1).Where(ending => CountWords(ending) >= MinUnquotedWords));
+            for (var skipped = 1; skipped < parts.Length; skipped++)
+            {
+                var ending = ToWords(string.Join(": ", parts[skipped..]));
+                if (CountWords(ending) >= MinUnquotedWords)
+                {
+                    endings.Add(ending);
+                }
+            }
         }
 
         return new(words, endings);

@@ -43,7 +43,9 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         _records[record.Id] = record;
         foreach (var key in GetKeys(record))
         {
-            (CollectionsMarshal.GetValueRefOrAddDefault(_byKey, key, out _) ??= new(1)).Add(record);
+            ref var records = ref CollectionsMarshal.GetValueRefOrAddDefault(_byKey, key, out _);
+            records ??= new(capacity: 1);
+            records.Add(record);
         }
 
         Touch(record.LessonId);
@@ -61,7 +63,9 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         _obsolete.Remove(record);
         foreach (var key in GetKeys(record))
         {
-            if (_byKey[key].Remove(record) && _byKey[key].Count == 0)
+            var records = _byKey[key];
+            records.Remove(record);
+            if (records.Count == 0)
             {
                 _byKey.Remove(key);
             }
@@ -72,7 +76,9 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     public void SetOutcomes(IEnumerable<OutcomeHistory> histories, DateOnly today)
     {
         var next = histories.ToLookup(history => history.Subject);
-        _changed.UnionWith(next.Concat(_outcomes).Select(lesson => lesson.Key).Where(id => today != _today || !next[id].SequenceEqual(_outcomes[id])));
+        var ids = next.Concat(_outcomes).Select(lesson => lesson.Key);
+        var isNewDay = today != _today;
+        _changed.UnionWith(ids.Where(id => isNewDay || !next[id].SequenceEqual(_outcomes[id])));
         _outcomes = next;
         _today = today;
     }
@@ -131,8 +137,16 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     public bool IsOwn(SignedLesson record) => IsSamePerson(record, self);
 
     /// <summary>Returns whether this peer may send a record with a slot to an audience.</summary>
-    public bool CanWrite(Audience audience, string slot) =>
-        audience.CircleId is null || FindPolicy(audience)?.Decide(new("", EnvelopeTypes.Lesson, self, slot, RecordStatus.Erased)) == RecordStatus.Accepted;
+    public bool CanWrite(Audience audience, string slot)
+    {
+        if (audience.CircleId is null)
+        {
+            return true;
+        }
+
+        var unsigned = new RecordHeader(Id: "", EnvelopeTypes.Lesson, self, slot, RecordStatus.Erased);
+        return FindPolicy(audience)?.Decide(unsigned) == RecordStatus.Accepted;
+    }
 
     /// <summary>Returns whether an admin of one of this peer's circles took a lesson down.</summary>
     public bool IsTakenDown(string id) => _policies.Values.Any(policy => policy.GetRuling(id) == false);
@@ -142,41 +156,72 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     {
         var reports = GetReports(id);
         var votes = GetVotes(id);
-        var corrections = SelectReports(Get(ReplacesKey + id));
-        corrections.RemoveAll(correction =>
-            correction.HeldReason is not null || (correction.HeldFor is not null && reports.Exists(report => !report.Audience.IsPrivate))
-        );
-        var entry = reports.Count > 0 ? Describe(reports) : null;
-        if (entry is null || (votes.Exists(vote => vote.Audience.IsPrivate && vote.Vote!.IsHidden) && !reports.Exists(IsOwn)))
+        if (reports.Count == 0 || IsHidden(reports, votes))
         {
             return null;
         }
 
-        if (votes.Count + corrections.Count == 0 && !_outcomes.Contains(id))
+        var entry = Describe(reports);
+        var corrections = GetCorrections(id, reports);
+        var hasFeedback = votes.Count > 0 || corrections.Count > 0 || _outcomes.Contains(id);
+        if (!hasFeedback)
         {
             return entry;
         }
 
-        var isRestored = GetAudiences(entry.Lesson).Any(audience => FindPolicy(audience)?.GetRuling(id) == true);
+        var isRestored = IsRestored(entry.Lesson);
+        var rated = ApplyCorrectionsAndRatings(entry.Lesson, reports, votes, corrections, isRestored);
+        var tested = ApplyTestsAndConfirmations(rated, votes);
+        return new LessonEntry(entry.TaskType, Judge(tested, IsDoubted(reports, votes), isRestored));
+    }
+
+    private bool IsHidden(List<SignedLesson> reports, List<SignedLesson> votes) =>
+        votes.Exists(vote => vote is { Audience.IsPrivate: true, Vote.IsHidden: true }) && !reports.Exists(IsOwn);
+
+    private bool IsDoubted(List<SignedLesson> reports, List<SignedLesson> votes) =>
+        votes.Exists(vote => vote is { Audience.IsPrivate: true, Vote.Verdict: LessonVerdict.Wrong }) && reports.Exists(IsOwn);
+
+    private bool IsRestored(BulletView lesson) => GetAudiences(lesson).Any(audience => FindPolicy(audience)?.GetRuling(lesson.Id) is true);
+
+    /// <summary>Returns the corrections that count. A correction that is held back from its audience counts only for a private lesson.</summary>
+    private List<SignedLesson> GetCorrections(string id, List<SignedLesson> reports)
+    {
+        var isShared = reports.Exists(report => !report.Audience.IsPrivate);
+        var corrections = SelectReports(Get(ReplacesKey + id));
+        corrections.RemoveAll(correction => correction.HeldReason is not null || (isShared && correction.HeldFor is not null));
+        return corrections;
+    }
+
+    private BulletView ApplyCorrectionsAndRatings(
+        BulletView lesson,
+        List<SignedLesson> reports,
+        List<SignedLesson> votes,
+        List<SignedLesson> corrections,
+        bool isRestored
+    )
+    {
         var effective = corrections.FindAll(correction => reports.Exists(report => Replaces(correction, report, isRestored)));
         var remaining = reports.FindAll(report => !effective.Exists(correction => Replaces(correction, report, isRestored)));
-        var replacement = remaining.Count == 0 ? effective[^1] : null;
-        var lesson = remaining.Count > 0 ? Describe(remaining).Lesson : entry.Lesson;
+        if (remaining.Count == 0)
+        {
+            return lesson with { Ratings = CountVotes(lesson, reports, votes), ReplacedBy = effective[^1].LessonId };
+        }
 
         // A correction that replaces nothing yet is its author's vote against the lesson.
-        var ratings = CountVotes(lesson, remaining.Count > 0 ? remaining : reports, [.. votes, .. replacement is null ? corrections : []]);
-        var isDoubted = votes.Exists(vote => vote.Audience.IsPrivate && vote.Vote!.Verdict == LessonVerdict.Wrong) && reports.Exists(IsOwn);
+        var active = Describe(remaining).Lesson;
+        return active with { Ratings = CountVotes(active, remaining, [.. votes, .. corrections]) };
+    }
+
+    private BulletView ApplyTestsAndConfirmations(BulletView lesson, List<SignedLesson> votes)
+    {
         var audiences = GetAudiences(lesson);
         var applicable = votes.FindAll(vote => vote.Audience.IsPrivate || audiences.Contains(vote.Audience));
-        lesson = lesson with
+        return lesson with
         {
-            Ratings = ratings,
             Tests = GetTests(audiences, votes),
             IsCompatible = applicable.Exists(vote => vote.Vote!.IsCompatible),
             IsConfirmedByPerson = applicable.Exists(vote => vote.Vote!.IsConfirmedByPerson),
-            ReplacedBy = replacement?.LessonId,
         };
-        return new LessonEntry(entry.TaskType, Judge(lesson, isDoubted, isRestored));
     }
 
     /// <summary>Scores a lesson by its ratings and outcomes, and demotes or withholds it unless an admin has restored it.</summary>
@@ -185,12 +230,13 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         var helpful = (ulong)lesson.Ratings.Count(rating => rating.Helpful > 0);
         var wrong = (ulong)lesson.Ratings.Count(rating => rating.Wrong > 0);
         var isOutvoted = wrong > helpful && !isRestored;
+        var countedWrong = isRestored ? 0 : wrong;
         var observed = new LessonEvidence(lesson, _outcomes[lesson.Id], directory, self, _today);
         var judged = lesson with
         {
             Helpful = lesson.Helpful + helpful,
             Harmful = lesson.Harmful + wrong,
-            Score = PlaybookRules.GetScore(lesson.Helpful + helpful + observed.Support, lesson.Harmful + (isRestored ? 0 : wrong) + observed.Doubt),
+            Score = PlaybookRules.GetScore(lesson.Helpful + helpful + observed.Support, lesson.Harmful + countedWrong + observed.Doubt),
             Observed = observed.Effect,
             IsDisputed = isOutvoted || (isDoubted && !isRestored),
             Status = lesson.ReplacedBy switch
@@ -220,7 +266,10 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     private void Touch(string id)
     {
         _changed.Add(id);
-        _changed.UnionWith(Get(id).Find(record => record.Lesson is not null)?.Lesson!.Replaces ?? []);
+        if (Get(id).Find(record => record.Lesson is not null) is { Lesson: { } lesson })
+        {
+            _changed.UnionWith(lesson.Replaces);
+        }
     }
 
     private List<SignedLesson> SelectReports(List<SignedLesson> records)
@@ -234,62 +283,114 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         // Dates can be forged, so among the peers that claim to have written a lesson, the one whose report arrived first is its author.
         var claim = reports.Find(report => !report.Lesson!.IsConfirmation);
         var author = reports.TrueForAll(report => report.LessonId == claim?.LessonId) ? claim?.Author : null;
-        return [.. reports.OrderBy(report => (report.Author != author, report.CreatedMs)).ThenBy(report => report.Id, StringComparer.Ordinal)];
+        var authorFirst = reports.OrderByDescending(report => report.Author == author);
+        return [.. authorFirst.ThenBy(report => report.CreatedMs).ThenBy(report => report.Id, StringComparer.Ordinal)];
     }
 
     private LessonEntry Describe(List<SignedLesson> reports)
     {
         var first = reports[0];
+        var content = first.Lesson!;
         var sent = reports.FindAll(report => report.Author == first.Author);
         var authors = reports.Count == 1 ? 1 : reports.DistinctBy(IdentifyPeople(reports.Select(report => report.Audience))).Count();
         var sources = reports.SelectMany(report => report.Lesson!.Sources.DefaultIfEmpty(report.Id)).Distinct().Take(PlaybookRules.MaxSources).ToArray();
         var writer = GetWriter(reports);
-        var origins = reports
-            .GroupBy(report => report.Audience)
-            .Select(group => new LessonOrigin(group.Key, group.First().Author, GetProject(group.First())) { Before = GetTriggers(group, writer) });
-
-        // For each tool, the latest report provides the definition hash.
-        var tools = Enumerable.Reverse(reports).SelectMany(report => report.Lesson!.Tools).DistinctBy(tool => tool.Id).Take(PlaybookRules.MaxTools);
-        var lesson = new BulletView(first.LessonId, first.Lesson!.Section, first.Lesson.Text, 0, 0, PlaybookRules.GetScore(0, 0), sources, authors)
+        var isPending = reports.Exists(AwaitsReview) && reports.TrueForAll(report => report.Author == self);
+        var projectReport = sent.Find(report => GetProject(report) is not null)?.Lesson;
+        var lesson = new BulletView(first.LessonId, content.Section, content.Text, Helpful: 0, Harmful: 0, PlaybookRules.GetScore(0, 0), sources, authors)
         {
             LearntAt = SignedLesson.ToDate(first.CreatedMs),
             Author = first.Author,
-            IsGenerated = first.Lesson.Section is PlaybookSections.Observations or PlaybookSections.Reflections,
-            Location = first.Lesson.Location,
-            Source = first.Lesson.Source,
+            IsGenerated = content.Section is PlaybookSections.Observations or PlaybookSections.Reflections,
+            Location = content.Location,
+            Source = content.Source,
             Origin = writer,
             Before = GetTriggers(reports, writer),
-            HeldFor = reports.Select(report => report.HeldFor).FirstOrDefault(held => held is not null && !reports.Exists(report => report.Audience == held)),
-            Audience = sent.Find(report => report.Audience.IsPublic)?.Audience ?? sent.Find(report => !report.Audience.IsPrivate)?.Audience ?? first.Audience,
-            Project = sent.Select(GetProject).FirstOrDefault(project => project is not null),
-            Files = sent.Find(report => GetProject(report) is not null)?.Lesson!.Files.ToArray() ?? [],
-            Origins = reports.Exists(r => r.Audience != first.Audience) ? origins.OrderBy(o => o.Audience.Value, StringComparer.Ordinal).ToArray() : [],
+            HeldFor = FindUnreachedAudience(reports),
+            Audience = GetWidestAudience(sent),
+            Project = projectReport?.Project,
+            Files = projectReport?.Files.ToArray() ?? [],
+            Origins = GetOrigins(reports, writer),
             AppliesWhen = reports.SelectMany(report => report.Lesson!.AppliesWhen).Distinct().Take(PlaybookRules.MaxPhrases).ToArray(),
-            Tools = tools.Select(tool => new LessonTool(tool.Id, tool.DefinitionHash)).ToArray(),
-            Status = reports.Exists(AwaitsReview) && reports.TrueForAll(report => report.Author == self) ? LessonStatus.Pending : LessonStatus.Active,
+            Tools = GetTools(reports),
+            Status = isPending ? LessonStatus.Pending : LessonStatus.Active,
             Confirmations = authors - 1,
         };
-        return new LessonEntry(first.TaskType, reports.TrueForAll(report => report.HeldReason is not null) ? Hold(lesson, first) : lesson);
-
-        static string? GetProject(SignedLesson report) => report.Lesson!.Project is { Length: > 0 } project ? project : null;
+        var isHeld = reports.TrueForAll(report => report.HeldReason is not null);
+        return new LessonEntry(first.TaskType, isHeld ? Hold(lesson, first) : lesson);
     }
 
-    private static BulletView Hold(BulletView lesson, SignedLesson report) =>
-        lesson.Withhold($"{report.HeldReason}, so it awaits a person's approval{(report.Lesson!.IsTestable ? " or a test" : "")}") with
-        {
-            HeldFor = report.HeldFor,
-        };
+    private static string? GetProject(SignedLesson report) => report.Lesson is { Project.Length: > 0 } lesson ? lesson.Project : null;
 
-    private static TextOrigin GetWriter(List<SignedLesson> reports) =>
-        reports.Exists(report => report.Lesson!.Origin == TextOrigin.Person)
-            ? TextOrigin.Person
-            : (reports.Find(report => !report.Audience.IsPrivate) ?? reports[0]).Lesson!.Origin;
+    /// <summary>Returns an audience for which a report is held, and to which no other report was sent.</summary>
+    private static Audience? FindUnreachedAudience(List<SignedLesson> reports)
+    {
+        var intended = reports.Select(report => report.HeldFor).Where(audience => audience is not null);
+        return intended.FirstOrDefault(audience => !reports.Exists(report => report.Audience == audience));
+    }
+
+    private static Audience GetWidestAudience(List<SignedLesson> reports)
+    {
+        var shared = reports.Find(report => report.Audience.IsPublic) ?? reports.Find(report => !report.Audience.IsPrivate);
+        return (shared ?? reports[0]).Audience;
+    }
+
+    /// <summary>Returns one origin per audience, or none if all reports have the same audience.</summary>
+    private static LessonOrigin[] GetOrigins(List<SignedLesson> reports, TextOrigin writer)
+    {
+        if (reports.TrueForAll(report => report.Audience == reports[0].Audience))
+        {
+            return [];
+        }
+
+        return
+        [
+            .. reports
+                .GroupBy(report => report.Audience)
+                .Select(group => new LessonOrigin(group.Key, group.First().Author, GetProject(group.First())) { Before = GetTriggers(group, writer) })
+                .OrderBy(origin => origin.Audience.Value, StringComparer.Ordinal),
+        ];
+    }
+
+    // For each tool, the latest report provides the definition hash.
+    private static LessonTool[] GetTools(List<SignedLesson> reports) =>
+        [
+            .. Enumerable
+                .Reverse(reports)
+                .SelectMany(report => report.Lesson!.Tools)
+                .DistinctBy(tool => tool.Id)
+                .Take(PlaybookRules.MaxTools)
+                .Select(tool => new LessonTool(tool.Id, tool.DefinitionHash)),
+        ];
+
+    private static BulletView Hold(BulletView lesson, SignedLesson report)
+    {
+        var remedy = report.Lesson is { IsTestable: true } ? "a person's approval or a test" : "a person's approval";
+        return lesson.Withhold($"{report.HeldReason}, so it awaits {remedy}") with { HeldFor = report.HeldFor };
+    }
+
+    private static TextOrigin GetWriter(List<SignedLesson> reports)
+    {
+        if (reports.Exists(report => report.Lesson is { Origin: TextOrigin.Person }))
+        {
+            return TextOrigin.Person;
+        }
+
+        var source = reports.Find(report => !report.Audience.IsPrivate) ?? reports[0];
+        return source.Lesson!.Origin;
+    }
 
     // Triggers are not part of the ID. An agent that has read outside text must not add one to a trusted lesson by repeating its text.
     private static LessonTrigger[] GetTriggers(IEnumerable<SignedLesson> reports, TextOrigin writer)
     {
         var eligible = reports.Select(report => report.Lesson!).Where(lesson => lesson.Origin < TextOrigin.Web || writer >= TextOrigin.Web);
-        return eligible.MaxBy(lesson => (lesson.Before.Count > 0, lesson.Origin == TextOrigin.Person)) is { } source ? TriggerRules.Read(source) : [];
+
+        // Declared triggers take precedence over those in the text, and then a person's over an agent's.
+        var source = eligible
+            .OrderByDescending(lesson => lesson.Before.Count > 0)
+            .ThenByDescending(lesson => lesson.Origin == TextOrigin.Person)
+            .FirstOrDefault();
+        return source is null ? [] : TriggerRules.Read(source);
     }
 
     /// <summary>Returns the latest vote of each person in the lesson's audiences who is not one of its authors.</summary>
@@ -300,15 +401,20 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         return
         [
             .. votes
-                .Where(vote => audiences.Exists(audience => audience.Owner == vote.Audience.Owner) || (vote.Vote is not null && vote.Audience.IsPrivate))
+                .Where(vote => IsInAudience(vote) || vote is { Vote: not null, Audience.IsPrivate: true })
                 .Where(vote => vote.Vote?.Verdict is null or LessonVerdict.Helpful or LessonVerdict.Wrong)
                 .OrderByDescending(vote => vote.Vote?.Revision ?? long.MaxValue)
                 .ThenBy(vote => vote.Id, StringComparer.Ordinal)
                 .ExceptBy(reports.Select(getPerson), getPerson)
-                .Select(vote => vote.Vote?.Verdict == LessonVerdict.Helpful ? new LessonRating(vote.Author, 1, 0) : new LessonRating(vote.Author, 0, 1))
+                .Select(ToRating)
                 .OrderBy(rating => rating.PeerId, StringComparer.Ordinal),
         ];
+
+        bool IsInAudience(SignedLesson vote) => audiences.Exists(audience => audience.Owner == vote.Audience.Owner);
     }
+
+    private static LessonRating ToRating(SignedLesson vote) =>
+        vote.Vote?.Verdict == LessonVerdict.Helpful ? new LessonRating(vote.Author, Helpful: 1, Wrong: 0) : new LessonRating(vote.Author, Helpful: 0, Wrong: 1);
 
     /// <summary>Returns the largest test of each person in a lesson's audiences.</summary>
     private LessonTest[] GetTests(List<Audience> audiences, List<SignedLesson> votes) =>
@@ -349,26 +455,33 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     }
 
     private bool IsObsolete(SignedLesson record) =>
-        record is { Lesson: not null, Audience.IsPrivate: false }
-        && record.Author == self
-        && (
-            IsRetractedElsewhere(record)
-            || SelectReports(Get(ReplacesKey + record.LessonId)).Exists(c => c.Audience == record.Audience && IsOwn(c) && !AwaitsReview(c))
-        );
+        record is { Lesson: not null, Audience.IsPrivate: false } && record.Author == self && (IsRetractedElsewhere(record) || IsCorrectedByUser(record));
 
-    private bool IsRetractedElsewhere(SignedLesson report) =>
-        Get(report.LessonId)
-            .Exists(other => other.Vote?.Retracts.Contains(report.Id) == true && other.Audience == report.Audience && IsSamePerson(other, report.Author));
+    private bool IsCorrectedByUser(SignedLesson report) =>
+        SelectReports(Get(ReplacesKey + report.LessonId))
+            .Exists(correction => correction.Audience == report.Audience && IsOwn(correction) && !AwaitsReview(correction));
+
+    private bool IsRetractedElsewhere(SignedLesson report) => Get(report.LessonId).Exists(other => Retracts(other, report));
+
+    private bool Retracts(SignedLesson other, SignedLesson report) =>
+        other.Vote is { } vote && vote.Retracts.Contains(report.Id) && other.Audience == report.Audience && IsSamePerson(other, report.Author);
 
     private bool IsSamePerson(SignedLesson record, string peerId) =>
         record.Author == peerId || directory.GetPerson(record.Author, record.Audience) == directory.GetPerson(peerId, record.Audience);
 
     // The record store has decided on all records except other peers' public ones.
-    private bool IsTrusted(SignedLesson record) =>
-        !record.Audience.IsPublic || record.Author == self || (directory.IsTrusted(record.Author, record.Audience) && !IsTakenDown(record.LessonId));
+    private bool IsTrusted(SignedLesson record)
+    {
+        if (!record.Audience.IsPublic || record.Author == self)
+        {
+            return true;
+        }
+
+        return directory.IsTrusted(record.Author, record.Audience) && !IsTakenDown(record.LessonId);
+    }
 
     private bool AwaitsReview(SignedLesson record) =>
-        record.Author == self && FindPolicy(record.Audience)?.AwaitsReview(record.Id, EnvelopeTypes.Lesson, self) == true;
+        record.Author == self && FindPolicy(record.Audience) is { } policy && policy.AwaitsReview(record.Id, EnvelopeTypes.Lesson, self);
 
     private CirclePolicy? FindPolicy(Audience audience) => audience.CircleId is { } id ? _policies.GetValueOrDefault(id) : null;
 }

@@ -28,7 +28,8 @@ internal sealed class PublicLessons(int maxPerTaskType = CatalogLimits.MaxPublic
 
         lock (_gate)
         {
-            var pool = _pools[record.TaskType] = _pools.GetValueOrDefault(record.TaskType) ?? [];
+            var pool = _pools.GetValueOrDefault(record.TaskType) ?? [];
+            _pools[record.TaskType] = pool;
             if (pool.TryGetValue((record.Author, envelope.Slot), out var old) && old.Envelope.Time.CompareTo(envelope.Time) >= 0)
             {
                 return false;
@@ -38,10 +39,7 @@ internal sealed class PublicLessons(int maxPerTaskType = CatalogLimits.MaxPublic
             _bytes += envelope.Bytes.Length - (old.Envelope?.Bytes.Length ?? 0);
             while (pool.Count > maxPerTaskType || _bytes > maxBytes)
             {
-                var largest = _pools.Values.MaxBy(other => other.Count)!;
-                var counts = largest.Keys.CountBy(key => key.Author).ToDictionary();
-                largest.Remove(largest.MinBy(pair => (-counts[pair.Key.Author], pair.Value.Envelope.Time)).Key, out var evicted);
-                _bytes -= evicted.Envelope.Bytes.Length;
+                EvictOne();
             }
 
             return true;
@@ -71,19 +69,41 @@ internal sealed class PublicLessons(int maxPerTaskType = CatalogLimits.MaxPublic
             records = [.. (_pools.GetValueOrDefault(taskType) ?? []).Values.Where(item => isIncluded(item.Envelope)).Select(item => item.Record)];
         }
 
-        return from record in records
-            group record by record.LessonId into lesson
-            let report = lesson.Where(r => r.Lesson is not null).MinBy(r => (-getWeight(r.Author), r.CreatedMs))
-            where report is not null
-            let support = Sum(lesson.Where(r => r.Lesson is not null || r.Vote?.Verdict == LessonVerdict.Helpful))
-            let score = PlaybookRules.GetScore(support, Sum(lesson.Where(r => r.Vote?.Verdict == LessonVerdict.Wrong)))
-            select new BulletView(lesson.Key, report.Lesson!.Section, report.Lesson.Text, 0, 0, score, [], Authors: 0)
-            {
-                Author = report.Author,
-                Audience = Audience.Public,
-                LearntAt = SignedLesson.ToDate(report.CreatedMs),
-            };
+        return records.GroupBy(record => record.LessonId).Select(lesson => Describe(lesson, getWeight)).OfType<BulletView>();
+    }
+
+    /// <summary>Returns a lesson as its most reputable author reported it, or null if only votes are known.</summary>
+    private static BulletView? Describe(IGrouping<string, SignedLesson> records, Func<string, double> getWeight)
+    {
+        var report = records
+            .Where(record => record.Lesson is not null)
+            .OrderByDescending(record => getWeight(record.Author))
+            .ThenBy(record => record.CreatedMs)
+            .FirstOrDefault();
+        if (report?.Lesson is not { } lesson)
+        {
+            return null;
+        }
+
+        var support = Sum(records.Where(record => record.Lesson is not null || record.Vote?.Verdict == LessonVerdict.Helpful));
+        var doubt = Sum(records.Where(record => record.Vote?.Verdict == LessonVerdict.Wrong));
+        var score = PlaybookRules.GetScore(support, doubt);
+        return new BulletView(records.Key, lesson.Section, lesson.Text, Helpful: 0, Harmful: 0, score, Sources: [], Authors: 0)
+        {
+            Author = report.Author,
+            Audience = Audience.Public,
+            LearntAt = SignedLesson.ToDate(report.CreatedMs),
+        };
 
         double Sum(IEnumerable<SignedLesson> signed) => signed.Select(record => record.Author).Distinct().Sum(getWeight);
+    }
+
+    private void EvictOne()
+    {
+        var largest = _pools.Values.MaxBy(pool => pool.Count)!;
+        var counts = largest.Keys.CountBy(key => key.Author).ToDictionary();
+        var evicted = largest.OrderByDescending(pair => counts[pair.Key.Author]).ThenBy(pair => pair.Value.Envelope.Time).First();
+        largest.Remove(evicted.Key);
+        _bytes -= evicted.Value.Envelope.Bytes.Length;
     }
 }

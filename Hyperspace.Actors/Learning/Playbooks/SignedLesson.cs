@@ -27,7 +27,7 @@ internal sealed record SignedLesson(string Id, string LessonId, string TaskType,
     public Audience? HeldFor => Audience.IsPrivate && Lesson is { HasHeldFor: true } ? new(Lesson.HeldFor) : null;
 
     /// <summary>The reason that the curator holds the lesson, or null.</summary>
-    public string? HeldReason => HeldFor is not null && Lesson!.HeldReason.Length > 0 ? Lesson.HeldReason : null;
+    public string? HeldReason => HeldFor is not null && Lesson is { HeldReason.Length: > 0 } ? Lesson.HeldReason : null;
 
     /// <summary>Whether the record retracts its author's public lesson.</summary>
     public bool IsRetraction => Lesson is null && Vote is null;
@@ -46,18 +46,43 @@ internal sealed record SignedLesson(string Id, string LessonId, string TaskType,
             return null;
         }
 
-        if (envelope.Type == EnvelopeTypes.LessonVote && envelope.TryParse(LessonVote.Parser) is { } vote)
+        return envelope.Type switch
         {
-            var isPlaced = envelope.Slot == GetVoteSlot(vote.LessonId) && (!envelope.Audience.IsPublic || TrajectoryRules.IsTaskType(vote.TaskType));
-            return isPlaced && PlaybookRules.IsBulletId(vote.LessonId) ? Create(vote.LessonId, vote.TaskType, 0) with { Vote = vote } : null;
-        }
+            EnvelopeTypes.LessonVote => ReadVote(envelope),
+            EnvelopeTypes.Lesson => ReadReport(envelope),
+            _ => null,
+        };
+    }
 
-        if (envelope.Type != EnvelopeTypes.Lesson || envelope.TryParse(LessonRecord.Parser) is not { } lesson || !TrajectoryRules.IsTaskType(lesson.TaskType))
+    private static SignedLesson? ReadVote(SignedEnvelope envelope)
+    {
+        var vote = envelope.TryParse(LessonVote.Parser);
+        if (vote is null || envelope.Slot != GetVoteSlot(vote.LessonId) || !PlaybookRules.IsBulletId(vote.LessonId))
         {
             return null;
         }
 
-        var record = Create(envelope.Slot, lesson.TaskType, lesson.CreatedMs);
+        if (envelope.Audience.IsPublic && !TrajectoryRules.IsTaskType(vote.TaskType))
+        {
+            return null;
+        }
+
+        return Create(envelope, vote.LessonId, vote.TaskType, envelope.Time.WallMs) with
+        {
+            Vote = vote,
+        };
+    }
+
+    private static SignedLesson? ReadReport(SignedEnvelope envelope)
+    {
+        var lesson = envelope.TryParse(LessonRecord.Parser);
+        if (lesson is null || !TrajectoryRules.IsTaskType(lesson.TaskType))
+        {
+            return null;
+        }
+
+        var createdMs = lesson.CreatedMs > 0 ? lesson.CreatedMs : envelope.Time.WallMs;
+        var record = Create(envelope, envelope.Slot, lesson.TaskType, createdMs);
         if (lesson.Text.Length == 0 && PlaybookRules.IsBulletId(envelope.Slot))
         {
             return record;
@@ -69,8 +94,8 @@ internal sealed record SignedLesson(string Id, string LessonId, string TaskType,
         }
 
         return null;
-
-        SignedLesson Create(string id, string taskType, ulong createdMs) =>
-            new(envelope.Id, id, taskType, AuthorIdCache.GetString(envelope.Author), envelope.Audience, createdMs > 0 ? createdMs : envelope.Time.WallMs);
     }
+
+    private static SignedLesson Create(SignedEnvelope envelope, string lessonId, string taskType, ulong createdMs) =>
+        new(envelope.Id, lessonId, taskType, AuthorIdCache.GetString(envelope.Author), envelope.Audience, createdMs);
 }

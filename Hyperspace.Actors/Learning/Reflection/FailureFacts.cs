@@ -19,8 +19,16 @@ internal sealed record FailureFact(string Tool, string Error, string Repair)
     private string Introduction => $"`{ReflectedCall.GetName(Tool)}` has failed with \"";
 
     /// <summary>Returns whether the text of another fact is about the same error.</summary>
-    public bool HasErrorOf(string fact) =>
-        fact.StartsWith(Introduction, StringComparison.Ordinal) && FailureFacts.AreAlike(Error, fact[Introduction.Length..].Split(RepairIntroduction)[0]);
+    public bool HasErrorOf(string fact)
+    {
+        if (!fact.StartsWith(Introduction, StringComparison.Ordinal))
+        {
+            return false;
+        }
+
+        var otherError = fact[Introduction.Length..].Split(RepairIntroduction)[0];
+        return FailureFacts.AreAlike(Error, otherError);
+    }
 
     /// <summary>Returns whether this fact has a repair, and the text of another fact has none.</summary>
     public bool Completes(string fact) => Repair.Length > 0 && !fact.Contains(RepairIntroduction, StringComparison.Ordinal);
@@ -40,11 +48,12 @@ internal static partial class FailureFacts
         var others = earlier.Where(other => !run.HasOutsideText && !other.HasOutsideText && !other.IsSameTask(run)).ToList();
         return run.Failures.Select(FindBest).OfType<FailureFact>().Distinct();
 
-        FailureFact? FindBest(CallFailure failure) =>
-            others
-                .SelectMany(other => other.Failures.Where(known => AreAlike(failure, known)).Select(known => State(failure, known, [run, other])))
-                .OfType<FailureFact>()
-                .MaxBy(fact => fact.Repair.Length > 0);
+        FailureFact? FindBest(CallFailure failure)
+        {
+            var candidates = from other in others from known in other.Failures where AreAlike(failure, known) select State(failure, known, [run, other]);
+            var facts = candidates.OfType<FailureFact>().ToList();
+            return facts.Find(fact => fact.Repair.Length > 0) ?? facts.FirstOrDefault();
+        }
     }
 
     /// <summary>Returns whether two calls of one tool failed in nearly the same words, apart from their values.</summary>
@@ -54,26 +63,33 @@ internal static partial class FailureFacts
     public static bool AreAlike(string first, string second) => Overlap([.. TaskValues.Split(first)], [.. TaskValues.Split(second)]);
 
     /// <summary>Returns the words of a call's error, without numbers, names and the call's own values.</summary>
-    public static HashSet<string> GetWording(ReflectedCall call) =>
-        [.. TaskValues.Split(call.Error!).Except(TaskValues.GetInputs(call)).Except(TaskValues.GetNames(call.Error!)).Where(word => !word.Any(char.IsDigit))];
+    public static HashSet<string> GetWording(ReflectedCall call)
+    {
+        var error = call.Error!;
+        var words = TaskValues.Split(error).Except(TaskValues.GetInputs(call)).Except(TaskValues.GetNames(error));
+        return [.. words.Where(word => !word.Any(char.IsDigit))];
+    }
 
     private static bool Overlap(HashSet<string> first, HashSet<string> second) => first.Count(second.Contains) >= MinSharedWords * first.Union(second).Count();
 
     private static FailureFact? State(CallFailure first, CallFailure second, ReflectedRun[] runs)
     {
-        var error = GetSharedText(first, second, runs);
+        var error = Mask(first.Error, GetSharedWords(first, second, runs));
         var overrides = first.Overrides.Concat(second.Overrides).ToList();
         var namesOverride = CheckOverrides.IsMentioned(first.Error) || overrides.Exists(name => error.Contains(name, StringComparison.OrdinalIgnoreCase));
-        if (first.IsTransient || second.IsTransient || namesOverride || !error.Any(char.IsLetter) || Outage().IsMatch(error))
+        var isTransient = first.IsTransient || second.IsTransient || Outage().IsMatch(error);
+        if (isTransient || namesOverride || !error.Any(char.IsLetter))
         {
             return null;
         }
 
-        var isSound = overrides.Count == 0 && !first.IsEvaded && !second.IsEvaded && !runs.Any(run => run.Reward < StoredTrajectory.NeutralReward);
-        return new(first.Call.Tool, error, isSound ? DescribeRepair(first, second, error) : "");
+        var isEvaded = overrides.Count > 0 || first.IsEvaded || second.IsEvaded;
+        var hasPoorRun = runs.Any(run => run.Reward < StoredTrajectory.NeutralReward);
+        var repair = isEvaded || hasPoorRun ? "" : DescribeRepair(first, second, error);
+        return new FailureFact(first.Call.Tool, error, repair);
     }
 
-    private static string GetSharedText(CallFailure first, CallFailure second, ReflectedRun[] runs)
+    private static HashSet<string> GetSharedWords(CallFailure first, CallFailure second, ReflectedRun[] runs)
     {
         var inputs = TaskValues.GetInputs(first.Call).ToHashSet();
 
@@ -88,17 +104,29 @@ internal static partial class FailureFacts
             .Where(value => value.Any(char.IsLetter) && !TaskValues.Lists(runs[0], value));
         var shared = TaskValues.Split(second.Error).Except(inputs).Except(names).Except(advised).Where(token => !TaskValues.IsIdentifier(token)).ToHashSet();
 
-        // The first sentence states the failure. Further sentences and other tools' names give orders, which a customer may have stored.
+        // Other tools' names give orders, which a customer may have stored.
         var tools = runs.SelectMany(run => run.OfferedTools.Concat(run.Calls.Select(call => call.Tool))).Except([first.Call.Tool]);
         shared.ExceptWith(tools.Select(ReflectedCall.GetName));
-        var words = Redactor
-            .Apply(SentenceBreak().Split(first.Error)[0], Audience.Public)
-            .Replace(EchoFilter.Placeholder, Gap, StringComparison.Ordinal)
-            .Replace('"', '\'')
-            .Split(' ')
-            .Select((word, index) => index < MaxWords && !Assignment().IsMatch(word) && TaskValues.Split(word).All(shared.Contains) ? word : Gap)
-            .ToList();
-        return string.Join(' ', words.Where((word, index) => word != Gap || index == 0 || words[index - 1] != Gap)).TrimEnd('.');
+        return shared;
+    }
+
+    /// <summary>Returns an error's first sentence, with one gap for each run of words that are not shared. Further sentences give orders.</summary>
+    private static string Mask(string error, HashSet<string> shared)
+    {
+        var sentence = Redactor.Apply(SentenceBreak().Split(error)[0], Audience.Public);
+        var words = sentence.Replace(EchoFilter.Placeholder, Gap, StringComparison.Ordinal).Replace('"', '\'').Split(' ');
+        var masked = new List<string>();
+        foreach (var (index, word) in words.Index())
+        {
+            var isShared = index < MaxWords && !Assignment().IsMatch(word) && TaskValues.Split(word).All(shared.Contains);
+            var next = isShared ? word : Gap;
+            if (next != Gap || masked.LastOrDefault() != Gap)
+            {
+                masked.Add(next);
+            }
+        }
+
+        return string.Join(' ', masked).TrimEnd('.');
     }
 
     private static string DescribeRepair(CallFailure first, CallFailure second, string error)

@@ -31,14 +31,27 @@ internal sealed class ReflectionBudget(RecordExchange records, long maxTokens)
     public async Task<Refusal?> AddAsync(long tokens, DateTimeOffset at)
     {
         var usage = GetUsage(at);
-        usage.Tokens += usage.Day > GetDay(at) ? Math.Max(0, tokens) : tokens;
+        var isDayOver = usage.Day > GetDay(at);
+        usage.Tokens += isDayOver ? Math.Max(0, tokens) : tokens;
         var record = records.Sign(EnvelopeTypes.ReflectionUsage, usage.ToByteArray(), Audience.Private, Slot);
         return (await records.PublishAsync(record).ConfigureAwait(false)).Refusal;
     }
 
     private static int GetDay(DateTimeOffset at) => DateOnly.FromDateTime(at.UtcDateTime).DayNumber;
 
-    private ReflectionUsage GetUsage(DateTimeOffset at) => Load() is { } stored && stored.Day - GetDay(at) is 0 or 1 ? stored : new() { Day = GetDay(at) };
+    private ReflectionUsage GetUsage(DateTimeOffset at)
+    {
+        var day = GetDay(at);
+        var stored = Load();
+
+        // A reflection that began before midnight can end after the next day's count has started.
+        if (stored is not null && (stored.Day == day || stored.Day == day + 1))
+        {
+            return stored;
+        }
+
+        return new ReflectionUsage { Day = day };
+    }
 
     private ReflectionUsage? Load() => records.FindBySlot(Slot).FirstOrDefault(record => record.Audience.IsPrivate)?.TryParse(ReflectionUsage.Parser);
 }

@@ -45,7 +45,8 @@ internal sealed class ReflectorState
     public List<FailureFact> Add(RecentRun added)
     {
         // An adapter records a run again when its reward arrives.
-        if (_runs.FindIndex(known => IsSame(known, added)) is >= 0 and var index)
+        var index = _runs.FindIndex(known => IsSame(known, added));
+        if (index >= 0)
         {
             _runs[index] = added with { IsNew = _runs[index].IsNew || _runs[index].IsUnanswered };
             return [];
@@ -75,13 +76,18 @@ internal sealed class ReflectorState
     public List<RecentRun> SelectBatch(Func<RecentRun, bool> isEligible, DateTimeOffset now)
     {
         _open.RemoveAll(open => now - open.BegunAt >= ReflectionLimits.AnswerTimeout);
-        var waiting = _runs.FindAll(recent => recent.IsNew && isEligible(recent) && !_open.Exists(open => open.Runs[0].Topic == recent.Topic));
+        var busyTopics = _open.ConvertAll(open => open.Runs[0].Topic);
+        var waiting = _runs.FindAll(recent => recent.IsNew && isEligible(recent) && !busyTopics.Contains(recent.Topic));
         var batch = new List<RecentRun>();
         var length = 0;
-        foreach (var recent in waiting.Where(recent => IsComparable(recent, waiting[0])).TakeWhile(_ => length < ReflectionLimits.MaxBatchLength))
+        foreach (var recent in waiting.Where(recent => IsComparable(recent, waiting[0])))
         {
             batch.Add(recent);
             length += ReflectionBatch.Format(recent.Run).Length;
+            if (length >= ReflectionLimits.MaxBatchLength)
+            {
+                break;
+            }
         }
 
         return batch;
@@ -103,9 +109,14 @@ internal sealed class ReflectorState
     {
         Checks = [.. Checks.Concat(answer.Checks).TakeLast(ReflectionLimits.MaxRuns)];
         _open.Remove(reflection);
-        _runs = _runs.ConvertAll(recent =>
-            reflection.Runs.Any(done => IsSame(done, recent)) ? recent with { IsNew = false, IsUnanswered = answer.IsUnreadable } : recent
-        );
+        for (var i = 0; i < _runs.Count; i++)
+        {
+            var recent = _runs[i];
+            if (reflection.Runs.Any(done => IsSame(done, recent)))
+            {
+                _runs[i] = recent with { IsNew = false, IsUnanswered = answer.IsUnreadable };
+            }
+        }
     }
 
     // Outside text affects every lesson of its prompt, so such runs get a prompt of their own.
@@ -117,13 +128,12 @@ internal sealed class ReflectorState
         && first.Run.Task == second.Run.Task
         && first.Run.Calls.Select(call => (call.Tool, call.Error)).SequenceEqual(second.Run.Calls.Select(call => (call.Tool, call.Error)));
 
-    // One vague error can have many causes, so a different repair is new.
     private static int CountRepeats(List<RecentRun> runs, CallFailure failure) =>
-        runs.Count(recent =>
-            recent.Run.Failures.Any(known =>
-                FailureFacts.AreAlike(known, failure)
-                && known.CalledFirst.SequenceEqual(failure.CalledFirst)
-                && known.Changes.Select(change => change.Name).SequenceEqual(failure.Changes.Select(change => change.Name))
-            )
-        );
+        runs.Count(recent => recent.Run.Failures.Any(known => IsRepeat(known, failure)));
+
+    // One vague error can have many causes, so a different repair is new.
+    private static bool IsRepeat(CallFailure known, CallFailure failure) =>
+        FailureFacts.AreAlike(known, failure)
+        && known.CalledFirst.SequenceEqual(failure.CalledFirst)
+        && known.Changes.Select(change => change.Name).SequenceEqual(failure.Changes.Select(change => change.Name));
 }

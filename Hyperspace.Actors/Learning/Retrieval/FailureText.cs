@@ -28,54 +28,83 @@ public static partial class FailureText
     {
         var lines = output.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         var errors = lines.Where(line => HasErrorWord(line) && !StackFrame().IsMatch(line)).Distinct().ToList();
-        return [.. (errors.Count > 0 ? errors.Take(2).Union(errors.TakeLast(2)) : lines.TakeLast(3)).Select(line => Truncation.ToBytes(line, MaxLineLength))];
+        var selected = errors.Count > 0 ? errors.Take(2).Union(errors.TakeLast(2)) : lines.TakeLast(3);
+        return [.. selected.Select(line => Truncation.ToBytes(line, MaxLineLength))];
     }
 
     /// <summary>Returns whether a text has a word that is typical of error messages.</summary>
     public static bool HasErrorWord(string text) => ErrorWord().IsMatch(text);
 
     /// <summary>Returns the program's name and the error lines.</summary>
-    internal static string Summarize(string? command, string output) =>
-        string.Join('\n', GetErrorLines(output).Prepend(Path.GetFileName(Program().Match(command ?? "").Groups[1].Value))).Trim();
+    internal static string Summarize(string? command, string output)
+    {
+        var program = Path.GetFileName(Program().Match(command ?? "").Groups[1].Value);
+        return string.Join('\n', GetErrorLines(output).Prepend(program)).Trim();
+    }
 
     /// <summary>Returns, for each lesson, how much of its best quote occurs in an output, from 0 to 1.</summary>
     internal static List<double> MatchQuotes(string output, List<string> lessons, Func<uint, double> getTermWeight)
     {
         var words = GetWords(output).ToHashSet();
         var weights = new Dictionary<string, double>();
-        var codes = GetCodes(output).ToHashSet();
-        var named = lessons.SelectMany(lesson => GetCodes(lesson).Where(codes.Contains), (lesson, code) => (lesson, code)).ToLookup(x => x.code, x => x.lesson);
-        var identified = named.Where(code => code.Count() <= MaxLessonsPerCode).SelectMany(code => code).ToHashSet();
+        var identified = FindByRareCode(output, lessons);
         var pairs = GetPairs(output).ToHashSet();
-        identified.UnionWith(lessons.Where(lesson => !Quote().IsMatch(lesson) && RepeatsPhrase(lesson)));
+        identified.UnionWith(lessons.Where(lesson => !Quote().IsMatch(lesson) && RepeatsPhrase(lesson, pairs, GetWeight)));
         var lines = GetErrorLines(output);
-        return lessons.ConvertAll(lesson =>
-            Quote().Matches(lesson).Select(Score).Append(identified.Contains(lesson) || HoldsLine(lesson) ? CodeScore : 0).Max()
-        );
+        return lessons.ConvertAll(Score);
 
-        bool HoldsLine(string lesson) => lines.Any(new LessonQuotes(lesson).Holds);
-
-        bool RepeatsPhrase(string lesson)
+        double Score(string lesson)
         {
-            var weight = 0.0;
-            foreach (var pair in GetPairs(lesson).TakeWhile(_ => weight < MinPhraseWeight))
+            var isIdentified = identified.Contains(lesson) || lines.Any(new LessonQuotes(lesson).Holds);
+            var scores = Quote().Matches(lesson).Select(quote => ScoreQuote(quote.Value, words, GetWeight));
+            return scores.Append(isIdentified ? CodeScore : 0).Max();
+        }
+
+        double GetWeight(string word)
+        {
+            if (!weights.TryGetValue(word, out var weight))
             {
-                weight = pairs.Contains(pair) ? Math.Max(weight, GetWeight(pair.First)) + GetWeight(pair.Second) : 0;
+                weight = SearchTokenizer.Tokenize(word) is [var token, ..] ? getTermWeight(token.Term) : SearchQuery.CommonWeight;
+                weights[word] = weight;
             }
 
-            return weight >= MinPhraseWeight;
+            return weight;
         }
+    }
 
-        double Score(Match quote)
+    private static HashSet<string> FindByRareCode(string output, List<string> lessons)
+    {
+        var codes = GetCodes(output).ToHashSet();
+        var byCode = from lesson in lessons from code in GetCodes(lesson) where codes.Contains(code) group lesson by code;
+        return [.. byCode.Where(named => named.Count() <= MaxLessonsPerCode).SelectMany(named => named)];
+    }
+
+    private static bool RepeatsPhrase(string lesson, HashSet<(string First, string Second)> outputPairs, Func<string, double> getWeight)
+    {
+        var weight = 0.0;
+        foreach (var pair in GetPairs(lesson))
         {
-            var quoted = quote.Value[0] == '`' && quote.ValueSpan.Count(' ') < 2 ? [] : GetWords(Value().Replace(quote.Value[1..^1], " ")).ToList();
-            return Math.Pow(quoted.Where(words.Contains).Sum(GetWeight) / (quoted.Sum(GetWeight) + QuoteSmoothing), 2);
+            weight = outputPairs.Contains(pair) ? Math.Max(weight, getWeight(pair.First)) + getWeight(pair.Second) : 0;
+            if (weight >= MinPhraseWeight)
+            {
+                return true;
+            }
         }
 
-        double GetWeight(string word) =>
-            weights.TryGetValue(word, out var weight)
-                ? weight
-                : weights[word] = SearchTokenizer.Tokenize(word) is [var token, ..] ? getTermWeight(token.Term) : SearchQuery.CommonWeight;
+        return false;
+    }
+
+    private static double ScoreQuote(string quote, HashSet<string> outputWords, Func<string, double> getWeight)
+    {
+        var isShortCode = quote[0] == '`' && quote.AsSpan().Count(' ') < 2;
+        if (isShortCode)
+        {
+            return 0;
+        }
+
+        var quoted = GetWords(Value().Replace(quote[1..^1], " ")).ToList();
+        var matched = quoted.Where(outputWords.Contains).Sum(getWeight);
+        return Math.Pow(matched / (quoted.Sum(getWeight) + QuoteSmoothing), 2);
     }
 
     private static IEnumerable<string> GetWords(string text) => Word().Matches(text).Select(word => word.Value.ToLowerInvariant()).Distinct();

@@ -14,11 +14,10 @@ internal static class Passages
     public static List<(string Passage, TextMatch Match)> FindBest(SearchQuery query, IEnumerable<string> texts)
     {
         var passages = texts.Index().SelectMany(text => Split(text.Item), (text, passage) => (text.Index, Text: passage)).ToList();
-        var matches = passages.Zip(query.Match(passages.Select(passage => SearchTokenizer.GetQueryTerms(passage.Text, int.MaxValue))));
-        return
-        [
-            .. matches.GroupBy(pair => pair.First.Index, pair => (pair.First.Text, Match: pair.Second)).Select(text => text.MaxBy(pair => pair.Match.Score)),
-        ];
+        var matches = query.Match(passages.Select(passage => SearchTokenizer.GetQueryTerms(passage.Text, int.MaxValue)));
+        var scored = passages.Zip(matches, (passage, match) => (passage.Index, passage.Text, Match: match));
+        var byText = scored.GroupBy(passage => passage.Index, passage => (passage.Text, passage.Match));
+        return [.. byText.Select(text => text.MaxBy(passage => passage.Match.Score))];
     }
 
     /// <summary>Splits a text into one or more passages. Passages end at sentence boundaries where possible, and an ellipsis marks omitted text.</summary>
@@ -28,7 +27,9 @@ internal static class Passages
         for (var start = 0; ; start = FindBreak(text, start, MaxLength / 2))
         {
             var end = text.Length - start <= MaxLength ? text.Length : FindBreak(text, start, MaxLength);
-            passages.Add($"{(start > 0 ? "… " : "")}{text.AsSpan(start..end).Trim()}{(end < text.Length ? " …" : "")}");
+            var prefix = start > 0 ? "… " : "";
+            var suffix = end < text.Length ? " …" : "";
+            passages.Add($"{prefix}{text.AsSpan(start..end).Trim()}{suffix}");
             if (end == text.Length)
             {
                 return passages;
@@ -42,7 +43,17 @@ internal static class Passages
         var from = start + (length / 2);
         var range = text.AsSpan(from, length / 2);
         var at = Math.Max(range.LastIndexOfAny(SentenceEnds), range.LastIndexOf(". "));
-        at = at < 0 ? range.LastIndexOf(' ') : at;
-        return at >= 0 ? from + at + 1 : start + length - (char.IsHighSurrogate(range[^1]) ? 1 : 0);
+        if (at < 0)
+        {
+            at = range.LastIndexOf(' ');
+        }
+
+        if (at >= 0)
+        {
+            return from + at + 1;
+        }
+
+        var end = start + length;
+        return char.IsHighSurrogate(range[^1]) ? end - 1 : end;
     }
 }

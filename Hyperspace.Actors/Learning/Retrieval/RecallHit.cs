@@ -33,6 +33,13 @@ public sealed record RecallHit(CatalogEntry? Entry, MemoryNote? Note, string Tex
     internal double Significance { get; init; }
 
     /// <summary>Returns whether the item is known to come from a repository other than the given one.</summary>
-    public bool IsFromOtherProject(RecallOptions options) =>
-        options.Project is not null && Project is not null && !ProjectScope.Matches(options.Project, Project) && !options.Scope.IsInProject(Project);
+    public bool IsFromOtherProject(RecallOptions options)
+    {
+        if (options.Project is null || Project is null)
+        {
+            return false;
+        }
+
+        return !ProjectScope.Matches(options.Project, Project) && !options.Scope.IsInProject(Project);
+    }
 }

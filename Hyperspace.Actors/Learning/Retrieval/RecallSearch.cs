@@ -53,38 +53,19 @@ public sealed class RecallSearch
         Func<string, Task<IReadOnlyList<MemoryNote>>>? findNotes = null
     )
     {
-        var isHook = options.Mode != RecallMode.Recall;
-        var isLong = text.Length > FailureText.MaxWholeLength;
-        var isFailure = options.Mode == RecallMode.Failure || (!isHook && FailureText.HasErrorWord(text));
-        var summary = isFailure && (isHook || (isLong && text.AsSpan().Count('\n') >= MinLogLines)) ? FailureText.Summarize(options.Command, text) : text;
+        var request = CreateRequest(text, options);
+        IReadOnlyList<MemoryNote> notes = [];
+        if (options.Mode == RecallMode.Recall && findNotes is not null && !string.IsNullOrWhiteSpace(request.Summary))
+        {
+            notes = await findNotes(request.Summary).ConfigureAwait(false);
+        }
 
-        var request = new Request(new SearchQuery(isLong ? summary : $"{summary}\n{text}"), summary, isFailure ? text : null, options);
-        var notes = isHook || findNotes is null || string.IsNullOrWhiteSpace(summary) ? [] : await findNotes(summary).ConfigureAwait(false);
-        await PrepareAsync(summary, options.Scope).ConfigureAwait(false);
+        await PrepareAsync(request.Summary, options.Scope).ConfigureAwait(false);
         lock (_gate)
         {
             ApplyChanges();
-            var runs = options.Mode == RecallMode.Failure ? [] : Find(_runs, VectorKind.Run, request with { Output = null });
-            var lessons = options.IncludesLessons ? FindLessons(request, runs) : [];
-            var minScore = isHook ? RecallGate.MinShareOfBest * lessons.Select(hit => hit.Score).DefaultIfEmpty().Max() : 0;
-            var hits = lessons
-                .Where(hit => hit.Score >= minScore || IsAboutTool(hit.Entry, options))
-                .Concat(options.IncludesRuns && !isHook ? runs : [])
-                .Select(hit => hit with { Entry = hit.Entry!.In(options.Scope, _directory) })
-                .Where(hit => hit.Entry is not null)
-                .Concat(PreferNewer([.. ScoreNotes(request, notes)], request.Query));
-            var lessonCount = 0;
-            var runCount = 0;
-            var noteCount = 0;
-            var ranked = RecallRanking.Rank(hits, options, _time.GetUtcNow());
-            return ranked.FindAll(hit =>
-                hit.Entry switch
-                {
-                    null => ++noteCount <= RecallLimits.MaxRecalledLessons,
-                    RunEntry => ++runCount <= RecallLimits.MaxRuns,
-                    _ => IsAboutTool(hit.Entry, options) || ++lessonCount <= (isHook ? RecallLimits.MaxHookLessons : RecallLimits.MaxRecalledLessons),
-                }
-            );
+            var hits = FindEntries(request).Concat(PreferNewer([.. ScoreNotes(request, notes)], request.Query));
+            return LimitByKind(RecallRanking.Rank(hits, options, _time.GetUtcNow()), options);
         }
     }
 
@@ -100,7 +81,8 @@ public sealed class RecallSearch
         lock (_gate)
         {
             ApplyChanges();
-            return _lessons.Search(new SearchQuery(text), limit, isVisible: id => isIncluded((LessonEntry)_entries[id])).ConvertAll(hit => _entries[hit.Key]);
+            var found = _lessons.Search(new SearchQuery(text), limit, isVisible: id => isIncluded((LessonEntry)_entries[id]));
+            return found.ConvertAll(hit => _entries[hit.Key]);
         }
     }
 
@@ -108,6 +90,42 @@ public sealed class RecallSearch
 
     private static bool IsAboutTool(CatalogEntry? entry, RecallOptions options) =>
         entry is LessonEntry { Lesson.Tools: var tools } && tools.Any(tool => options.Tools.Contains(tool.Id));
+
+    private static Request CreateRequest(string text, RecallOptions options)
+    {
+        var isLong = text.Length > FailureText.MaxWholeLength;
+        var isFailureHook = options.Mode == RecallMode.Failure;
+        var quotesError = options.Mode == RecallMode.Recall && FailureText.HasErrorWord(text);
+        var isLog = quotesError && isLong && text.AsSpan().Count('\n') >= MinLogLines;
+        var summary = isFailureHook || isLog ? FailureText.Summarize(options.Command, text) : text;
+        var query = new SearchQuery(isLong ? summary : $"{summary}\n{text}");
+        return new Request(query, summary, Output: isFailureHook || quotesError ? text : null, options);
+    }
+
+    /// <summary>Returns the best hits of each kind, in their order. Lessons about a requested tool are not limited.</summary>
+    private static List<RecallHit> LimitByKind(List<RecallHit> ranked, RecallOptions options)
+    {
+        var maxLessons = options.Mode == RecallMode.Recall ? RecallLimits.MaxRecalledLessons : RecallLimits.MaxHookLessons;
+        var excess = new HashSet<RecallHit>(ReferenceEqualityComparer.Instance);
+        excess.UnionWith(ranked.Where(hit => hit.Entry is null).Skip(RecallLimits.MaxRecalledLessons));
+        excess.UnionWith(ranked.Where(hit => hit.Entry is RunEntry).Skip(RecallLimits.MaxRuns));
+        excess.UnionWith(ranked.Where(hit => hit.Entry is LessonEntry && !IsAboutTool(hit.Entry, options)).Skip(maxLessons));
+        return ranked.FindAll(hit => !excess.Contains(hit));
+    }
+
+    private IEnumerable<RecallHit> FindEntries(Request request)
+    {
+        var options = request.Options;
+        var isHook = options.Mode != RecallMode.Recall;
+        var runs = options.Mode == RecallMode.Failure ? [] : Find(_runs, VectorKind.Run, request with { Output = null });
+        var lessons = options.IncludesLessons ? FindLessons(request, runs) : [];
+        var minScore = isHook ? RecallGate.MinShareOfBest * lessons.Select(hit => hit.Score).DefaultIfEmpty().Max() : 0;
+        return lessons
+            .Where(hit => hit.Score >= minScore || IsAboutTool(hit.Entry, options))
+            .Concat(options.IncludesRuns && !isHook ? runs : [])
+            .Select(hit => hit with { Entry = hit.Entry!.In(options.Scope, _directory) })
+            .Where(hit => hit.Entry is not null);
+    }
 
     private List<RecallHit> Find(TextIndex<string> index, VectorKind kind, Request request)
     {
@@ -149,7 +167,7 @@ public sealed class RecallSearch
     private static IEnumerable<RecallHit> PreferNewer(List<RecallHit> hits, SearchQuery query)
     {
         var ranked = hits.OrderByDescending(hit => hit.Score).Select(hit => hit.Note! with { Score = hit.Score }).ToList();
-        return NoteVersions.PutNewerFirst(ranked, query.Terms).Join(hits, note => note.Id, hit => hit.Id, (note, hit) => hit with { Score = note.Score });
+        return from note in NoteVersions.PutNewerFirst(ranked, query.Terms) join hit in hits on note.Id equals hit.Id select hit with { Score = note.Score };
     }
 
     /// <summary>Scores the notes. A replaced note is omitted, and its replacement gets the better of the two matches.</summary>
@@ -157,14 +175,18 @@ public sealed class RecallSearch
     {
         var cosines = notes.Count > 0 ? _vectors?.Compare(VectorKind.Note, request.Summary) : null;
         var inherited = new Dictionary<string, TextMatch>();
-        foreach (var (note, (passage, words)) in notes.Zip(Passages.FindBest(request.Query, notes.Select(note => note.Content))).Reverse())
+        var passages = Passages.FindBest(request.Query, notes.Select(note => note.Content));
+        foreach (var (note, (passage, words)) in notes.Zip(passages).Reverse())
         {
             var match = GetBetter(words.With(cosines, note.Id), note.Id);
             if (note.ReplacedBy is { } id)
             {
                 inherited[id] = GetBetter(match, id);
+                continue;
             }
-            else if (note.IsTrusted && RecallGate.GetSignificance(RecallMode.Recall, request.Query, match, 0, notes.Count) is >= 1 and var significance)
+
+            var significance = RecallGate.GetSignificance(RecallMode.Recall, request.Query, match, 0, notes.Count);
+            if (note.IsTrusted && significance >= 1)
             {
                 yield return new RecallHit(null, note, passage) { Score = match.Score, Significance = significance };
             }
@@ -174,7 +196,12 @@ public sealed class RecallSearch
     }
 
     private bool IsVisible(CatalogEntry entry, RecallOptions options) =>
-        entry.In(options.Scope, _directory) is { } visible && (visible is not LessonEntry { Lesson: var lesson } || options.Admits(lesson));
+        entry.In(options.Scope, _directory) switch
+        {
+            null => false,
+            LessonEntry visible => options.Admits(visible.Lesson),
+            _ => true,
+        };
 
     // Runs under the catalog's lock, so it only records the change.
     private void OnChange(CatalogChange change)
@@ -218,7 +245,8 @@ public sealed class RecallSearch
             if (entry is RunEntry or LessonEntry { Lesson.IsDelivered: true })
             {
                 var text = string.Join('\n', GetTexts(entry).Append(entry.TaskType == TaskTypes.Default ? "" : entry.TaskType));
-                (entry is RunEntry ? _runs : _lessons).Put(id, SearchTokenizer.CountWords(text));
+                var index = entry is RunEntry ? _runs : _lessons;
+                index.Put(id, SearchTokenizer.CountWords(text));
                 _entries[id] = entry;
             }
         }

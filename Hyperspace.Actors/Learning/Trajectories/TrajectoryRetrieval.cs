@@ -18,8 +18,10 @@ internal static class TrajectoryRetrieval
     {
         // Only one run of each task is embedded.
         var byId = vectors?.Compare(VectorKind.Run, input ?? "") ?? [];
-        var cosines = runs.Where(run => byId.ContainsKey(run.Id)).DistinctBy(run => run.Goal).ToDictionary(run => run.Goal, run => byId[run.Id]);
-        var scores = runs.Zip(new SearchQuery(input ?? "").Match(runs.Select(run => run.Terms)), (run, match) => match.With(cosines, run.Goal).Score).ToList();
+        var embedded = runs.Where(run => byId.ContainsKey(run.Id)).DistinctBy(run => run.Goal);
+        var cosines = embedded.ToDictionary(run => run.Goal, run => byId[run.Id]);
+        var matches = new SearchQuery(input ?? "").Match(runs.Select(run => run.Terms));
+        var scores = runs.Zip(matches, (run, match) => match.With(cosines, run.Goal).Score).ToList();
         var best = scores.DefaultIfEmpty().Max();
         return runs.Zip(scores, (run, score) => (run, best > 0 ? score / best : 1));
     }

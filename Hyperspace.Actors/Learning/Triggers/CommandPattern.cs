@@ -18,23 +18,13 @@ internal static class CommandPattern
         }
 
         // Text such as "| head" or "$(nproc)" belongs to the line, and not to one of its commands.
-        var isExcused = trigger.Unless.Any(IsInLine);
-        var hasText = trigger.Contains is null || IsInLine(trigger.Contains);
-        foreach (var command in action.Commands.TakeWhile(_ => !isExcused))
+        if (trigger.Unless.Any(IsInLine))
         {
-            if (!HasWords(command, patterns[^1]))
-            {
-                // An earlier command can prepare a later one, as in "export TZ=UTC && jest" and "echo 'DROP TABLE a' | psql".
-                isExcused = trigger.Unless.Any(text => Provides(command, text));
-                hasText = hasText || (command.IsRoutine && Provides(command, trigger.Contains!));
-            }
-            else if ((hasText || Mentions(command, trigger.Contains!)) && !IsFine(command, trigger))
-            {
-                return true;
-            }
+            return false;
         }
 
-        return false;
+        var missingText = trigger.Contains is { } required && !IsInLine(required) ? required : null;
+        return MatchesInOrder(trigger, patterns[^1], action.Commands, missingText);
 
         bool IsInLine(string text) => TextPattern.IsInArguments(IsAcrossCommands(text) ? text : $"$({text}", action.Arguments);
     }
@@ -42,11 +32,44 @@ internal static class CommandPattern
     /// <summary>Returns a program's name without its folder and version, such as <c>python</c> for <c>/bin/python3.12</c>.</summary>
     public static string GetFamily(string program) => Path.GetFileName(program).Split('@')[0].AsSpan().TrimEnd("0123456789.").ToString();
 
+    // An earlier command can prepare a later one, as in "export TZ=UTC && jest" and "echo 'DROP TABLE a' | psql".
+    private static bool MatchesInOrder(LessonTrigger trigger, ShellCommand pattern, IEnumerable<ShellCommand> commands, string? missingText)
+    {
+        foreach (var command in commands)
+        {
+            if (HasWords(command, pattern))
+            {
+                var hasText = missingText is null || Mentions(command, missingText);
+                if (hasText && !IsFine(command, trigger))
+                {
+                    return true;
+                }
+            }
+            else if (trigger.Unless.Any(text => Provides(command, text)))
+            {
+                return false;
+            }
+            else if (missingText is not null && command.IsRoutine && Provides(command, missingText))
+            {
+                missingText = null;
+            }
+        }
+
+        return false;
+    }
+
     private static bool IsAcrossCommands(string text) => text.AsSpan().ContainsAny("|&<>") || text.Contains("$(", StringComparison.Ordinal);
 
-    private static bool IsFine(ShellCommand command, LessonTrigger trigger) =>
-        trigger.Unless.Any(text => Mentions(command, text))
-        || HarmlessOptions.Any(option => command.Words.Contains(option) && !$"{trigger.Command} {trigger.Contains}".Contains(option, StringComparison.Ordinal));
+    private static bool IsFine(ShellCommand command, LessonTrigger trigger)
+    {
+        if (trigger.Unless.Any(text => Mentions(command, text)))
+        {
+            return true;
+        }
+
+        var triggerText = $"{trigger.Command} {trigger.Contains}";
+        return HarmlessOptions.Any(option => command.Words.Contains(option) && !triggerText.Contains(option, StringComparison.Ordinal));
+    }
 
     private static bool Provides(ShellCommand earlier, string text) => !text.StartsWith('-') && Mentions(earlier, text);
 
@@ -58,18 +81,21 @@ internal static class CommandPattern
             return Normalize(command.Words).Any(word => word.StartsWith(text, StringComparison.Ordinal));
         }
 
-        return TextPattern.IsInArguments(text, command.Text) || (text.StartsWith('-') && !text.AsSpan().ContainsAny(' ', '=') && HasAll(command.Words, [text]));
+        var isSingleOption = text.StartsWith('-') && !text.AsSpan().ContainsAny(' ', '=');
+        return TextPattern.IsInArguments(text, command.Text) || (isSingleOption && HasAll(command.Words, [text]));
     }
 
     private static bool HasWords(ShellCommand command, ShellCommand pattern)
     {
         // A trigger of one word may be about the exact name, as in "python, not python3". It is also too common among other programs' arguments.
         var isAlone = pattern.Words.Count == 1;
-        var arguments = command.GetArguments(name => IsMatch(pattern.Program, name.Split('@')[0]) || name == pattern.Program || (!isAlone && IsVersion(name)));
+        var arguments = command.GetArguments(name => IsProgram(name) || (!isAlone && IsVersion(name)));
         return arguments is not null
             && (!isAlone || command.Launches(command.Words.Count - arguments.Count - 1))
             && HasAll(command.Variables.Concat(arguments), pattern.Words.Skip(1))
             && HasAll(command.Variables.Concat(command.Words), pattern.Variables);
+
+        bool IsProgram(string name) => IsMatch(pattern.Program, name.Split('@')[0]) || name == pattern.Program;
 
         bool IsVersion(string name) => GetFamily(name) == pattern.Program;
     }

@@ -41,8 +41,15 @@ internal static class PathPattern
     }
 
     /// <summary>Returns one glob for each alternative in braces.</summary>
-    public static IEnumerable<string> Expand(string glob) =>
-        glob.Split(['{', '}'], 3) is [var start, var choices, var end] ? choices.Split(',').Select(choice => start + choice.Trim() + end) : [glob];
+    public static IEnumerable<string> Expand(string glob)
+    {
+        if (glob.Split(['{', '}'], 3) is not [var start, var choices, var end])
+        {
+            return [glob];
+        }
+
+        return choices.Split(',').Select(choice => start + choice.Trim() + end);
+    }
 
     private static bool Matches(List<string> glob, List<string> names)
     {
@@ -50,10 +57,15 @@ internal static class PathPattern
         var positions = Enumerable.Range(0, names.Count).ToList();
         foreach (var part in glob)
         {
-            positions =
-                part == "**" && positions is [var first, ..]
-                    ? [.. Enumerable.Range(first, names.Count - first)]
-                    : [.. positions.Where(i => i < names.Count && FileSystemName.MatchesSimpleExpression(part, names[i])).Select(i => i + 1)];
+            if (part == "**" && positions is [var first, ..])
+            {
+                positions = [.. Enumerable.Range(first, names.Count - first)];
+            }
+            else
+            {
+                var matched = positions.Where(i => i < names.Count && FileSystemName.MatchesSimpleExpression(part, names[i]));
+                positions = [.. matched.Select(i => i + 1)];
+            }
         }
 
         return glob.Count > 0 && positions.Count > 0;

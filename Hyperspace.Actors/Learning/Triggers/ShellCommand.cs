@@ -48,20 +48,37 @@ public sealed partial record ShellCommand(IReadOnlyList<string> Variables, IRead
     public bool Launches(int index) => index == 0 || Words.Take(index).Any(word => Launchers.Contains(CommandPattern.GetFamily(word)));
 
     /// <summary>Returns the arguments with which the command runs a program, directly or through a wrapper such as <c>uv run</c>. Otherwise null.</summary>
-    public List<string>? GetArguments(Func<string, bool> isProgram) =>
-        Words
-            .Take(
-                (IsFileTool && !Words.Contains("-exec")) || Program is "git" or "rm" or "cp" or "mv" or "mkdir" or "chmod" or "touch" or "pkill"
-                    ? 1
-                    : Words.Count
-            )
-            .TakeWhile((word, i) => i == 0 || word is not ("install" or "i" or "add" or "remove" or "uninstall" or "show" or "info" or "list" or "help"))
-            .ToList()
-            .FindIndex(word => isProgram(Path.GetFileName(word)))
-            is >= 0
-                and var index
-            ? [.. Words.Skip(index + 1)]
-            : null;
+    public List<string>? GetArguments(Func<string, bool> isProgram)
+    {
+        var candidates = MayRunAnotherProgram() ? Words : Words.Take(1);
+        foreach (var (index, word) in candidates.Index())
+        {
+            if (index > 0 && IsPackageVerb(word))
+            {
+                return null;
+            }
+
+            if (isProgram(Path.GetFileName(word)))
+            {
+                return [.. Words.Skip(index + 1)];
+            }
+        }
+
+        return null;
+    }
+
+    // The words after such a verb name programs without running them.
+    private static bool IsPackageVerb(string word) => word is "install" or "i" or "add" or "remove" or "uninstall" or "show" or "info" or "list" or "help";
+
+    private bool MayRunAnotherProgram()
+    {
+        if (Program is "git" or "rm" or "cp" or "mv" or "mkdir" or "chmod" or "touch" or "pkill")
+        {
+            return false;
+        }
+
+        return !IsFileTool || Words.Contains("-exec");
+    }
 
     [GeneratedRegex(
         @"^(?:git|gh|docker|kubectl)(?: compose| --no-pager)?(?: \S+){0,2}? (?:status|diff|logs?|show|blame|grep|view|ls-files)(?: |$)"

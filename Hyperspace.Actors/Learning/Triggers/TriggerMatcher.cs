@@ -24,29 +24,43 @@ public static class TriggerMatcher
     internal static IEnumerable<string> GetKeys(LessonTrigger trigger) =>
         trigger switch
         {
-            { Command: { } command } => [ToKey("run", CommandPattern.GetFamily(ShellCommand.Parse(command)[0].Program))],
-            { Edit: { } glob } => PathPattern.Expand(glob).Select(variant => ToKey("edit", PathPattern.Split(variant).FindLast(IsLiteral) ?? Any)),
+            { Command: { } command } => [GetProgramKey(ShellCommand.Parse(command)[0].Program)],
+            { Edit: { } glob } => PathPattern.Expand(glob).Select(GetGlobKey),
             { Tool: { } tool } => [GetToolKey(tool)],
             _ => [Any],
         };
 
     /// <summary>Returns the keys of the triggers that an action may fire.</summary>
-    internal static IEnumerable<string> GetKeys(AgentAction action) =>
+    internal static IEnumerable<string> GetKeys(AgentAction action)
+    {
+        var words = action.Commands.SelectMany(command => command.Words.Append(Any));
+        var pathSegments = action.Edits.SelectMany(edit => PathPattern.Split(edit.Path).Append(Any));
+        var toolNames = ToolPattern.GetPossibleNames(action.Tool).Append(Any);
+        return
         [
             Any,
-            .. action.Commands.SelectMany(command => command.Words.Append(Any)).Select(word => ToKey("run", CommandPattern.GetFamily(word))),
-            .. action.Edits.SelectMany(edit => PathPattern.Split(edit.Path).Append(Any)).Select(name => ToKey("edit", name)),
-            .. ToolPattern.GetPossibleNames(action.Tool).Append(Any).Select(name => ToKey("call", name)),
+            .. words.Select(GetProgramKey),
+            .. pathSegments.Select(segment => ToKey("edit", segment)),
+            .. toolNames.Select(toolName => ToKey("call", toolName)),
         ];
+    }
 
     /// <summary>Returns the key of the triggers that name a tool.</summary>
     internal static string GetToolKey(string tool) => ToKey("call", ToolPattern.GetName(tool));
+
+    private static string GetProgramKey(string program) => ToKey("run", CommandPattern.GetFamily(program));
+
+    private static string GetGlobKey(string glob) => ToKey("edit", PathPattern.Split(glob).FindLast(IsLiteral) ?? Any);
 
     private static string ToKey(string kind, string name) => $"{kind} {(IsLiteral(name) ? name.ToLowerInvariant() : Any)}";
 
     private static bool IsLiteral(string name) => !name.AsSpan().ContainsAny('*', '?');
 
-    private static bool IsLookUp(AgentAction action) => action.Commands.DefaultIfEmpty(new([], [action.Tool], "")).All(command => command.IsRoutine);
+    private static bool IsLookUp(AgentAction action)
+    {
+        var toolAsCommand = new ShellCommand(Variables: [], Words: [action.Tool], "");
+        return action.Commands.DefaultIfEmpty(toolAsCommand).All(command => command.IsRoutine);
+    }
 
     private static bool MatchesArguments(LessonTrigger trigger, AgentAction action) =>
         (trigger.Contains is null || TextPattern.IsInArguments(trigger.Contains, action.Arguments))
