@@ -42,17 +42,23 @@ public sealed record Skill(SkillManifest Manifest, string Version, string Author
     public bool IsReleased { get; init; }
 
     /// <summary>Reads a verified envelope. Returns null if the manifest is invalid or does not fit its slot.</summary>
-    internal static Skill? Read(SignedEnvelope? record) =>
-        record is { Type: EnvelopeTypes.Skill }
-        && record.TryParse(SkillManifest.Parser) is { } manifest
-        && SkillFormat.Validate(manifest) is null
-        && new Skill(manifest, GetVersion(record.Author.ToString(), record.Payload.Span), record.Author.ToString(), record.Audience) is var skill
-        && record.Slot == skill.Slot
-            ? skill with
-            {
-                Record = record,
-            }
-            : null;
+    internal static Skill? Read(SignedEnvelope? record)
+    {
+        if (record is not { Type: EnvelopeTypes.Skill })
+        {
+            return null;
+        }
+
+        var manifest = record.TryParse(SkillManifest.Parser);
+        if (manifest is null || SkillFormat.Validate(manifest) is not null)
+        {
+            return null;
+        }
+
+        var author = record.Author.ToString();
+        var skill = new Skill(manifest, GetVersion(author, record.Payload.Span), author, record.Audience) { Record = record };
+        return record.Slot == skill.Slot ? skill : null;
+    }
 
     internal string Slot => $"{Key}#{Version}";
 

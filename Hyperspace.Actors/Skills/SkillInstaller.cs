@@ -11,7 +11,7 @@ internal sealed class SkillInstaller(SkillLibrary library)
     // A diff takes quadratic time, so a larger file is shown as new.
     private const int MaxComparedLength = 100_000;
 
-    private readonly Dictionary<string, (string Version, string Text, bool IsFinal)> _problems = [];
+    private readonly Dictionary<string, Problem> _problems = [];
 
     /// <summary>The installations, including those whose files were removed.</summary>
     public IEnumerable<SkillInstallation> Installations => State.Values.Where(state => state.Name.Length > 0);
@@ -33,17 +33,7 @@ internal sealed class SkillInstaller(SkillLibrary library)
             Audience = skill.Audience.Value,
             Parents = { parents },
         };
-        var old = State.GetValueOrDefault(GetKey(next));
-        if (old is null || old.Audience != next.Audience || !old.Parents.Equals(next.Parents))
-        {
-            old = old is { Files.Count: > 0 }
-                ? throw new SkillException(
-                    ErrorCodes.Conflict,
-                    $"Another skill named '{skill.Name}' is installed there. Run 'hyperspace skills uninstall' first."
-                )
-                : next.Clone();
-        }
-
+        var old = FindInstalled(next) ?? next.Clone();
         next.Files.AddRange(SkillFolder.Claim(old, files));
 
         // No admin has vouched for another peer's public skill, so its text needs approval too.
@@ -59,33 +49,15 @@ internal sealed class SkillInstaller(SkillLibrary library)
         }
 
         var approved = Installations.Where(state => (state.Name, state.Audience) == (next.Name, next.Audience)).SelectMany(state => state.Approved);
-        if (!isApproved && parts.ExceptBy(approved, GetFingerprint).ToList() is [_, ..] changed)
+        var changed = isApproved ? [] : parts.ExceptBy(approved, GetFingerprint).ToList();
+        if (changed.Count > 0)
         {
             return string.Concat(changed.Select(part => Diff(ReadInstalled(part.Path), part)));
         }
 
-        // After a crash, the files of both versions must be recognized as ours.
         next.Approved.AddRange(parts.Select(GetFingerprint));
-        await SaveAsync(new(next) { Files = { old.Files.Except(next.Files) } }).ConfigureAwait(false);
-        try
-        {
-            SkillFolder.Write(old, files);
-            old = new(next)
-            {
-                Version = skill.Version,
-                RecordId = skill.Record!.Id,
-                IsPinned = !skill.IsCurrent && !skill.IsReleased,
-            };
-
-            // The approval also holds for the version's other destinations.
-            _problems.Where(p => p.Value.IsFinal && p.Value.Version == skill.Version).ToList().ForEach(p => _problems.Remove(p.Key));
-            _problems.Remove(next.Audience + GetKey(next));
-            return null;
-        }
-        finally
-        {
-            await SaveAsync(old).ConfigureAwait(false);
-        }
+        await ReplaceAsync(old, next, skill, files).ConfigureAwait(false);
+        return null;
     }
 
     /// <summary>Deletes the installed files that the user has not edited. A followed circle installs the skill again unless the user declined it.</summary>
@@ -101,10 +73,15 @@ internal sealed class SkillInstaller(SkillLibrary library)
     public async Task FollowAsync(Audience circle, IReadOnlyList<string> parents)
     {
         _problems.Clear();
-        var stopped = Followed.Where(state => state.Audience == circle.Value).Select(state => new SkillInstallation(state) { IsPinned = true });
-        foreach (var state in parents.Count == 0 ? stopped.ToList() : [new() { Audience = circle.Value, Parents = { parents } }])
+        if (parents.Count > 0)
         {
-            await SaveAsync(state).ConfigureAwait(false);
+            await SaveAsync(new SkillInstallation { Audience = circle.Value, Parents = { parents } }).ConfigureAwait(false);
+            return;
+        }
+
+        foreach (var state in Followed.Where(state => state.Audience == circle.Value).ToList())
+        {
+            await SaveAsync(new SkillInstallation(state) { IsPinned = true }).ConfigureAwait(false);
         }
     }
 
@@ -117,13 +94,59 @@ internal sealed class SkillInstaller(SkillLibrary library)
                 .Versions.Where(skill => skill.Audience.Value == followed.Audience && (!skill.IsPending || skill.Author == library.Self))
                 .ToLookup(skill => skill.Name);
             var known = Installations.Where(state => state.Audience == followed.Audience).ToList();
-            var settled = known.Where(state => state.Parents[0] == followed.Parents[0] || state is { IsPinned: true, Files: [] }).Select(state => state.Name);
-            foreach (
-                var state in known.Concat(versions.ExceptBy(settled, named => named.Key).Select(named => new SkillInstallation(followed) { Name = named.Key }))
-            )
+            var settled = known.Where(state => state.Parents[0] == followed.Parents[0] || IsDeclined(state));
+            var newNames = versions.Select(named => named.Key).Except(settled.Select(state => state.Name));
+            var added = newNames.Select(name => new SkillInstallation(followed) { Name = name });
+            foreach (var state in known.Concat(added))
             {
                 await UpdateAsync(state, versions[state.Name]).ConfigureAwait(false);
             }
+        }
+    }
+
+    /// <summary>Returns the earlier installation of the same skill in the same folders, or null if the place is free.</summary>
+    private SkillInstallation? FindInstalled(SkillInstallation next)
+    {
+        var old = State.GetValueOrDefault(GetKey(next));
+        if (old is not null && old.Audience == next.Audience && old.Parents.Equals(next.Parents))
+        {
+            return old;
+        }
+
+        if (old is { Files.Count: > 0 })
+        {
+            throw new SkillException(ErrorCodes.Conflict, $"Another skill named '{next.Name}' is installed there. Run 'hyperspace skills uninstall' first.");
+        }
+
+        return null;
+    }
+
+    private async Task ReplaceAsync(SkillInstallation old, SkillInstallation next, Skill skill, List<SkillFile> files)
+    {
+        // After a crash, the files of both versions must be recognized as ours.
+        await SaveAsync(new SkillInstallation(next) { Files = { old.Files.Except(next.Files) } }).ConfigureAwait(false);
+        var onDisk = old;
+        try
+        {
+            SkillFolder.Write(old, files);
+            onDisk = new SkillInstallation(next)
+            {
+                Version = skill.Version,
+                RecordId = skill.Record!.Id,
+                IsPinned = !skill.IsCurrent && !skill.IsReleased,
+            };
+
+            // The approval also holds for the version's other destinations.
+            foreach (var (key, _) in _problems.Where(pair => pair.Value.Blocks(skill)).ToList())
+            {
+                _problems.Remove(key);
+            }
+
+            _problems.Remove(GetProblemKey(next));
+        }
+        finally
+        {
+            await SaveAsync(onDisk).ConfigureAwait(false);
         }
     }
 
@@ -142,53 +165,65 @@ internal sealed class SkillInstaller(SkillLibrary library)
             if (released is [var only] && (isWithdrawn || IsDue(state, only)))
             {
                 var files = await library.ReadAsync(only, null, CancellationToken.None).ConfigureAwait(false);
-                if (await InstallAsync(only, files, state.Parents, isApproved: false).ConfigureAwait(false) is not null)
+                var diff = await InstallAsync(only, files, state.Parents, isApproved: false).ConfigureAwait(false);
+                if (diff is not null)
                 {
-                    _problems[state.Audience + GetKey(state)] = (
-                        only.Version,
-                        $"Its executable content needs your approval: hyperspace skills install {only.Version[..12]}",
-                        true
-                    );
+                    var text = $"Its executable content needs your approval: hyperspace skills install {only.Version[..12]}";
+                    _problems[GetProblemKey(state)] = new Problem(only.Version, text, IsFinal: true);
                 }
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _problems[state.Audience + GetKey(state)] = (released.FirstOrDefault()?.Version ?? state.Version, e.Message, false);
+            _problems[GetProblemKey(state)] = new Problem(released.FirstOrDefault()?.Version ?? state.Version, e.Message, IsFinal: false);
         }
     }
 
     private static string GetKey(SkillInstallation state) =>
         state.Name.Length == 0 ? state.Audience + state.Parents[0] : Path.Combine(state.Parents[0], state.Name);
 
+    private static string GetProblemKey(SkillInstallation state) => state.Audience + GetKey(state);
+
+    private static bool IsDeclined(SkillInstallation state) => state is { IsPinned: true, Files: [] };
+
     private static string GetFingerprint(SkillFile part) => Skill.Hash($"{part.Entry.Sha256.ToBase64()} {part.IsExecutable} {part.Path}");
 
     private static string Diff(SkillFile? old, SkillFile file)
     {
-        var before = old?.Bytes.Length + file.Bytes.Length <= MaxComparedLength && old!.Entry.Sha256 != file.Entry.Sha256 ? old.ReadText() : null;
         var heading = $"=== {file.Path} ({file.Bytes.Length} bytes{(file.IsExecutable ? ", executable" : "")})\n";
         if (file.IsBinary)
         {
             return $"{heading}Binary content with the SHA-256 hash {Convert.ToHexStringLower(file.Entry.Sha256.Span)}\n";
         }
 
-        if (before is null)
+        if (old is null || old.Bytes.Length + file.Bytes.Length > MaxComparedLength || old.Entry.Sha256 == file.Entry.Sha256)
         {
             return $"{heading}+{file.ReadText().TrimEnd().ReplaceLineEndings("\n+")}\n";
         }
 
-        return heading + UnidiffRenderer.GenerateUnidiff(before, file.ReadText(), "installed", "new", ignoreWhitespace: false);
+        return heading + UnidiffRenderer.GenerateUnidiff(old.ReadText(), file.ReadText(), "installed", "new", ignoreWhitespace: false);
     }
 
-    // A folder that the user has deleted stays deleted.
-    private bool IsDue(SkillInstallation state, Skill released) =>
-        !state.IsPinned
-        && (state.Version.Length == 0 || (released.Replaces(state.Version) && SkillFolder.GetFolders(state).Exists(Directory.Exists)))
-        && !(_problems.TryGetValue(state.Audience + GetKey(state), out var problem) && problem.IsFinal && problem.Version == released.Version);
+    private bool IsDue(SkillInstallation state, Skill released)
+    {
+        var isBlocked = _problems.TryGetValue(GetProblemKey(state), out var problem) && problem.Blocks(released);
+        if (state.IsPinned || isBlocked)
+        {
+            return false;
+        }
+
+        // A folder that the user has deleted stays deleted.
+        return state.Version.Length == 0 || (released.Replaces(state.Version) && SkillFolder.GetFolders(state).Exists(Directory.Exists));
+    }
 
     private async Task SaveAsync(SkillInstallation state)
     {
         await library.SaveAsync(GetKey(state), state).ConfigureAwait(false);
         State[GetKey(state)] = state;
+    }
+
+    private sealed record Problem(string Version, string Text, bool IsFinal)
+    {
+        public bool Blocks(Skill skill) => IsFinal && Version == skill.Version;
     }
 }

@@ -64,35 +64,52 @@ internal sealed class SkillLibrary(PeerIdentity identity, RecordStore store, Rec
         var skill = new Skill(manifest, "", Self, audience);
         var known = Versions.Where(old => old.Key == skill.Key && old.Audience == audience).OrderByDescending(old => old.Manifest.Number).ToList();
         var bases = known.FindAll(old => old.Author == Self || replaces(old));
-        if (
-            bases is [var same, .. var rest]
-            && same.Author == Self
-            && same.Manifest.Files.Equals(manifest.Files)
-            && rest.All(old => same.Replaces(old.Version))
-        )
+        if (IsUnchanged(manifest, bases))
         {
-            skill = same;
+            skill = bases[0];
         }
         else
         {
-            var hashes = bases.Select(old => ByteString.CopyFrom(Convert.FromHexString(old.Version))).Union(bases.SelectMany(old => old.Manifest.Replaces));
+            var direct = bases.Select(old => ByteString.CopyFrom(Convert.FromHexString(old.Version)));
+            var hashes = direct.Union(bases.SelectMany(old => old.Manifest.Replaces));
             manifest.Replaces.AddRange(hashes.Where(hash => hash.Length == 32).Take(MaxReplaced));
             manifest.Number = (bases.FirstOrDefault()?.Manifest.Number ?? 0) + 1;
             skill = skill with { Version = Skill.GetVersion(Self, manifest.ToByteArray()) };
         }
 
+        await PublishAsync(SignVersion(skill, files, known)).ConfigureAwait(false);
+        return Versions.Find(added => added.Version == skill.Version && added.Audience == audience) ?? skill;
+    }
+
+    /// <summary>Returns whether the latest base is this peer's own, has the same files, and already replaces the other bases.</summary>
+    private bool IsUnchanged(SkillManifest manifest, List<Skill> bases)
+    {
+        if (bases is not [var latest, .. var older] || latest.Author != Self)
+        {
+            return false;
+        }
+
+        return latest.Manifest.Files.Equals(manifest.Files) && older.All(old => latest.Replaces(old.Version));
+    }
+
+    /// <summary>Signs a version's new file parts, its manifest, and tombstones for the records that no retained version uses.</summary>
+    private List<SignedEnvelope> SignVersion(Skill skill, List<SkillFile> files, List<Skill> known)
+    {
+        var audience = skill.Audience;
         var earlier = known.Where(old => old.Author == Self && old.Version != skill.Version && audience.CircleId is not null);
         var retained = earlier.Where((old, i) => i < SkillLimits.MaxEarlierVersions || old.IsReleased).Append(skill);
         var stored = ListOwn(skill.Key).Where(row => row.Audience == audience).Select(row => row.Slot).ToHashSet();
         var unused = stored.Except(retained.SelectMany(kept => kept.Manifest.Files.SelectMany(kept.GetSlots).Append(kept.Slot)));
-        var parts = files.SelectMany(file => skill.GetSlots(file.Entry).Zip(file.Bytes.Chunk(SkillLimits.PartBytes))).ExceptBy(stored, part => part.First);
-        await PublishAsync([
-                .. parts.Select(part => records.Sign(EnvelopeTypes.SkillFile, part.Second, audience, part.First)),
-                skill.Record ?? records.Sign(EnvelopeTypes.Skill, manifest.ToByteArray(), audience, skill.Slot),
-                .. unused.Select(slot => records.Sign(EnvelopeTypes.Tombstone, default, audience, slot)),
-            ])
-            .ConfigureAwait(false);
-        return Versions.Find(added => added.Version == skill.Version && added.Audience == audience) ?? skill;
+        var parts = files.SelectMany(file =>
+            skill.GetSlots(file.Entry).Zip(file.Bytes.Chunk(SkillLimits.PartBytes), (slot, bytes) => (Slot: slot, Bytes: bytes))
+        );
+        var newParts = parts.ExceptBy(stored, part => part.Slot);
+        return
+        [
+            .. newParts.Select(part => records.Sign(EnvelopeTypes.SkillFile, part.Bytes, audience, part.Slot)),
+            skill.Record ?? records.Sign(EnvelopeTypes.Skill, skill.Manifest.ToByteArray(), audience, skill.Slot),
+            .. unused.Select(slot => records.Sign(EnvelopeTypes.Tombstone, default, audience, slot)),
+        ];
     }
 
     /// <summary>Deletes this peer's versions and files of a skill, here and at the members of its audience.</summary>
@@ -111,8 +128,14 @@ internal sealed class SkillLibrary(PeerIdentity identity, RecordStore store, Rec
     /// <summary>Fetches the manifest of another peer's public skill.</summary>
     public async Task<Skill> FetchAsync(string author, string name, CancellationToken cancellationToken)
     {
-        var skill = Skill.Read(SignedEnvelope.OpenAsSigned(await RequestAsync(author, new() { Name = name }, cancellationToken).ConfigureAwait(false), out _));
-        return skill?.Author == author && skill.Name == name ? skill : throw SkillFormat.Invalid("its author sent an invalid manifest.");
+        var response = await RequestAsync(author, new SkillRequest { Name = name }, cancellationToken).ConfigureAwait(false);
+        var skill = Skill.Read(SignedEnvelope.OpenAsSigned(response, out _));
+        if (skill is null || skill.Author != author || skill.Name != name)
+        {
+            throw SkillFormat.Invalid("its author sent an invalid manifest.");
+        }
+
+        return skill;
     }
 
     /// <summary>Returns the files of a version, after checking them against its manifest.</summary>
@@ -129,15 +152,21 @@ internal sealed class SkillLibrary(PeerIdentity identity, RecordStore store, Rec
                     ? await RequestAsync(skill.Author, new() { Name = skill.Name, Sha256 = entry.Sha256 }, cancellationToken).ConfigureAwait(false)
                     : ReadStored(skill, entry);
             var file = new SkillFile(entry.Path, bytes, entry.IsExecutable);
-            files.Add(
-                file.Entry.Sha256 == entry.Sha256 && bytes.Length == entry.Size ? file : throw SkillFormat.Invalid($"{entry.Path} does not match its hash.")
-            );
+            if (file.Entry.Sha256 != entry.Sha256 || bytes.Length != entry.Size)
+            {
+                throw SkillFormat.Invalid($"{entry.Path} does not match its hash.");
+            }
+
+            files.Add(file);
         }
 
         var actual = SkillFormat.Describe(files);
-        return (actual.Name, actual.Description) == (skill.Name, skill.Manifest.Description)
-            ? files
-            : throw SkillFormat.Invalid("SKILL.md contradicts the manifest.");
+        if (actual.Name != skill.Name || actual.Description != skill.Manifest.Description)
+        {
+            throw SkillFormat.Invalid("SKILL.md contradicts the manifest.");
+        }
+
+        return files;
     }
 
     /// <summary>Returns the stored installations and followed circles.</summary>
@@ -162,40 +191,52 @@ internal sealed class SkillLibrary(PeerIdentity identity, RecordStore store, Rec
 
     private List<Skill> Load()
     {
-        var pending = directory.Circles.SelectMany(circle => store.ListText(circle.Id, RecordStatus.Pending));
-        var rows = store
-            .List([EnvelopeTypes.Skill])
-            .UnionBy(pending.Where(r => r.Type == EnvelopeTypes.Skill && directory.IsTrusted(r.Author, r.Audience)), r => r.Id);
-        var parsed = _parsed = rows.ToDictionary(
-            row => (row.Id, row.Audience),
-            row =>
-                _parsed.GetValueOrDefault((row.Id, row.Audience))
-                ?? Skill.Read(store.Find(row.Id) ?? store.FindServed(row.CircleId, Convert.FromHexString(row.Id)))
-        );
-        var versions =
-            from skill in parsed.Values.OfType<Skill>()
-            let policy = skill.Audience.CircleId is { } id ? store.GetPolicy(id) : null
-            select skill with
-            {
-                IsPending = policy?.AwaitsReview(skill.Record!.Id, EnvelopeTypes.Skill, skill.Author) == true,
-                IsEndorsed = policy?.IsEndorsed(skill.Record!.Id, skill.Author) == true,
-            };
-
-        // As with lessons, one member alone cannot take another person's version away from the team.
-        return
-        [
-            .. from family in versions.GroupBy(skill => (skill.Key, skill.Audience))
-            from skill in family
-            let later = family.Where(other => (skill.IsPending || !other.IsPending) && other.Replaces(skill.Version)).ToList()
-            select skill with
-            {
-                IsCurrent = !later.Exists(other =>
-                    other.IsEndorsed || directory.GetPerson(other.Author, other.Audience) == directory.GetPerson(skill.Author, skill.Audience)
-                ),
-                IsReleased = skill.IsEndorsed && !later.Exists(other => other.IsEndorsed),
-            },
-        ];
+        var pending = directory
+            .Circles.SelectMany(circle => store.ListText(circle.Id, RecordStatus.Pending))
+            .Where(row => row.Type == EnvelopeTypes.Skill && directory.IsTrusted(row.Author, row.Audience));
+        var rows = store.List([EnvelopeTypes.Skill]).UnionBy(pending, row => row.Id);
+        var parsed = rows.ToDictionary(row => (row.Id, row.Audience), Parse);
+        _parsed = parsed;
+        var families = parsed.Values.OfType<Skill>().Select(WithReviewStatus).GroupBy(skill => (skill.Key, skill.Audience));
+        return [.. families.SelectMany(family => family.Select(skill => WithVersionStatus(skill, family)))];
     }
+
+    private Skill? Parse(RecordHeader row)
+    {
+        if (_parsed.GetValueOrDefault((row.Id, row.Audience)) is { } cached)
+        {
+            return cached;
+        }
+
+        return Skill.Read(store.Find(row.Id) ?? store.FindServed(row.CircleId, Convert.FromHexString(row.Id)));
+    }
+
+    private Skill WithReviewStatus(Skill skill)
+    {
+        if (skill.Audience.CircleId is not { } circleId)
+        {
+            return skill with { IsPending = false, IsEndorsed = false };
+        }
+
+        var policy = store.GetPolicy(circleId);
+        var recordId = skill.Record!.Id;
+        return skill with
+        {
+            IsPending = policy.AwaitsReview(recordId, EnvelopeTypes.Skill, skill.Author),
+            IsEndorsed = policy.IsEndorsed(recordId, skill.Author),
+        };
+    }
+
+    // As with lessons, one member alone cannot take another person's version away from the team.
+    private Skill WithVersionStatus(Skill skill, IEnumerable<Skill> family)
+    {
+        var later = family.Where(other => (skill.IsPending || !other.IsPending) && other.Replaces(skill.Version)).ToList();
+        var hasEndorsedSuccessor = later.Exists(other => other.IsEndorsed);
+        var isReplaced = hasEndorsedSuccessor || later.Exists(other => GetPerson(other) == GetPerson(skill));
+        return skill with { IsCurrent = !isReplaced, IsReleased = skill.IsEndorsed && !hasEndorsedSuccessor };
+    }
+
+    private string GetPerson(Skill skill) => directory.GetPerson(skill.Author, skill.Audience);
 
     private IEnumerable<RecordHeader> ListOwn(string key) =>
         store.List([EnvelopeTypes.Skill, EnvelopeTypes.SkillFile]).Where(row => row.Author == Self && row.Slot.StartsWith(key, StringComparison.Ordinal));
@@ -218,10 +259,9 @@ internal sealed class SkillLibrary(PeerIdentity identity, RecordStore store, Rec
     {
         try
         {
-            return (
-                await rpc.CallUnaryAsync(PeerId.Parse(author), RpcMethods.SkillsGet, request.ToByteArray(), FetchTimeout, cancellationToken)
-                    .ConfigureAwait(false)
-            ).ToArray();
+            var response = await rpc.CallUnaryAsync(PeerId.Parse(author), RpcMethods.SkillsGet, request.ToByteArray(), FetchTimeout, cancellationToken)
+                .ConfigureAwait(false);
+            return response.ToArray();
         }
         catch (RpcException e)
         {
@@ -238,7 +278,8 @@ internal sealed class SkillLibrary(PeerIdentity identity, RecordStore store, Rec
         var request = SkillRequest.Parser.ParsePayload(call.Payload.Span);
         var skill = Versions.Find(own => own.Audience.IsPublic && own.Author == Self && own.Name == request.Name);
         var entry = skill?.Manifest.Files.FirstOrDefault(file => file.Sha256 == request.Sha256);
-        if (skill is null || (entry is null && !request.Sha256.IsEmpty) || !directory.IsInAudience(call.Caller.ToString(), Audience.Public))
+        var isUnknownFile = entry is null && !request.Sha256.IsEmpty;
+        if (skill is null || isUnknownFile || !directory.IsInAudience(call.Caller.ToString(), Audience.Public))
         {
             throw new RpcException(RpcStatus.PermissionDenied, "This peer has no such public skill or file.");
         }

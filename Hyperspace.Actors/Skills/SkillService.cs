@@ -30,6 +30,8 @@ public sealed record SkillSnapshot(
 /// </summary>
 public sealed class SkillService(IServiceProvider services, PeerOptions options, IReadOnlyActorRegistry registry) : IDisposable
 {
+    private const int MaxListedCredentials = 50;
+
     private readonly SkillLibrary _library = services.GetRequiredService<SkillLibrary>();
     private readonly SkillInstaller _installer = new(services.GetRequiredService<SkillLibrary>());
     private readonly LocalSkills _local = new(services.GetRequiredService<SkillLibrary>().Self, options.SkillFolders.Indexed);
@@ -37,17 +39,7 @@ public sealed class SkillService(IServiceProvider services, PeerOptions options,
     private List<Skill>? _indexed;
 
     /// <summary>Returns the skills of a scope. A search that starts later finds them.</summary>
-    public Task<SkillSnapshot> ListAsync(ProjectScope scope) =>
-        InTurnAsync(() =>
-            Task.FromResult(
-                new SkillSnapshot(
-                    RetireDrafts(Index().FindAll(skill => skill.Folder is not null || scope.Includes(skill.Audience, skill.Manifest.Project))),
-                    [.. _installer.Installations.Where(state => state.Files.Count > 0 && scope.CanCall(new(state.Audience)))],
-                    [.. _installer.Followed.Where(state => scope.Includes(new(state.Audience)))],
-                    _installer.Problems
-                )
-            )
-        );
+    public Task<SkillSnapshot> ListAsync(ProjectScope scope) => InTurnAsync(() => Task.FromResult(TakeSnapshot(scope)));
 
     /// <summary>Adds a folder as a new version. It replaces this peer's versions, and the version that was installed in that folder.</summary>
     /// <param name="folder">The absolute path.</param>
@@ -59,18 +51,17 @@ public sealed class SkillService(IServiceProvider services, PeerOptions options,
     {
         var files = SkillFolder.Read(folder);
         var manifest = new SkillManifest(SkillFormat.Describe(files)) { Project = project ?? "" };
-        if (SkillFormat.FindCredentials(files.ExceptBy(examples, file => file.Path)).Distinct().Take(50).ToList() is [_, ..] found)
+        var found = SkillFormat.FindCredentials(files.ExceptBy(examples, file => file.Path)).Distinct().Take(MaxListedCredentials).ToList();
+        if (found.Count > 0)
         {
             throw SkillFormat.Invalid(
                 $"it contains credentials at {string.Join(", ", found)}. Nothing was added. Remove them, or pass --examples FILE if they are not real."
             );
         }
 
-        // Two repositories of a team can each have their own "deploy".
-        var own = _library.Versions.Find(old => old.IsCurrent && (old.Name, old.Author, old.Audience) == (manifest.Name, _library.Self, audience))?.Manifest;
-        if (!replacesAll && own is { Project: not "" } && own.Project != project && GitRepository.Find(folder)?.Name is { } name && name != own.Project)
+        if (!replacesAll)
         {
-            throw new SkillException(ErrorCodes.Conflict, $"You added '{own.Name}' in {own.Project}. Nothing was added. Rename this skill, or pass --replace.");
+            RejectOtherProjectsName(manifest.Name, folder, audience, project);
         }
 
         return InTurnAsync(async () =>
@@ -90,11 +81,10 @@ public sealed class SkillService(IServiceProvider services, PeerOptions options,
     public async Task<(SkillFile File, IReadOnlyList<string> Paths)> ReadAsync(Skill skill, string path, CancellationToken cancellationToken)
     {
         var files = skill.Folder is null ? await _library.ReadAsync(skill, path, cancellationToken).ConfigureAwait(false) : SkillFolder.Read(skill.Folder);
-        return (
-            files.Find(file => file.Path == path)
-                ?? throw new SkillException(ErrorCodes.NotFound, $"The skill has no file '{path}'. Omit the file to list all."),
-            [.. skill.Manifest.Files.Select(file => file.Path).Union(files.Select(file => file.Path))]
-        );
+        var wanted = files.Find(file => file.Path == path)
+            ?? throw new SkillException(ErrorCodes.NotFound, $"The skill has no file '{path}'. Omit the file to list all.");
+        var listed = skill.Manifest.Files.Select(file => file.Path);
+        return (wanted, [.. listed.Union(files.Select(file => file.Path))]);
     }
 
     /// <inheritdoc cref="SkillInstaller.InstallAsync"/>
@@ -124,14 +114,41 @@ public sealed class SkillService(IServiceProvider services, PeerOptions options,
         var shared = visible
             .Where(skill => skill.Audience.CircleId is not null && !skill.IsPending)
             .ToLookup(skill => (skill.Key, skill.Author), skill => skill.Record!.Time);
-        return visible.ConvertAll(skill =>
-            skill is { Audience.IsPrivate: true, Record: { } draft } && shared[(skill.Key, skill.Author)].Any(time => time.CompareTo(draft.Time) > 0)
-                ? skill with
-                {
-                    IsCurrent = false,
-                }
-                : skill
-        );
+        return visible.ConvertAll(skill => IsRetired(skill) ? skill with { IsCurrent = false } : skill);
+
+        bool IsRetired(Skill skill)
+        {
+            if (skill is not { Audience.IsPrivate: true, Record: { } draft })
+            {
+                return false;
+            }
+
+            return shared[(skill.Key, skill.Author)].Any(time => time.CompareTo(draft.Time) > 0);
+        }
+    }
+
+    // Two repositories of a team can each have their own "deploy".
+    private void RejectOtherProjectsName(string name, string folder, Audience audience, string? project)
+    {
+        var current = _library.Versions.Where(skill => skill.IsCurrent && skill.Author == _library.Self);
+        var own = current.FirstOrDefault(skill => skill.Name == name && skill.Audience == audience)?.Manifest;
+        if (own is null || own.Project.Length == 0 || own.Project == project)
+        {
+            return;
+        }
+
+        if (GitRepository.Find(folder)?.Name is { } repository && repository != own.Project)
+        {
+            throw new SkillException(ErrorCodes.Conflict, $"You added '{own.Name}' in {own.Project}. Nothing was added. Rename this skill, or pass --replace.");
+        }
+    }
+
+    private SkillSnapshot TakeSnapshot(ProjectScope scope)
+    {
+        var visible = UpdateIndex().FindAll(skill => skill.Folder is not null || scope.Includes(skill.Audience, skill.Manifest.Project));
+        var installed = _installer.Installations.Where(state => state.Files.Count > 0 && scope.CanCall(new Audience(state.Audience)));
+        var followed = _installer.Followed.Where(state => scope.Includes(new Audience(state.Audience)));
+        return new SkillSnapshot(RetireDrafts(visible), [.. installed], [.. followed], _installer.Problems);
     }
 
     private Task<List<Skill>> ChangeAsync(Func<Task> change) =>
@@ -139,7 +156,7 @@ public sealed class SkillService(IServiceProvider services, PeerOptions options,
         {
             await change().ConfigureAwait(false);
             await _installer.UpdateAsync().ConfigureAwait(false);
-            return Index();
+            return UpdateIndex();
         });
 
     private async Task<T> InTurnAsync<T>(Func<Task<T>> run)
@@ -160,18 +177,20 @@ public sealed class SkillService(IServiceProvider services, PeerOptions options,
     }
 
     // A public skill reaches the index through its author's capability record instead.
-    private List<Skill> Index()
+    private List<Skill> UpdateIndex()
     {
         var stored = _library.Versions;
         var local = _local.Scan(_installer.Installations.Where(state => state.Files.Count > 0).SelectMany(SkillFolder.GetFolders));
-        List<Skill> all = [.. stored, .. local.Where(found => !stored.Exists(skill => skill.Name == found.Name && skill.Author == found.Author))];
-        if (_indexed?.SequenceEqual(all) != true)
+        var onlyLocal = local.Where(found => !stored.Exists(skill => skill.Name == found.Name && skill.Author == found.Author));
+        List<Skill> all = [.. stored, .. onlyLocal];
+        if (_indexed is null || !_indexed.SequenceEqual(all))
         {
             var capabilities = all.Where(skill => skill is { IsCurrent: true, IsPending: false, Audience.IsPublic: false })
                 .Select(skill => new Capability(skill.Id, "skill", skill.Name, skill.Manifest.Description, [], skill.Author) { Audience = skill.Audience });
             registry.Get<ActorKeys.Matrix>().Tell(new MatrixCommands.SetSkills([.. capabilities]));
         }
 
-        return _indexed = all;
+        _indexed = all;
+        return all;
     }
 }
