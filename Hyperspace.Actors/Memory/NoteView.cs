@@ -84,7 +84,7 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     public string? GetReplacementId(NoteInfo note) =>
         GetAmendments(note.Id, note)
             .OfType<ReplacementRecord>()
-            .Where(mark => IsMine(note) || (Find(mark.ReplacementId) is { } newer && newer.Audience == note.Audience && IsAuthor(note.Scope.Author, newer)))
+            .Where(mark => IsMine(note) || HasAcceptedReplacement(note, mark))
             .MaxBy(mark => mark.Envelope.Time)
             ?.ReplacementId;
 
@@ -94,16 +94,12 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
         || (GetAmendments(note.Scope.Key, note) is [_, ..] forgets && forgets.Max(forget => ((ForgetRecord)forget).ThroughSeq) >= note.Seq);
 
     /// <summary>Returns this peer's notes that are still stored, although they were forgotten or expired long ago. Circle notes expire in the store.</summary>
-    public List<NoteInfo> GetObsolete(DateTimeOffset now) =>
-        [
-            .. _notes.Values.Where(note =>
-                note.Scope.Author == self && (IsForgotten(note) || (note.Route != RecordRoute.Circle && note.IsExpired(now - RecordLimits.ExpiredNoteLifetime)))
-            ),
-        ];
+    public List<NoteInfo> GetObsolete(DateTimeOffset now) => [.. _notes.Values.Where(note => note.Scope.Author == self && IsObsolete(note, now))];
 
     /// <summary>Returns the user's notes that match a filter, newest first.</summary>
     public IEnumerable<NoteInfo> GetNewest(NoteFilter filter, DateTimeOffset now, (ulong, ulong, string)? before = null) =>
-        Mine.Where(note => note.Matches(filter, (ulong)now.ToUnixTimeMilliseconds()) && (before is null || GetOrder(note).CompareTo(before.Value) < 0))
+        Mine.Where(note => note.Matches(filter, (ulong)now.ToUnixTimeMilliseconds()))
+            .Where(note => before is null || GetOrder(note).CompareTo(before.Value) < 0)
             .OrderByDescending(GetOrder);
 
     /// <summary>Searches the public notes and the other notes separately.</summary>
@@ -115,7 +111,12 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     }
 
     /// <summary>Returns a sequence number that exceeds all others in one of this peer's scopes.</summary>
-    public ulong ReserveSeq(MemoryScope scope, ulong minimum = 0) => _lastSeqs[scope] = Math.Max(_lastSeqs.GetValueOrDefault(scope) + 1, minimum);
+    public ulong ReserveSeq(MemoryScope scope, ulong minimum = 0)
+    {
+        var seq = Math.Max(_lastSeqs.GetValueOrDefault(scope) + 1, minimum);
+        _lastSeqs[scope] = seq;
+        return seq;
+    }
 
     /// <summary>Returns a note's content, or null if it was encrypted with another key.</summary>
     public MemoryContent? Read(ItemRecord item) => item.Item.Open ?? encryption.Decrypt(item.Scope, item.Item.Sealed.Span);
@@ -159,11 +160,28 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     private bool IsAuthor(string peer, NoteInfo note) =>
         peer == note.Scope.Author || directory.GetPerson(peer, note.Audience) == directory.GetPerson(note.Scope.Author, note.Audience);
 
+    private bool HasAcceptedReplacement(NoteInfo note, ReplacementRecord mark) =>
+        Find(mark.ReplacementId) is { } newer && newer.Audience == note.Audience && IsAuthor(note.Scope.Author, newer);
+
+    private bool IsObsolete(NoteInfo note, DateTimeOffset now) =>
+        IsForgotten(note) || (note.Route != RecordRoute.Circle && note.IsExpired(now - RecordLimits.ExpiredNoteLifetime));
+
+    private MemoryIndex GetIndex(NoteInfo note) => note.Route == RecordRoute.Ring ? _published : _unpublished;
+
     private MemoryRecord[] GetAmendments(string target, NoteInfo note) => _amendmentsByTarget.TryGetValue(target, out var all) ? Filter(all, note) : [];
 
-    // A device that is linked in one circle has no say in another.
-    private MemoryRecord[] Filter(List<MemoryRecord> amendments, NoteInfo note) =>
-        [.. amendments.Where(one => one.Scope.Author == note.Scope.Author || (one.Envelope.Audience == note.Audience && IsAuthor(one.Scope.Author, note)))];
+    private MemoryRecord[] Filter(List<MemoryRecord> amendments, NoteInfo note) => [.. amendments.Where(amendment => MayAmend(amendment, note))];
+
+    private bool MayAmend(MemoryRecord amendment, NoteInfo note)
+    {
+        if (amendment.Scope.Author == note.Scope.Author)
+        {
+            return true;
+        }
+
+        // A device that is linked in one circle has no say in another.
+        return amendment.Envelope.Audience == note.Audience && IsAuthor(amendment.Scope.Author, note);
+    }
 
     private void Add(MemoryRecord record)
     {
@@ -180,27 +198,32 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
 
         if (record is ItemRecord item)
         {
-            var content = Read(item);
-            var note = _notes[item.Id] = NoteInfo.From(item, content);
-            if (content is not null)
-            {
-                (note.Route == RecordRoute.Ring ? _published : _unpublished).Add(note, SearchTokenizer.CountWords(content.Text));
-                vectors?.Put(
-                    VectorKind.Note,
-                    item.NoteId,
-                    NoteSimilarity.SplitIntoChunks(content.Text),
-                    note.Route == RecordRoute.Ring ? Audience.Public : Audience.Private
-                );
-            }
-
+            AddNote(item);
             return;
         }
 
         _amendments[record.Id] = record;
         foreach (var target in GetTargets(record))
         {
-            (CollectionsMarshal.GetValueRefOrAddDefault(_amendmentsByTarget, target, out _) ??= []).Add(record);
+            ref var amendments = ref CollectionsMarshal.GetValueRefOrAddDefault(_amendmentsByTarget, target, out _);
+            amendments ??= [];
+            amendments.Add(record);
         }
+    }
+
+    private void AddNote(ItemRecord item)
+    {
+        var content = Read(item);
+        var note = NoteInfo.From(item, content);
+        _notes[item.Id] = note;
+        if (content is null)
+        {
+            return;
+        }
+
+        GetIndex(note).Add(note, SearchTokenizer.CountWords(content.Text));
+        var audience = note.Route == RecordRoute.Ring ? Audience.Public : Audience.Private;
+        vectors?.Put(VectorKind.Note, item.NoteId, NoteSimilarity.SplitIntoChunks(content.Text), audience);
     }
 
     private void Remove(string id)
@@ -209,13 +232,20 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
         _cursors.Remove(id);
         if (_notes.Remove(id, out var note))
         {
-            (note.Route == RecordRoute.Ring ? _published : _unpublished).Remove(id);
+            GetIndex(note).Remove(id);
             vectors?.Remove(VectorKind.Note, NoteId.Format(note.Route, note.Scope, id));
         }
 
-        foreach (var target in _amendments.Remove(id, out var amendment) ? GetTargets(amendment) : [])
+        if (!_amendments.Remove(id, out var amendment))
         {
-            if (_amendmentsByTarget[target].Remove(amendment!) && _amendmentsByTarget[target].Count == 0)
+            return;
+        }
+
+        foreach (var target in GetTargets(amendment))
+        {
+            var amendments = _amendmentsByTarget[target];
+            amendments.Remove(amendment);
+            if (amendments.Count == 0)
             {
                 _amendmentsByTarget.Remove(target);
             }

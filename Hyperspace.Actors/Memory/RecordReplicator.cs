@@ -58,9 +58,11 @@ internal sealed class RecordReplicator(MemoryServices services)
         async Task<ReplicationResult> AcknowledgeAsync()
         {
             await writes.RunAsync(wanted, Math.Min(wanted, ReplicationLimits.WriteQuorum), waitUntilLate: false, cancellationToken).ConfigureAwait(false);
-            var copies = writes.Results.Where(write => write.Result is null).ToLookup(write => services.IsTrusted(write.Peer));
-            var refusal = writes.Results.Select(write => write.Result).LastOrDefault(refusal => refusal is { Code: not ErrorCodes.PeerUnreachable });
-            return new ReplicationResult(copies[true].Count(), copies[false].Count(), CompleteAsync(), copies[true].Count() < wanted ? refusal : null);
+            var replicas = writes.Results.Where(write => write.Result is null).ToList();
+            var trusted = replicas.Count(write => services.IsTrusted(write.Peer));
+            var refusals = writes.Results.Select(write => write.Result).Where(result => result is { Code: not ErrorCodes.PeerUnreachable });
+            var refusal = trusted < wanted ? refusals.LastOrDefault() : null;
+            return new ReplicationResult(trusted, PublicReplicaCount: replicas.Count - trusted, CompleteAsync(), refusal);
         }
 
         async Task<bool> CompleteAsync()

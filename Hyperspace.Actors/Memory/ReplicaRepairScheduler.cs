@@ -22,7 +22,10 @@ internal sealed class ReplicaRepairScheduler(MemoryOptions options)
     public void Request(bool resetBackoff = false)
     {
         _isRequested = true;
-        _checks = resetBackoff ? 0 : _checks;
+        if (resetBackoff)
+        {
+            _checks = 0;
+        }
     }
 
     /// <summary>Returns whether a check is due. If so, the caller must run it and then call <see cref="End"/>.</summary>
@@ -30,12 +33,18 @@ internal sealed class ReplicaRepairScheduler(MemoryOptions options)
     {
         var isPeriodic = now.HasReached(_nextPeriodic, options.CheckInterval);
         var backoffSeconds = options.RepairInterval.TotalSeconds * (Math.Pow(2, _checks / 2.0) - 1);
-        if (_isRunning || !(isPeriodic || (_isRequested && (now - _lastEnd).TotalSeconds >= backoffSeconds)))
+        var isRequestDue = _isRequested && (now - _lastEnd).TotalSeconds >= backoffSeconds;
+        var isDue = isPeriodic || isRequestDue;
+        if (_isRunning || !isDue)
         {
             return false;
         }
 
-        _checks = isPeriodic && !_hasFailed ? 0 : _checks;
+        if (isPeriodic && !_hasFailed)
+        {
+            _checks = 0;
+        }
+
         _isRunning = true;
         _isRequested = false;
         _nextPeriodic = now + options.CheckInterval;
@@ -48,7 +57,7 @@ internal sealed class ReplicaRepairScheduler(MemoryOptions options)
         _isRunning = false;
         _isRequested = _isRequested || !isComplete;
         _hasFailed = !isComplete;
-        _checks = _checks + 1;
+        _checks++;
         _lastEnd = now;
     }
 }

@@ -105,7 +105,15 @@ internal sealed class LocalRing(
         lock (_gate)
         {
             // An empty result means that this peer is offline, which must not dissolve the ring.
-            (Closest, _nextLookup) = found.Count > 0 ? (found, _nextLookup) : (Closest, default);
+            if (found.Count > 0)
+            {
+                Closest = found;
+            }
+            else
+            {
+                _nextLookup = default;
+            }
+
             IsLargeNetwork = Closest.Count == LookupCount && Closest.All(peer => (peer.DhtPosition ^ key.Value) < LargeNetworkDistance);
             Refresh();
         }
@@ -116,34 +124,51 @@ internal sealed class LocalRing(
     {
         lock (_gate)
         {
-            var now = time.GetUtcNow();
-            var known = _retained.ToDictionary(candidate => candidate.Peer);
             _directoryVersion = directory.Version;
-            var closest = Closest.Where(peer => network.Find(peer) is not { Protocols.Count: > 0 } record || record.Protocols.Contains(StorageProtocol));
-            var indexPeers = closest.ToHashSet();
-            var connected = GetStorageNeighbors().ToHashSet();
-            var candidates = connected
-                .Union(indexPeers)
-                .Union(_retained.Where(candidate => now - candidate.LastSeen <= maxAbsence).Select(candidate => candidate.Peer))
-                .Where(peer => directory.GetRelation(peer.ToString()) != PeerRelation.Blocked)
-                .Select(peer => new RingCandidate(peer, GetRange(peer) ?? known.GetValueOrDefault(peer)?.Range, indexPeers.Contains(peer))
-                {
-                    LastSeen = connected.Contains(peer) ? now : known.GetValueOrDefault(peer)?.LastSeen ?? default,
-                })
-                .ToList();
+            var candidates = GetCandidates();
             var reputable = candidates.Where(candidate => getReputation(candidate.Peer.ToString()) >= MinReputation);
             var ring = Reuse(_placement.Ring, RingCandidate.SelectMembers(network.LocalPeer, reputable, hostsReplicas));
             var trusted = Reuse(_placement.Trusted, candidates.Select(candidate => candidate.Peer).Where(IsTrusted));
             _retained = candidates.FindAll(candidate => candidate.IsIndexPeer || ring.Members.Contains(candidate.Peer) || IsTrusted(candidate.Peer));
-            return _placement = ring == _placement.Ring && trusted == _placement.Trusted ? _placement : new ReplicaPlacement(ring, trusted);
+            if (ring != _placement.Ring || trusted != _placement.Trusted)
+            {
+                _placement = new ReplicaPlacement(ring, trusted);
+            }
+
+            return _placement;
         }
     }
 
-    private static PlacementRing Reuse(PlacementRing ring, IEnumerable<PeerId> members) =>
-        members.Order().ToList() is var ordered && ordered.SequenceEqual(ring.Members) ? ring : new PlacementRing(ordered);
+    private static PlacementRing Reuse(PlacementRing ring, IEnumerable<PeerId> members)
+    {
+        var ordered = members.Order().ToList();
+        return ordered.SequenceEqual(ring.Members) ? ring : new PlacementRing(ordered);
+    }
 
-    private IEnumerable<PeerId> GetStorageNeighbors() =>
-        network.ConnectedPeers.Union(network.LimitedPeers.Where(IsTrusted)).Where(peer => network.Find(peer)?.Protocols.Contains(StorageProtocol) == true);
+    private List<RingCandidate> GetCandidates()
+    {
+        var now = time.GetUtcNow();
+        var known = _retained.ToDictionary(candidate => candidate.Peer);
+        var indexPeers = Closest.Where(MayBeStoragePeer).ToHashSet();
+        var connected = GetStorageNeighbors().ToHashSet();
+        var recent = _retained.Where(candidate => now - candidate.LastSeen <= maxAbsence).Select(candidate => candidate.Peer);
+        var peers = connected.Union(indexPeers).Union(recent);
+        return [.. peers.Where(peer => directory.GetRelation(peer.ToString()) != PeerRelation.Blocked).Select(ToCandidate)];
+
+        RingCandidate ToCandidate(PeerId peer)
+        {
+            var earlier = known.GetValueOrDefault(peer);
+            var lastSeen = connected.Contains(peer) ? now : earlier?.LastSeen;
+            return new RingCandidate(peer, GetRange(peer) ?? earlier?.Range, indexPeers.Contains(peer)) { LastSeen = lastSeen ?? default };
+        }
+    }
+
+    // A peer's protocols are unknown until it has been identified.
+    private bool MayBeStoragePeer(PeerId peer) => network.Find(peer) is not { Protocols.Count: > 0 } record || record.Protocols.Contains(StorageProtocol);
+
+    private bool IsStoragePeer(PeerId peer) => network.Find(peer) is { } record && record.Protocols.Contains(StorageProtocol);
+
+    private IEnumerable<PeerId> GetStorageNeighbors() => network.ConnectedPeers.Union(network.LimitedPeers.Where(IsTrusted)).Where(IsStoragePeer);
 
     private string? GetRange(PeerId peer) => network.GetRemoteIps(peer).Select(RingCandidate.GetAddressRange).OfType<string>().Min(StringComparer.Ordinal);
 

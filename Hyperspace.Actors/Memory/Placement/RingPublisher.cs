@@ -32,14 +32,17 @@ internal sealed class RingPublisher(PeerIdentity identity, HybridClock clock, Pu
             }
 
             var isRenewal = now.HasReached(_nextRenewal, RenewalInterval);
-            _nextRenewal = isRenewal ? now + RenewalInterval : _nextRenewal;
+            if (isRenewal)
+            {
+                _nextRenewal = now + RenewalInterval;
+            }
+
             if (isRenewal || ring != _ring)
             {
                 exchange.Announce(RingRecords.SealRing(identity, ring.Members, clock.Next()));
             }
 
-            var ranked = notes.SelectMany(note => SearchTokenizer.CountWords(note).Terms.Keys).CountBy(term => term).OrderByDescending(term => term.Value);
-            var terms = SelectTerms(isRenewal ? [] : _terms, [.. ranked.Select(term => term.Key)]);
+            var terms = SelectTerms(isRenewal ? [] : _terms, RankTerms(notes));
             for (var slot = 0; slot * RingRecords.TermsPerList < Math.Max(terms.Count, _terms.Count); slot++)
             {
                 if (isRenewal || !GetList(terms, slot).SequenceEqual(GetList(_terms, slot)))
@@ -53,6 +56,12 @@ internal sealed class RingPublisher(PeerIdentity identity, HybridClock clock, Pu
         }
     }
 
+    private static List<uint> RankTerms(IReadOnlyList<string> notes)
+    {
+        var counts = notes.SelectMany(note => SearchTokenizer.CountWords(note).Terms.Keys).CountBy(term => term);
+        return [.. counts.OrderByDescending(term => term.Value).Select(term => term.Key)];
+    }
+
     // Each published term costs a lookup in a large network, so a term keeps its position while any note contains it.
     private static List<uint> SelectTerms(IReadOnlyList<uint> published, IReadOnlyList<uint> ranked)
     {
@@ -61,9 +70,13 @@ internal sealed class RingPublisher(PeerIdentity identity, HybridClock clock, Pu
         var kept = new List<uint>();
         foreach (var term in published)
         {
-            if (inUse.Contains(term) || unpublished.Count > 0)
+            if (inUse.Contains(term))
             {
-                kept.Add(inUse.Contains(term) ? term : unpublished.Dequeue());
+                kept.Add(term);
+            }
+            else if (unpublished.TryDequeue(out var replacement))
+            {
+                kept.Add(replacement);
             }
         }
 

@@ -23,11 +23,11 @@ internal readonly record struct MemoryScope(string Author, string Key)
     public int Vnode => GetVnode(Convert.FromHexString(Key));
 
     /// <summary>Returns the scope under which a session's notes for one circle, or for the public, are stored together.</summary>
-    public static MemoryScope ForSharedNotes(string author, SessionId session, Audience audience) =>
-        new(
-            author,
-            Convert.ToHexStringLower(SHA256.HashData([.. Domain, .. Encoding.UTF8.GetBytes($"{author}\n{audience.Value}\n{session.Value}")]), 0, KeyBytes)
-        );
+    public static MemoryScope ForSharedNotes(string author, SessionId session, Audience audience)
+    {
+        var hash = SHA256.HashData([.. Domain, .. Encoding.UTF8.GetBytes($"{author}\n{audience.Value}\n{session.Value}")]);
+        return new MemoryScope(author, Convert.ToHexStringLower(hash, 0, KeyBytes));
+    }
 
     /// <summary>Returns the vnode for a scope key.</summary>
     public static int GetVnode(ReadOnlySpan<byte> key) => (int)(BinaryPrimitives.ReadUInt64BigEndian(key) % MemoryLimits.VnodeCount);
@@ -50,7 +50,16 @@ internal static class NoteId
         route == RecordRoute.Circle ? envelopeId : scope.Vnode.ToString("x3", System.Globalization.CultureInfo.InvariantCulture) + envelopeId;
 
     /// <summary>Returns the envelope ID in a note's ID, or null if the ID is invalid.</summary>
-    public static string? GetEnvelopeId(string? id) => id is { Length: Length - VnodeDigits } && IsPrefix(id) ? id : Parse(id ?? "")?.EnvelopeId;
+    public static string? GetEnvelopeId(string? id)
+    {
+        if (id is null)
+        {
+            return null;
+        }
+
+        var isCircleNote = id.Length == Length - VnodeDigits && IsPrefix(id);
+        return isCircleNote ? id : Parse(id)?.EnvelopeId;
+    }
 
     /// <summary>Returns whether a string has the form of a shortened note id.</summary>
     public static bool IsPrefix(string id) => id.Length is >= ShortLength and < Length && id.All(char.IsAsciiHexDigitLower);
@@ -61,8 +70,14 @@ internal static class NoteId
         && Format(note.Route, note.Scope, note.Id).StartsWith(prefix, StringComparison.Ordinal);
 
     /// <summary>Splits a note id into the note's storage partition (vnode) and the id of its signed envelope. Returns null if the note id is invalid.</summary>
-    public static (int Vnode, string EnvelopeId)? Parse(string id) =>
-        id.Length == Length && id.All(char.IsAsciiHexDigitLower) && Convert.ToInt32(id[..VnodeDigits], 16) is var vnode and < MemoryLimits.VnodeCount
-            ? (vnode, id[VnodeDigits..])
-            : null;
+    public static (int Vnode, string EnvelopeId)? Parse(string id)
+    {
+        if (id.Length != Length || !id.All(char.IsAsciiHexDigitLower))
+        {
+            return null;
+        }
+
+        var vnode = Convert.ToInt32(id[..VnodeDigits], 16);
+        return vnode < MemoryLimits.VnodeCount ? (vnode, id[VnodeDigits..]) : null;
+    }
 }

@@ -29,8 +29,16 @@ internal sealed class LocalReplicas(NoteStore store, TimeProvider time)
     public MemorySet? Find(int vnode) => Volatile.Read(ref _records[vnode]);
 
     /// <summary>Returns the records of every loaded vnode.</summary>
-    public IEnumerable<(int Vnode, MemorySet Records)> GetVnodes() =>
-        Enumerable.Range(0, MemoryLimits.VnodeCount).Where(vnode => Find(vnode) is not null).Select(vnode => (vnode, Find(vnode)!));
+    public IEnumerable<(int Vnode, MemorySet Records)> GetVnodes()
+    {
+        for (var vnode = 0; vnode < MemoryLimits.VnodeCount; vnode++)
+        {
+            if (Find(vnode) is { } records)
+            {
+                yield return (vnode, records);
+            }
+        }
+    }
 
     /// <summary>Returns the fingerprints of an author's records. Fingerprints of unpublished records are returned only to the author.</summary>
     public MemoryDigestReply GetDigests(string author, bool isAuthor)
@@ -48,16 +56,26 @@ internal sealed class LocalReplicas(NoteStore store, TimeProvider time)
     }
 
     /// <summary>Returns the requested ids that this peer does not store.</summary>
-    public MemoryMissingReply FindMissing(MemoryMissingRequest request) =>
-        new() { Ids = { request.Ids.Where(id => Find((int)request.Vnode)?.Contains(Convert.ToHexStringLower(id.Span)) != true) } };
+    public MemoryMissingReply FindMissing(MemoryMissingRequest request) => new() { Ids = { request.Ids.Where(id => !Contains((int)request.Vnode, id)) } };
 
     /// <summary>Returns one record. A stranger receives only published records.</summary>
-    public MemoryGetReply Get(MemoryGetRequest request, bool isTrusted) =>
-        Find((int)request.Vnode)?.FindRecord(Convert.ToHexStringLower(request.Id.Span)) is { } record
-        && (isTrusted || record.Route == RecordRoute.Ring)
-        && store.Find((int)request.Vnode, [record.Id]) is [var envelope]
-            ? new MemoryGetReply { Envelope = UnsafeByteOperations.UnsafeWrap(envelope.Bytes) }
-            : new MemoryGetReply();
+    public MemoryGetReply Get(MemoryGetRequest request, bool isTrusted)
+    {
+        var vnode = (int)request.Vnode;
+        var reply = new MemoryGetReply();
+        if (Find(vnode)?.FindRecord(Convert.ToHexStringLower(request.Id.Span)) is not { } record)
+        {
+            return reply;
+        }
+
+        var mayRead = isTrusted || record.Route == RecordRoute.Ring;
+        if (mayRead && store.Find(vnode, [record.Id]) is [var envelope])
+        {
+            reply.Envelope = UnsafeByteOperations.UnsafeWrap(envelope.Bytes);
+        }
+
+        return reply;
+    }
 
     /// <summary>Searches the notes that this peer hosts and returns the best matches as a reply message.</summary>
     /// <param name="request">The search request.</param>
@@ -67,14 +85,7 @@ internal sealed class LocalReplicas(NoteStore store, TimeProvider time)
     {
         var nowMs = (ulong)time.GetUtcNow().ToUnixTimeMilliseconds();
         var filter = new NoteFilter(request.Session, request.Tags, request.SinceMs, request.UntilMs);
-        var searched = isTrusted ? request.Uncounted.Select(vnode => (int)vnode).Zip(request.Searched).ToList() : [];
-        var vnodes =
-            searched.Count == 0
-                ? QueriedVnodes.All
-                : new QueriedVnodes(
-                    Enumerable.Range(0, MemoryLimits.VnodeCount).Except(searched.Select(vnode => vnode.First)),
-                    searched.Where(vnode => Find(vnode.First)?.Fingerprint != vnode.Second).Select(vnode => vnode.First)
-                );
+        var vnodes = isTrusted ? SelectVnodes(request) : QueriedVnodes.All;
         bool IsVisible(NoteInfo note) => note.Matches(filter, nowMs) && (request.Author.Length == 0 || request.Author == note.Scope.Author);
 
         if (request.Prefixes.Count > 0)
@@ -83,7 +94,26 @@ internal sealed class LocalReplicas(NoteStore store, TimeProvider time)
         }
 
         var result = Index.Search(request.Terms, vnodes, IsVisible, (int)request.Limit, cancellationToken);
-        result = isTrusted ? result : result.WithoutCounts(request.Terms.Count);
+        return CreateReply(request, isTrusted ? result : result.WithoutCounts(request.Terms.Count));
+    }
+
+    private bool Contains(int vnode, ByteString id) => Find(vnode) is { } records && records.Contains(Convert.ToHexStringLower(id.Span));
+
+    private QueriedVnodes SelectVnodes(MemoryRecallRequest request)
+    {
+        var searched = request.Uncounted.Zip(request.Searched, (number, fingerprint) => (Number: (int)number, Fingerprint: fingerprint)).ToList();
+        if (searched.Count == 0)
+        {
+            return QueriedVnodes.All;
+        }
+
+        var unsearched = Enumerable.Range(0, MemoryLimits.VnodeCount).Except(searched.Select(vnode => vnode.Number));
+        var different = searched.Where(vnode => Find(vnode.Number)?.Fingerprint != vnode.Fingerprint);
+        return new QueriedVnodes(unsearched, different.Select(vnode => vnode.Number));
+    }
+
+    private MemoryRecallReply CreateReply(MemoryRecallRequest request, RecallResult result)
+    {
         var reply = new MemoryRecallReply { Items = RecallWire.Write(result.Items), Scopes = RecallWire.Write(result.Scopes) };
         var enclosed = request.Enclosed == 0 ? result.Candidates.Count : (int)Math.Min(request.Enclosed, (uint)result.Candidates.Count);
         var envelopes = store
