@@ -35,7 +35,10 @@ public sealed class HybridClock(TimeProvider time, HybridTime after = default)
     {
         lock (_gate)
         {
-            _last = signed.CompareTo(_last) > 0 && !signed.IsInFuture(time.GetUtcNow()) ? signed : _last;
+            if (signed.CompareTo(_last) > 0 && !signed.IsInFuture(time.GetUtcNow()))
+            {
+                _last = signed;
+            }
         }
     }
 
@@ -45,7 +48,9 @@ public sealed class HybridClock(TimeProvider time, HybridTime after = default)
         lock (_gate)
         {
             var now = time.GetUtcNow();
-            return _last = (_last.IsInFuture(now) ? default : _last).Next((ulong)now.ToUnixTimeMilliseconds());
+            var previous = _last.IsInFuture(now) ? default : _last;
+            _last = previous.Next((ulong)now.ToUnixTimeMilliseconds());
+            return _last;
         }
     }
 }

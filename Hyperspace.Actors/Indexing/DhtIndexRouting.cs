@@ -43,12 +43,12 @@ internal sealed class DhtIndexRouting(KademliaService dht, ISwitch network, IPee
         network.GetDistance(caller) == AddressScope.Public && network.GetRemoteIps(caller) is [var ip, ..] ? GetBlock(ip) : caller;
 
     /// <summary>Returns whether a caller is neither trusted nor on a local network.</summary>
-    public bool IsPublicStranger(PeerId caller) => network.GetDistance(caller) == AddressScope.Public && directory?.IsTrusted(caller.ToString()) != true;
+    public bool IsPublicStranger(PeerId caller) => network.GetDistance(caller) == AddressScope.Public && !IsTrusted(caller);
 
     public IndexPeer? Encode(IndexContact contact, PeerId recipient)
     {
         // A member that is not a server may run in circles mode, and must stay unknown to strangers.
-        if (!contact.IsServer && directory?.GetRelation(contact.Peer.ToString()) == PeerRelation.Member && !directory.IsTrusted(recipient.ToString()))
+        if (!contact.IsServer && IsMember(contact.Peer) && !IsTrusted(recipient))
         {
             return null;
         }
@@ -70,7 +70,8 @@ internal sealed class DhtIndexRouting(KademliaService dht, ISwitch network, IPee
             var peer = PeerId.FromBytes(contact.Id.Span);
             if (peer != Self && contact.Addresses.Count > 0)
             {
-                network.AddAddresses(peer, [.. contact.Addresses.Take(MaxAddresses).Select(a => Multiaddr.FromBytes(a.Span))], network.GetDistance(sender));
+                var addresses = contact.Addresses.Take(MaxAddresses).Select(address => Multiaddr.FromBytes(address.Span));
+                network.AddAddresses(peer, [.. addresses], network.GetDistance(sender));
             }
 
             return new IndexContact(peer, contact.IsServer);
@@ -80,6 +81,10 @@ internal sealed class DhtIndexRouting(KademliaService dht, ISwitch network, IPee
             return null;
         }
     }
+
+    private bool IsTrusted(PeerId peer) => directory is not null && directory.IsTrusted(peer.ToString());
+
+    private bool IsMember(PeerId peer) => directory?.GetRelation(peer.ToString()) == PeerRelation.Member;
 
     // The first 24 bits of an IPv4 address, or the first 48 bits of an IPv6 address.
     private static string GetBlock(IPAddress ip)

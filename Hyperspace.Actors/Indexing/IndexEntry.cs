@@ -45,15 +45,21 @@ internal sealed class IndexEntry
     /// <summary>Returns the entry for a verified envelope, or null if the envelope is not public, has expired or violates the rules of its kind.</summary>
     public static IndexEntry? Create(SignedEnvelope envelope, IndexKind kind, DateTimeOffset now)
     {
-        var expiresMs = Math.Min(envelope.Time.WallMs + (ulong)kind.MaxAge.TotalMilliseconds, envelope.ExpiresMs == 0 ? ulong.MaxValue : envelope.ExpiresMs);
+        var signedExpiryMs = envelope.ExpiresMs == 0 ? ulong.MaxValue : envelope.ExpiresMs;
+        var expiresMs = Math.Min(envelope.Time.WallMs + (ulong)kind.MaxAge.TotalMilliseconds, signedExpiryMs);
         var expiresAt = DateTimeOffset.FromUnixTimeMilliseconds((long)expiresMs);
-        return
-            envelope.Audience.IsPublic
-            && expiresAt > now
-            && envelope.Bytes.Length <= kind.MaxRecordBytes
-            && kind.Place(envelope, now) is { Terms.Count: <= IndexLimits.MaxTerms, Priority: not double.NaN, IsIgnored: false } placement
-            ? new IndexEntry(envelope, kind, placement, expiresAt)
-            : null;
+        if (!envelope.Audience.IsPublic || expiresAt <= now || envelope.Bytes.Length > kind.MaxRecordBytes)
+        {
+            return null;
+        }
+
+        var placement = kind.Place(envelope, now);
+        if (placement is null || placement.IsIgnored || placement.Terms.Count > IndexLimits.MaxTerms || double.IsNaN(placement.Priority))
+        {
+            return null;
+        }
+
+        return new IndexEntry(envelope, kind, placement, expiresAt);
     }
 
     /// <summary>Returns the first 8 bytes of an envelope ID.</summary>
@@ -64,7 +70,8 @@ internal sealed class IndexEntry
     /// <summary>Returns the terms that start with a prefix.</summary>
     public ReadOnlySpan<IndexKey> GetTerms(IndexKey prefix)
     {
-        var start = _terms.AsSpan().BinarySearch(prefix) is var found && found >= 0 ? found : ~found;
+        var found = _terms.AsSpan().BinarySearch(prefix);
+        var start = found >= 0 ? found : ~found;
         var end = start;
         while (end < _terms.Length && _terms[end].Prefix == prefix)
         {

@@ -43,8 +43,14 @@ internal sealed class IndexNode(IIndexRouting routing, Func<ByteString, DateTime
     public List<IndexContact> GetClosest(IndexKey key, int count)
     {
         var servers = routing.GetClosestServers(key, count);
-        var neighbors = servers.Count < IndexLimits.MinServers ? routing.Neighbors.Except(servers).Select(peer => new IndexContact(peer, false)) : [];
-        return [.. servers.Select(peer => new IndexContact(peer, true)).Concat(neighbors.OrderBy(contact => contact.DistanceTo(key))).Take(count)];
+        var contacts = servers.Select(peer => new IndexContact(peer, IsServer: true));
+        if (servers.Count < IndexLimits.MinServers)
+        {
+            var neighbors = routing.Neighbors.Except(servers).Select(peer => new IndexContact(peer, IsServer: false));
+            contacts = contacts.Concat(neighbors.OrderBy(contact => contact.DistanceTo(key)));
+        }
+
+        return [.. contacts.Take(count)];
     }
 
     /// <summary>Returns a predicate that tests whether a key is in this peer's shard.</summary>
@@ -70,8 +76,8 @@ internal sealed class IndexNode(IIndexRouting routing, Func<ByteString, DateTime
     public List<IndexEntry> Read(IReadOnlyList<IndexKey> keys, IReadOnlySet<ulong> known, long maxBytes, DateTimeOffset now)
     {
         var entries = new List<IndexEntry>();
-        var ranked = keys.SelectMany(key => Store.Get(key, now).Where(entry => !known.Contains(entry.Id)).Index()).OrderBy(item => item.Index);
-        foreach (var (_, entry) in ranked)
+        var ranked = keys.SelectMany(key => Store.Get(key, now).Where(entry => !known.Contains(entry.Id)).Index());
+        foreach (var (_, entry) in ranked.OrderBy(item => item.Index))
         {
             if (entry.Envelope.Bytes.Length <= maxBytes)
             {
@@ -128,25 +134,52 @@ internal sealed class IndexNode(IIndexRouting routing, Func<ByteString, DateTime
         var reply = new IndexSyncReply { Epoch = epoch, Cursor = request.Epoch == epoch ? request.Cursor : 0 };
         if (request.Want.Count > 0)
         {
-            var bytes = 0;
-            foreach (var entry in request.Want.Take(IndexLimits.MaxSyncIds).TakeWhile(_ => bytes < MaxSyncBytes).Select(Store.Find))
-            {
-                reply.Processed++;
-                reply.Envelopes.Add(entry is null ? [] : [Wrap(entry)]);
-                bytes += entry?.Envelope.Bytes.Length ?? 0;
-            }
-
-            return reply;
+            AddRecords(reply, request.Want);
         }
-
-        var shard = new Shard(caller, routing.GetClosestServers(new IndexKey(caller.DhtPosition), Shard.SampleSize + 1).Append(routing.Self));
-        foreach (var (entry, cursor) in Store.GetAfter(reply.Cursor).TakeWhile(_ => reply.Ids.Count < IndexLimits.MaxSyncIds))
+        else
         {
-            reply.Cursor = cursor;
-            reply.Ids.Add(entry.ExpiresAt > now && entry.Positions.Any(shard.Contains) ? [entry.Id] : []);
+            AddNewIds(reply, caller, now);
         }
 
         return reply;
+    }
+
+    private void AddRecords(IndexSyncReply reply, IEnumerable<ulong> ids)
+    {
+        var bytes = 0;
+        foreach (var id in ids.Take(IndexLimits.MaxSyncIds))
+        {
+            reply.Processed++;
+            if (Store.Find(id) is { } entry)
+            {
+                reply.Envelopes.Add(Wrap(entry));
+                bytes += entry.Envelope.Bytes.Length;
+            }
+
+            if (bytes >= MaxSyncBytes)
+            {
+                break;
+            }
+        }
+    }
+
+    private void AddNewIds(IndexSyncReply reply, PeerId caller, DateTimeOffset now)
+    {
+        var servers = routing.GetClosestServers(new IndexKey(caller.DhtPosition), Shard.SampleSize + 1);
+        var shard = new Shard(caller, servers.Append(routing.Self));
+        foreach (var (entry, cursor) in Store.GetAfter(reply.Cursor))
+        {
+            reply.Cursor = cursor;
+            if (entry.ExpiresAt > now && entry.Positions.Any(shard.Contains))
+            {
+                reply.Ids.Add(entry.Id);
+            }
+
+            if (reply.Ids.Count >= IndexLimits.MaxSyncIds)
+            {
+                break;
+            }
+        }
     }
 
     private static ByteString Wrap(IndexEntry entry) => UnsafeByteOperations.UnsafeWrap(entry.Envelope.Bytes);

@@ -45,11 +45,12 @@ internal sealed class IndexStore
             Remove(previous);
         }
 
-        var stored = new Stored(entry, source, ++_arrivals);
+        _arrivals++;
+        var stored = new Stored(entry, source, _arrivals);
         _byId[entry.Id] = stored;
         _byIdentity[entry.Identity] = stored;
         _bytes[entry.Kind] = _bytes.GetValueOrDefault(entry.Kind) + entry.Envelope.Bytes.Length;
-        var list = entry.IsTermList ? _termLists : _byKey.GetValueOrDefault(entry.Placement.Key) ?? (_byKey[entry.Placement.Key] = []);
+        var list = entry.IsTermList ? _termLists : GetOrAddList(entry.Placement.Key);
         list.Add(stored);
         UpdatePrefixes(stored, static (lists, added) => lists.Add(added));
         if (list.Count > entry.Kind.MaxRecordsPerKey)
@@ -78,11 +79,13 @@ internal sealed class IndexStore
     {
         var postings = new List<(int Turn, TermPosting TermPosting)>();
         var counts = new Dictionary<IndexKey, int>();
-        foreach (var stored in GetTermLists(prefix))
+        foreach (var stored in GetTermLists(prefix).Where(stored => stored.Entry.ExpiresAt > now))
         {
-            foreach (var term in stored.Entry.ExpiresAt > now ? stored.Entry.GetTerms(prefix) : [])
+            foreach (var term in stored.Entry.GetTerms(prefix))
             {
-                postings.Add((counts[term] = counts.GetValueOrDefault(term) + 1, new TermPosting(term, stored.Entry.Placement.Key)));
+                var turn = counts.GetValueOrDefault(term) + 1;
+                counts[term] = turn;
+                postings.Add((turn, new TermPosting(term, stored.Entry.Placement.Key)));
             }
         }
 
@@ -95,7 +98,13 @@ internal sealed class IndexStore
     public IEnumerable<(IndexEntry Entry, ulong Cursor)> GetAfter(ulong cursor) =>
         _byId.Values.Where(stored => stored.Arrival > cursor).OrderBy(stored => stored.Arrival).Select(stored => (stored.Entry, stored.Arrival));
 
-    public void RemoveExpired(DateTimeOffset now) => _byId.Values.Where(stored => stored.Entry.ExpiresAt <= now).ToList().ForEach(Remove);
+    public void RemoveExpired(DateTimeOffset now)
+    {
+        foreach (var expired in _byId.Values.Where(stored => stored.Entry.ExpiresAt <= now).ToList())
+        {
+            Remove(expired);
+        }
+    }
 
     /// <summary>Removes a record if it is stored.</summary>
     public void Remove(ulong id)
@@ -106,8 +115,27 @@ internal sealed class IndexStore
         }
     }
 
-    private List<Stored> GetTermLists(IndexKey prefix) =>
-        _termListsByPrefix.GetValueOrDefault(prefix) ?? (_termListsByPrefix[prefix] = _termLists.FindAll(stored => !stored.Entry.GetTerms(prefix).IsEmpty));
+    private List<Stored> GetOrAddList(IndexKey key)
+    {
+        if (!_byKey.TryGetValue(key, out var list))
+        {
+            list = [];
+            _byKey[key] = list;
+        }
+
+        return list;
+    }
+
+    private List<Stored> GetTermLists(IndexKey prefix)
+    {
+        if (!_termListsByPrefix.TryGetValue(prefix, out var lists))
+        {
+            lists = _termLists.FindAll(stored => !stored.Entry.GetTerms(prefix).IsEmpty);
+            _termListsByPrefix[prefix] = lists;
+        }
+
+        return lists;
+    }
 
     private void UpdatePrefixes(Stored stored, Action<List<Stored>, Stored> update)
     {
@@ -148,13 +176,16 @@ internal sealed class IndexStore
         }
 
         // A term list is worth its space if one of its terms in this shard is not yet common.
-        List<Stored> GetRivals(IndexKey term) => GetTermLists(term.Prefix).FindAll(other => other.IsKind(entry) && other.Entry.HasTerm(term));
         var terms = entry.Terms.Where(term => isInShard(term.Prefix)).Take(MaxCheckedTerms).ToList();
         if (terms.Count > 0 && terms.TrueForAll(term => GetRivals(term).Count > limit))
         {
             // An earlier list may be the only one with some other term, so it is evicted only if its sender wrote several.
-            EvictOver(limit, GetRivals(terms[0]), share => (share.Count() > 1 && share.First().Source is not SyncSource) || share.Contains(added));
+            EvictOver(limit, GetRivals(terms[0]), share => HasSeveralFromWriter(share) || share.Contains(added));
         }
+
+        List<Stored> GetRivals(IndexKey term) => GetTermLists(term.Prefix).FindAll(other => other.IsKind(entry) && other.Entry.HasTerm(term));
+
+        static bool HasSeveralFromWriter(IEnumerable<Stored> share) => share.Count() > 1 && share.First().Source is not SyncSource;
     }
 
     private void EvictOver(int limit, List<Stored> rivals, Func<IEnumerable<Stored>, bool> isEvictable)

@@ -5,12 +5,14 @@ namespace Hyperspace.Actors.Indexing;
 /// <summary>The records that this peer published, and the schedule of their writes. This type does no I/O and is not thread-safe.</summary>
 internal sealed class Publications(IndexNode node)
 {
+    private const int MaxCountedFailures = 8;
+
     private readonly Dictionary<(string, PeerId, IndexKey, string), Publication> _records = [];
 
     /// <summary>Adds a record, which is due immediately. Returns false if the same or a newer version was already published.</summary>
     public bool Add(IndexEntry entry)
     {
-        if (_records.GetValueOrDefault(entry.Identity)?.Entry.Envelope.Time.CompareTo(entry.Envelope.Time) >= 0)
+        if (_records.TryGetValue(entry.Identity, out var published) && published.Entry.Envelope.Time.CompareTo(entry.Envelope.Time) >= 0)
         {
             return false;
         }
@@ -47,19 +49,24 @@ internal sealed class Publications(IndexNode node)
     /// <param name="now">The current time.</param>
     public PutOperation? TakeDue(bool termLists, DateTimeOffset now)
     {
-        _records.Where(record => record.Value.Entry.ExpiresAt <= now).ToList().ForEach(expired => _records.Remove(expired.Key));
+        foreach (var (identity, _) in _records.Where(pair => pair.Value.Entry.ExpiresAt <= now).ToList())
+        {
+            _records.Remove(identity);
+        }
+
         var wanted = Math.Min(node.GetClosest(default, IndexLimits.MinServers).Count, IndexLimits.MinServers);
-        var due = _records.Values.Where(r => r.Entry.IsTermList == termLists && (now >= r.RepublishAt || (r.Replicas < wanted && now >= r.RetryAt)));
         if (wanted == 0)
         {
             return null;
         }
 
+        var due = _records.Values.Where(record => record.Entry.IsTermList == termLists && record.IsDue(wanted, now));
         var batch = new List<IndexEntry>();
         var bytes = 0;
         foreach (var record in due.OrderBy(record => record.RepublishAt).Take(termLists ? 1 : IndexLimits.MaxPutRecords))
         {
-            if ((bytes += record.Entry.Envelope.Bytes.Length) > IndexLimits.MaxPutBytes && batch.Count > 0)
+            bytes += record.Entry.Envelope.Bytes.Length;
+            if (bytes > IndexLimits.MaxPutBytes && batch.Count > 0)
             {
                 break;
             }
@@ -87,8 +94,13 @@ internal sealed class Publications(IndexNode node)
                 record.Replicas = write.CountReplicas(entry);
 
                 // Repeating a whole term list for one weak shard is expensive, and index peers copy records among themselves.
-                record.Replicas = entry.IsTermList && !isSmall && record.Replicas > 0 ? Math.Max(record.Replicas, IndexLimits.MinServers) : record.Replicas;
-                record.Failures = record.Replicas < Math.Min(peers.Count, IndexLimits.MinServers) ? Math.Min(record.Failures + 1, 8) : 0;
+                if (entry.IsTermList && !isSmall && record.Replicas > 0)
+                {
+                    record.Replicas = Math.Max(record.Replicas, IndexLimits.MinServers);
+                }
+
+                var hasFailed = record.Replicas < Math.Min(peers.Count, IndexLimits.MinServers);
+                record.Failures = hasFailed ? Math.Min(record.Failures + 1, MaxCountedFailures) : 0;
                 record.RetryAt = record.Failures == 0 ? now : now + TimeSpan.FromSeconds(Math.Pow(4, record.Failures - 1));
                 record.RepublishAt = now + (interval * Math.Max(1, counts[entry.Envelope.Type] / (double)IndexLimits.MaxRepublishedPerType));
             }
@@ -96,8 +108,11 @@ internal sealed class Publications(IndexNode node)
     }
 
     /// <summary>Returns the time of the next retry or republication after <paramref name="now"/>, or null if there is none.</summary>
-    public DateTimeOffset? GetNextDue(DateTimeOffset now) =>
-        _records.Values.Select(record => record.RetryAt > now ? record.RetryAt : record.RepublishAt).Where(at => at > now).Min(at => (DateTimeOffset?)at);
+    public DateTimeOffset? GetNextDue(DateTimeOffset now)
+    {
+        var times = _records.Values.Select(record => record.RetryAt > now ? record.RetryAt : record.RepublishAt);
+        return times.Where(at => at > now).Min(at => (DateTimeOffset?)at);
+    }
 
     private sealed class Publication(IndexEntry entry)
     {
@@ -110,5 +125,7 @@ internal sealed class Publications(IndexNode node)
         public DateTimeOffset RetryAt { get; set; }
 
         public DateTimeOffset RepublishAt { get; set; }
+
+        public bool IsDue(int wantedReplicas, DateTimeOffset now) => now >= RepublishAt || (Replicas < wantedReplicas && now >= RetryAt);
     }
 }

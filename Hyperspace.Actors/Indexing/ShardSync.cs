@@ -30,7 +30,11 @@ internal sealed class ShardSync(IndexNode node)
     public PeerId? Begin(DateTimeOffset now)
     {
         var nearest = node.Routing.IsServer ? node.Routing.GetClosestServers(new IndexKey(node.Routing.Self.DhtPosition), IndexLimits.Replicas) : [];
-        _progress.Keys.Except(nearest).ToList().ForEach(departed => _progress.Remove(departed));
+        foreach (var departed in _progress.Keys.Except(nearest).ToList())
+        {
+            _progress.Remove(departed);
+        }
+
         var peer = nearest.Take(EagerPeers).FirstOrDefault(other => !_progress.ContainsKey(other));
         if (peer is null && now.HasReached(_nextPeriodic, IndexLimits.SyncInterval))
         {
@@ -41,27 +45,34 @@ internal sealed class ShardSync(IndexNode node)
 
         if (peer is not null)
         {
-            _current = _progress[peer] =
-                _progress.GetValueOrDefault(peer) is { } known && (now - known.CreatedAt).Duration() < CursorLifetime ? known : new Progress(peer, now);
-            _current.SyncedAt = now;
-            _requests = 0;
-            _hasMore = true;
-            _wanted.Clear();
+            Start(peer, now);
         }
 
         return peer;
     }
 
     /// <summary>Returns the next request of the running sync, or null if it is complete or this peer has stopped serving.</summary>
-    public IndexSyncRequest? Next() =>
-        _current is null || !node.Routing.IsServer || (_wanted.Count == 0 && !_hasMore) || ++_requests > IndexLimits.MaxSyncRequests
-            ? null
-            : new IndexSyncRequest
-            {
-                Epoch = _current.Epoch,
-                Cursor = _current.Cursor,
-                Want = { _wanted },
-            };
+    public IndexSyncRequest? Next()
+    {
+        var isComplete = _wanted.Count == 0 && !_hasMore;
+        if (_current is null || !node.Routing.IsServer || isComplete)
+        {
+            return null;
+        }
+
+        _requests++;
+        if (_requests > IndexLimits.MaxSyncRequests)
+        {
+            return null;
+        }
+
+        return new IndexSyncRequest
+        {
+            Epoch = _current.Epoch,
+            Cursor = _current.Cursor,
+            Want = { _wanted },
+        };
+    }
 
     /// <summary>Processes the untrusted response to the last request.</summary>
     public void OnReply(IndexSyncReply reply, DateTimeOffset now)
@@ -71,12 +82,17 @@ internal sealed class ShardSync(IndexNode node)
         {
             progress.Listed = (reply.Epoch, reply.Cursor);
             _hasMore = reply.Ids.Count >= IndexLimits.MaxSyncIds;
-            reply.Ids.Take(IndexLimits.MaxSyncIds).Where(id => node.Store.Find(id) is null).ToList().ForEach(_wanted.Enqueue);
+            var missing = reply.Ids.Take(IndexLimits.MaxSyncIds).Where(id => node.Store.Find(id) is null);
+            foreach (var id in missing)
+            {
+                _wanted.Enqueue(id);
+            }
         }
         else
         {
             var shard = node.GetShard();
-            foreach (var entry in reply.Envelopes.Take(_wanted.Count).Select(bytes => node.Open(bytes, now)).OfType<IndexEntry>())
+            var entries = reply.Envelopes.Take(_wanted.Count).Select(bytes => node.Open(bytes, now));
+            foreach (var entry in entries.OfType<IndexEntry>())
             {
                 // Authors are free to create, so the records count toward the share of the peer that supplied them.
                 node.Accept(entry, progress.Source, shard);
@@ -93,6 +109,22 @@ internal sealed class ShardSync(IndexNode node)
         {
             (progress.Epoch, progress.Cursor) = progress.Listed;
         }
+    }
+
+    private void Start(PeerId peer, DateTimeOffset now)
+    {
+        var progress = _progress.GetValueOrDefault(peer);
+        if (progress is null || (now - progress.CreatedAt).Duration() >= CursorLifetime)
+        {
+            progress = new Progress(peer, now);
+            _progress[peer] = progress;
+        }
+
+        progress.SyncedAt = now;
+        _current = progress;
+        _requests = 0;
+        _hasMore = true;
+        _wanted.Clear();
     }
 
     private sealed class Progress(PeerId peer, DateTimeOffset createdAt)

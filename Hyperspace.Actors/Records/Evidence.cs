@@ -45,7 +45,8 @@ public readonly record struct Evidence(double Successes, double Failures, string
         var people = histories.Where(history => Counts(history, audiences)).ToLookup(history => GetPerson(history.Reporter));
         var all = people.Select(devices => WeighPerson(devices, today).Cap()).ToList();
         var against = all.Where(person => person.IsAgainst).Sum(person => person.Failures);
-        var isOutweighed = against >= CircleWeight && against > all.Where(person => !person.IsAgainst).Sum(person => person.Successes);
+        var inFavor = all.Where(person => !person.IsAgainst).Sum(person => person.Successes);
+        var isOutweighed = against >= CircleWeight && against > inFavor;
         var own = people[GetPerson(self)];
         string? reason = null;
         if (WeighPerson(own, today) is { IsAgainst: true, Failures: >= PersonWeight })
@@ -59,7 +60,11 @@ public readonly record struct Evidence(double Successes, double Failures, string
 
         return new(all.Sum(person => person.Successes), all.Sum(person => person.Failures), reason);
 
-        string GetPerson(string peerId) => audiences.Select(audience => directory.GetPerson(peerId, audience)).FirstOrDefault(id => id != peerId, peerId);
+        string GetPerson(string peerId)
+        {
+            var perAudience = audiences.Select(audience => directory.GetPerson(peerId, audience));
+            return perAudience.FirstOrDefault(person => person != peerId, peerId);
+        }
     }
 
     private static Evidence WeighPerson(IEnumerable<OutcomeHistory> devices, DateOnly today)
@@ -73,14 +78,27 @@ public readonly record struct Evidence(double Successes, double Failures, string
             orderby outcome.Item.Day descending, outcome.Index, outcome.Item.Score
             select outcome.Item;
 
-        // A date in the future counts as old, or its outcome would never fade.
-        var weighted = newestFirst
-            .Select((o, i) => (Score: o.Score!.Value, Weight: Math.Pow(Discount, i) / Math.Pow(2, Math.Abs(today.DayNumber - o.Day.DayNumber) / HalfLifeDays)))
-            .ToList();
-        return new(weighted.Sum(o => o.Weight * o.Score), weighted.Sum(o => o.Weight * (1 - o.Score)));
+        var successes = 0.0;
+        var failures = 0.0;
+        foreach (var (rank, outcome) in newestFirst.Index())
+        {
+            // A date in the future counts as old, or its outcome would never fade.
+            var ageInDays = Math.Abs(today.DayNumber - outcome.Day.DayNumber);
+            var weight = Math.Pow(Discount, rank) / Math.Pow(2, ageInDays / HalfLifeDays);
+            var score = outcome.Score!.Value;
+            successes += weight * score;
+            failures += weight * (1 - score);
+        }
+
+        return new Evidence(successes, failures);
     }
 
-    private static DateOnly? GetConfirmation(OutcomeHistory device) => device.Days.Where(d => d.Result == OutcomeResult.Confirmed).Max(d => (DateOnly?)d.Day);
+    private static DateOnly? GetConfirmation(OutcomeHistory device) =>
+        device.Days.Where(entry => entry.Result == OutcomeResult.Confirmed).Max(entry => (DateOnly?)entry.Day);
 
-    private Evidence Cap() => Math.Max(Successes, Failures) / PersonWeight is > 1 and var excess ? new(Successes / excess, Failures / excess) : this;
+    private Evidence Cap()
+    {
+        var excess = Math.Max(Successes, Failures) / PersonWeight;
+        return excess > 1 ? new Evidence(Successes / excess, Failures / excess) : this;
+    }
 }

@@ -48,18 +48,33 @@ internal sealed class IndexReader(
     /// <param name="maxAge">The age of the last read that a waiting request accepts, or null for a background read.</param>
     public async Task<IReadOnlyList<SignedEnvelope>> ReadAsync(IEnumerable<string> names, TimeSpan? maxAge)
     {
-        List<string> allowed = maxAge is null && network.Traffic.IsExhausted ? [] : [.. names.Distinct().Where(MayDisclose)];
-        List<Subject[]> batches;
-        List<Task<List<SignedEnvelope>>> reads;
-        lock (_gate)
+        var isBackground = maxAge is null;
+        if (isBackground && network.Traffic.IsExhausted)
         {
-            var due = allowed.Select(GetSubject).Where(subject => subject is not null && IsDue(subject, maxAge)).OfType<Subject>().ToList();
-            batches = [.. due.Where(subject => subject.Read is null).Chunk(ExchangeLimits.MaxSubjectsPerRead)];
-            reads = due.ConvertAll(subject => (subject.Read ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task);
+            return [];
         }
 
-        batches.ForEach(batch => _ = network.TryAsync("read", kind, () => RunAsync(batch, isBackground: maxAge is null)));
-        return [.. (await Task.WhenAll(reads).ConfigureAwait(false)).SelectMany(records => records)];
+        var allowed = names.Distinct().Where(MayDisclose).ToList();
+        List<Subject[]> batches;
+        var reads = new List<Task<List<SignedEnvelope>>>();
+        lock (_gate)
+        {
+            var due = allowed.Select(GetOrAddSubject).OfType<Subject>().Where(subject => IsDue(subject, maxAge)).ToList();
+            batches = [.. due.Where(subject => subject.Read is null).Chunk(ExchangeLimits.MaxSubjectsPerRead)];
+            foreach (var subject in due)
+            {
+                subject.Read ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+                reads.Add(subject.Read.Task);
+            }
+        }
+
+        foreach (var batch in batches)
+        {
+            _ = network.TryAsync("read", kind, () => RunAsync(batch, isBackground));
+        }
+
+        var results = await Task.WhenAll(reads).ConfigureAwait(false);
+        return [.. results.SelectMany(records => records)];
     }
 
     /// <inheritdoc/>
@@ -78,19 +93,27 @@ internal sealed class IndexReader(
         );
 
     // Returns null if all remembered subjects are waiting for a read.
-    private Subject? GetSubject(string name)
+    private Subject? GetOrAddSubject(string name)
     {
         if (_subjects.TryGetValue(name, out var known))
         {
             return known;
         }
 
-        if (_subjects.Count < ExchangeLimits.MaxSubjects || _subjects.Remove(_subjects.Values.Where(s => s.Read is null).MinBy(s => s.ReadAt)?.Name ?? name))
+        if (_subjects.Count >= ExchangeLimits.MaxSubjects)
         {
-            return _subjects[name] = new Subject(name);
+            var oldest = _subjects.Values.Where(subject => subject.Read is null).MinBy(subject => subject.ReadAt);
+            if (oldest is null)
+            {
+                return null;
+            }
+
+            _subjects.Remove(oldest.Name);
         }
 
-        return null;
+        var added = new Subject(name);
+        _subjects[name] = added;
+        return added;
     }
 
     private bool IsDue(Subject subject, TimeSpan? maxAge)
@@ -116,7 +139,8 @@ internal sealed class IndexReader(
         {
             await slots.WaitAsync(stopping).ConfigureAwait(false);
             using var slot = new Releaser(() => slots.Release());
-            if ((admitted = Admit(batch, budget)).Count == 0)
+            admitted = Admit(batch, budget);
+            if (admitted.Count == 0)
             {
                 return;
             }
@@ -125,7 +149,14 @@ internal sealed class IndexReader(
             var read = await network.Index.GetAsync(query with { KnownIds = [.. admitted.SelectMany(subject => subject.Ids)] }, stopping).ConfigureAwait(false);
             List<IndexEntry> entries = [.. read.Items.Select(record => kind.Place(record, network.Now)).OfType<IndexEntry>()];
             entries.RemoveAll(entry => !admitted.Exists(subject => subject.Name == entry.Placement.Subject));
-            (read.IsComplete ? admitted : []).ForEach(subject => writer.OnRead(subject.Name, entries));
+            if (read.IsComplete)
+            {
+                foreach (var subject in admitted)
+                {
+                    writer.OnRead(subject.Name, entries);
+                }
+            }
+
             await deliverAsync(entries.ConvertAll(entry => entry.Envelope)).ConfigureAwait(false);
             found = entries;
             isComplete = read.IsComplete;
@@ -136,22 +167,27 @@ internal sealed class IndexReader(
         }
         finally
         {
-            lock (_gate)
-            {
-                foreach (var subject in admitted)
-                {
-                    subject.ReadAt = network.Now;
-                    subject.Failures = isComplete ? 0 : subject.Failures + 1;
-                    subject.HasSucceeded |= isComplete;
-                }
+            Complete(batch, admitted, found, isComplete);
+        }
+    }
 
-                foreach (var subject in batch)
-                {
-                    var records = found.FindAll(entry => entry.Placement.Subject == subject.Name).ConvertAll(entry => entry.Envelope);
-                    subject.Read!.SetResult(records);
-                    subject.Read = null;
-                    subject.Ids = [.. subject.Ids.Union(records.Select(record => record.Id)).TakeLast(_rules.MaxKnownIds)];
-                }
+    private void Complete(Subject[] batch, List<Subject> admitted, List<IndexEntry> found, bool isComplete)
+    {
+        lock (_gate)
+        {
+            foreach (var subject in admitted)
+            {
+                subject.ReadAt = network.Now;
+                subject.Failures = isComplete ? 0 : subject.Failures + 1;
+                subject.HasSucceeded |= isComplete;
+            }
+
+            foreach (var subject in batch)
+            {
+                var records = found.FindAll(entry => entry.Placement.Subject == subject.Name).ConvertAll(entry => entry.Envelope);
+                subject.Read!.SetResult(records);
+                subject.Read = null;
+                subject.Ids = [.. subject.Ids.Union(records.Select(record => record.Id)).TakeLast(_rules.MaxKnownIds)];
             }
         }
     }
@@ -163,10 +199,13 @@ internal sealed class IndexReader(
         var bytes = ExchangeBudget.GetRequestBytes(network.Switch) + (ExchangeLimits.FetchedCopies * _rules.MaxBytes);
         lock (_gate)
         {
-            foreach (var subject in batch.Where(subject => budget?.Allows(subject.HasSucceeded, network.Now) != false))
+            foreach (var subject in batch)
             {
-                budget?.Spend(bytes, network.Now);
-                admitted.Add(subject);
+                if (budget is null || budget.Allows(subject.HasSucceeded, network.Now))
+                {
+                    budget?.Spend(bytes, network.Now);
+                    admitted.Add(subject);
+                }
             }
         }
 

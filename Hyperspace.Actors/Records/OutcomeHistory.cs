@@ -51,17 +51,23 @@ public sealed class OutcomeHistory
     public int Count(OutcomeResult result) => Days.Where(day => day.Result == result).Sum(day => day.Count);
 
     /// <summary>Parses a verified record. Returns null if it is invalid. The slot is checked, so that an author has one history for each subject.</summary>
-    internal static OutcomeHistory? Read(SignedEnvelope record) =>
-        record.TryParse(OutcomeCounts.Parser) is { Subject.Length: <= RecordLimits.MaxOutcomeSubjectLength, Latest.Count: <= RecordLimits.MaxOccasions } wire
-        && wire.Counts.Count <= RecordLimits.OutcomeDays * Enum.GetValues<OutcomeResult>().Length
-        && wire.Counts.All(c => IsDay(c.Day) && c is { Times: >= 0 and <= MaxCount, Tokens: >= 0 and <= MaxCount })
-        && wire.Latest.All(o => IsDay(o.Day) && o.Score is >= 0 and <= 1)
-        && new OutcomeHistory(record.Author.ToString(), record.Audience, wire) is var history
-        && (record.Audience.IsPrivate || (!IsLocal(history.Kind) && wire.Events.Count == 0))
-        && IsValid(wire.Rates)
-        && history.Slot == record.Slot
-            ? history
-            : null;
+    internal static OutcomeHistory? Read(SignedEnvelope record)
+    {
+        var wire = record.TryParse(OutcomeCounts.Parser);
+        if (wire is null || !IsWithinLimits(wire) || !IsValid(wire.Rates))
+        {
+            return null;
+        }
+
+        var history = new OutcomeHistory(record.Author.ToString(), record.Audience, wire);
+        var mustBePrivate = IsLocal(history.Kind) || wire.Events.Count > 0;
+        if (mustBePrivate && !record.Audience.IsPrivate)
+        {
+            return null;
+        }
+
+        return history.Slot == record.Slot ? history : null;
+    }
 
     /// <summary>Returns the history with an outcome added.</summary>
     internal OutcomeHistory With(Outcome outcome, DateOnly today)
@@ -70,24 +76,10 @@ public sealed class OutcomeHistory
         var result = (int)outcome.Result;
         var counts = Wire.Counts.ToDictionary(c => (c.Day, c.Result));
         var latest = outcome.Result == OutcomeResult.Confirmed ? [] : Wire.Latest.ToList();
-        var isJudged = outcome.Result is OutcomeResult.Succeeded or OutcomeResult.Failed or OutcomeResult.Stopped or OutcomeResult.Repeated;
-        if (isJudged || outcome.Occasion is not null)
+        if (ToOccasion(outcome, day) is { } occasion)
         {
-            var occasion = new OutcomeCounts.Types.Occasion
-            {
-                Id = outcome.Occasion is null ? 0 : Fnv1a.Hash(outcome.Occasion),
-                Day = day,
-                Result = result,
-                Precedence = outcome.Precedence,
-            };
-            if (isJudged)
-            {
-                occasion.Score = (float)(outcome.Score ?? (outcome.Result is OutcomeResult.Failed or OutcomeResult.Repeated ? 0 : 1));
-            }
-
             var earlier = latest.Find(known => occasion.Id != 0 && known.Id == occasion.Id);
-            var isFinal = earlier is not null && (outcome.Result == OutcomeResult.Used || earlier.Precedence > outcome.Precedence);
-            if (outcome.Precedence == 0 ? earlier is not { HasScore: false } : isFinal)
+            if (!MayRecord(outcome, earlier))
             {
                 return this;
             }
@@ -102,7 +94,8 @@ public sealed class OutcomeHistory
         }
 
         Add((day, result), 1, outcome.Tokens);
-        var days = counts.Keys.Select(key => key.Day).Where(known => known > day - RecordLimits.OutcomeDays).Distinct().Order().Take(RecordLimits.OutcomeDays);
+        var recent = counts.Keys.Select(key => key.Day).Where(known => known > day - RecordLimits.OutcomeDays);
+        var days = recent.Distinct().Order().Take(RecordLimits.OutcomeDays);
         var next = new OutcomeCounts
         {
             Kind = Wire.Kind,
@@ -111,13 +104,15 @@ public sealed class OutcomeHistory
             Events = { Wire.Events },
             Rates = Wire.Rates,
         };
-        next.Counts.AddRange(days.Join(counts.Values, known => known, count => count.Day, (_, count) => count).Where(count => count.Times > 0));
+        var retained = from known in days join count in counts.Values on known equals count.Day where count.Times > 0 select count;
+        next.Counts.AddRange(retained);
         next.Latest.AddRange(latest.TakeLast(RecordLimits.MaxOccasions));
         return new OutcomeHistory(Reporter, Audience, next);
 
         void Add((int Day, int Result) key, int times, int tokens)
         {
-            var count = counts[key] = counts.GetValueOrDefault(key)?.Clone() ?? new() { Day = key.Day, Result = key.Result };
+            var count = counts.GetValueOrDefault(key)?.Clone() ?? new() { Day = key.Day, Result = key.Result };
+            counts[key] = count;
             count.Times = Math.Min(count.Times + times, MaxCount);
             count.Tokens = Math.Clamp(count.Tokens + tokens, 0, MaxCount);
         }
@@ -146,6 +141,48 @@ public sealed class OutcomeHistory
         };
         return new OutcomeHistory(Reporter, Audience, next);
     }
+
+    /// <summary>Returns an outcome's entry among the latest ones, or null if the outcome is only counted.</summary>
+    private static OutcomeCounts.Types.Occasion? ToOccasion(Outcome outcome, int day)
+    {
+        var isJudged = outcome.Result is OutcomeResult.Succeeded or OutcomeResult.Failed or OutcomeResult.Stopped or OutcomeResult.Repeated;
+        if (!isJudged && outcome.Occasion is null)
+        {
+            return null;
+        }
+
+        var occasion = new OutcomeCounts.Types.Occasion
+        {
+            Id = outcome.Occasion is null ? 0 : Fnv1a.Hash(outcome.Occasion),
+            Day = day,
+            Result = (int)outcome.Result,
+            Precedence = outcome.Precedence,
+        };
+        if (isJudged)
+        {
+            var defaultScore = outcome.Result is OutcomeResult.Failed or OutcomeResult.Repeated ? 0 : 1;
+            occasion.Score = (float)(outcome.Score ?? defaultScore);
+        }
+
+        return occasion;
+    }
+
+    private static bool MayRecord(Outcome outcome, OutcomeCounts.Types.Occasion? earlier)
+    {
+        // An outcome without precedence only completes an occasion that nobody has judged.
+        if (outcome.Precedence == 0)
+        {
+            return earlier is { HasScore: false };
+        }
+
+        return earlier is null || (outcome.Result != OutcomeResult.Used && outcome.Precedence >= earlier.Precedence);
+    }
+
+    private static bool IsWithinLimits(OutcomeCounts wire) =>
+        wire is { Subject.Length: <= RecordLimits.MaxOutcomeSubjectLength, Latest.Count: <= RecordLimits.MaxOccasions }
+        && wire.Counts.Count <= RecordLimits.OutcomeDays * Enum.GetValues<OutcomeResult>().Length
+        && wire.Counts.All(count => IsDay(count.Day) && count is { Times: >= 0 and <= MaxCount, Tokens: >= 0 and <= MaxCount })
+        && wire.Latest.All(occasion => IsDay(occasion.Day) && occasion.Score is >= 0 and <= 1);
 
     private static bool IsValid(ErrorRates? rates) =>
         rates is null || (IsShare(rates.ErrorsBefore, rates.SessionsBefore) && IsShare(rates.ErrorsAfter, rates.SessionsAfter) && IsDay(rates.PersistedDay));

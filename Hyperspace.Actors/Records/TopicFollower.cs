@@ -35,15 +35,10 @@ internal sealed class TopicFollower(RecordKind kind, PublicNetwork network, Acti
         var isExhausted = network.Traffic.IsExhausted;
         lock (_gate)
         {
-            var topic = _topics.GetValueOrDefault(subject) ?? new Topic(new(_rules.BytesPerTopic * network.Options.TrafficBudgetFactor));
-            if (!_topics.ContainsKey(subject) && _topics.Count >= _rules.MaxTopics && _topics.Remove(_topics.MinBy(t => t.Value.UsedAt).Key, out var oldest))
-            {
-                oldest.Leave();
-            }
+            var topic = _topics.GetValueOrDefault(subject) ?? AddTopic(subject);
+            topic.UsedAt = network.Now;
 
             // Half of the topic's budget must have refilled, so that the peer does not join and leave for every message.
-            _topics[subject] = topic;
-            topic.UsedAt = network.Now;
             if (!isExhausted && HasBudget(topic, needsHalf: true))
             {
                 topic.Subscription ??= network.PubSub.Subscribe(_rules.GetTopic(subject), message => OnMessage(topic, message));
@@ -56,9 +51,29 @@ internal sealed class TopicFollower(RecordKind kind, PublicNetwork network, Acti
     {
         lock (_gate)
         {
-            var unused = _topics.Where(t => (network.Now - t.Value.UsedAt).Duration() >= _rules.Duration || !MayDisclose(t.Key));
-            unused.ToList().ForEach(pair => pair.Value.Leave());
+            foreach (var (subject, topic) in _topics)
+            {
+                var isUnused = (network.Now - topic.UsedAt).Duration() >= _rules.Duration;
+                if (isUnused || !MayDisclose(subject))
+                {
+                    topic.Leave();
+                }
+            }
         }
+    }
+
+    private Topic AddTopic(string subject)
+    {
+        if (_topics.Count >= _rules.MaxTopics)
+        {
+            var oldest = _topics.MinBy(pair => pair.Value.UsedAt);
+            _topics.Remove(oldest.Key);
+            oldest.Value.Leave();
+        }
+
+        var topic = new Topic(new ExchangeBudget(_rules.BytesPerTopic * network.Options.TrafficBudgetFactor));
+        _topics[subject] = topic;
+        return topic;
     }
 
     // Every neighbor learns a subscription, so it must not name a circle member or a trusted peer.

@@ -8,9 +8,7 @@ namespace Hyperspace.Actors.Matrix.Model;
 internal sealed class CapabilityIndexEviction(string self)
 {
     private readonly Dictionary<string, SortedSet<string>> _ids = new(StringComparer.Ordinal);
-    private readonly SortedSet<(int Count, string Provider)> _others = new(
-        Comparer<(int Count, string Provider)>.Create((a, b) => a.Count != b.Count ? a.Count.CompareTo(b.Count) : string.CompareOrdinal(a.Provider, b.Provider))
-    );
+    private readonly SortedSet<(int Count, string Provider)> _others = new(Comparer<(int Count, string Provider)>.Create(Compare));
 
     /// <summary>Returns the ids of a provider's capabilities, in ordinal order.</summary>
     public IReadOnlyCollection<string> GetCapabilityIds(string provider) => _ids.TryGetValue(provider, out var ids) ? ids : [];
@@ -21,23 +19,30 @@ internal sealed class CapabilityIndexEviction(string self)
         var provider = GetProvider(id);
         if (!_ids.TryGetValue(provider, out var ids))
         {
-            _ids.Add(provider, ids = new SortedSet<string>(StringComparer.Ordinal));
+            ids = new SortedSet<string>(StringComparer.Ordinal);
+            _ids.Add(provider, ids);
         }
 
-        Count(provider, ids.Count, ids.Add(id) ? 1 : 0);
+        var before = ids.Count;
+        ids.Add(id);
+        UpdateCount(provider, before, ids.Count);
     }
 
     /// <summary>Records that a capability was removed.</summary>
     public void Remove(string id)
     {
         var provider = GetProvider(id);
-        if (_ids.TryGetValue(provider, out var ids) && ids.Remove(id))
+        if (!_ids.TryGetValue(provider, out var ids))
         {
-            Count(provider, ids.Count + 1, -1);
-            if (ids.Count == 0)
-            {
-                _ids.Remove(provider);
-            }
+            return;
+        }
+
+        var before = ids.Count;
+        ids.Remove(id);
+        UpdateCount(provider, before, ids.Count);
+        if (ids.Count == 0)
+        {
+            _ids.Remove(provider);
         }
     }
 
@@ -49,24 +54,38 @@ internal sealed class CapabilityIndexEviction(string self)
     /// <param name="id">The id of the new capability.</param>
     public string? FindEvictionCandidate(string id)
     {
+        if (_others.Count == 0)
+        {
+            return null;
+        }
+
         var provider = GetProvider(id);
-        return _others.Count > 0 && _others.Max is var largest && (provider == self || GetCapabilityIds(provider).Count + 1 < largest.Count)
-            ? _ids[largest.Provider].Max
-            : null;
+        var largest = _others.Max;
+        var mayEvict = provider == self || GetCapabilityIds(provider).Count + 1 < largest.Count;
+        return mayEvict ? _ids[largest.Provider].Max : null;
     }
 
     /// <summary>Returns the peer ID in a capability ID.</summary>
-    public static string GetProvider(string id) => id.IndexOf('/', StringComparison.Ordinal) is >= 0 and var end ? id[..end] : id;
-
-    private void Count(string provider, int before, int delta)
+    public static string GetProvider(string id)
     {
-        if (provider != self)
+        var end = id.IndexOf('/', StringComparison.Ordinal);
+        return end < 0 ? id : id[..end];
+    }
+
+    private static int Compare((int Count, string Provider) a, (int Count, string Provider) b) =>
+        a.Count != b.Count ? a.Count.CompareTo(b.Count) : string.CompareOrdinal(a.Provider, b.Provider);
+
+    private void UpdateCount(string provider, int before, int after)
+    {
+        if (provider == self)
         {
-            _others.Remove((before, provider));
-            if (before + delta > 0)
-            {
-                _others.Add((before + delta, provider));
-            }
+            return;
+        }
+
+        _others.Remove((before, provider));
+        if (after > 0)
+        {
+            _others.Add((after, provider));
         }
     }
 }
