@@ -30,7 +30,11 @@ internal static class ChatBodies
             return (null, ModelError.Invalid(error));
         }
 
-        body["messages"].Objects().ToList().ForEach(CleanMessage);
+        foreach (var message in body["messages"].Objects())
+        {
+            CleanMessage(message);
+        }
+
         RestrictTools(body);
         body["model"] = request.Model;
         body["stream"] = true;
@@ -63,12 +67,13 @@ internal static class ChatBodies
             return $"Invalid {sampler}: expected {(sampler is "seed" or "top_k" ? "an integer" : "a number")}.";
         }
 
-        if (body["top_logprobs"] is { } top && !(top is JsonValue count && count.TryGetValue(out int wanted) && wanted is >= 0 and <= 20))
+        if (body["top_logprobs"] is { } top && !IsLogprobCount(top))
         {
             return "Invalid top_logprobs: expected 0 to 20.";
         }
 
-        if (GetObjects(body["tools"]).Concat(GetObjects(body["response_format"])).Any(schema => schema["$ref"].Text() is not (null or ['#', ..])))
+        var schemas = GetObjects(body["tools"]).Concat(GetObjects(body["response_format"]));
+        if (schemas.Any(HasExternalReference))
         {
             return "Invalid $ref: expected a reference that starts with #. The seller does not fetch schemas.";
         }
@@ -76,15 +81,37 @@ internal static class ChatBodies
         return null;
     }
 
+    private static bool IsLogprobCount(JsonNode node) => node is JsonValue value && value.TryGetValue(out int count) && count is >= 0 and <= 20;
+
+    private static bool HasExternalReference(JsonObject schema) => schema["$ref"].Text() is { } reference && !reference.StartsWith('#');
+
     private static bool IsNumber(JsonNode node, bool isInteger) =>
-        node is JsonValue value && (isInteger ? value.TryGetValue(out long _) : value.TryGetValue(out double number) && float.IsFinite((float)number));
+        node switch
+        {
+            JsonValue value when isInteger => value.TryGetValue(out long _),
+            JsonValue value => value.TryGetValue(out double number) && float.IsFinite((float)number),
+            _ => false,
+        };
 
     private static void Retain(JsonObject json, IEnumerable<string> names) =>
-        json.Select(field => field.Key).Except(names, StringComparer.Ordinal).ToList().ForEach(name => json.Remove(name));
+        Remove(json, json.Select(field => field.Key).Except(names, StringComparer.Ordinal));
+
+    private static void Remove(JsonObject json, IEnumerable<string> names)
+    {
+        foreach (var name in names.ToList())
+        {
+            json.Remove(name);
+        }
+    }
 
     /// <summary>Returns the objects of a JSON tree, at any depth.</summary>
     private static IEnumerable<JsonObject> GetObjects(JsonNode? json) =>
-        json is JsonObject parent ? parent.SelectMany(field => GetObjects(field.Value)).Prepend(parent) : (json as JsonArray ?? []).SelectMany(GetObjects);
+        json switch
+        {
+            JsonObject parent => parent.SelectMany(field => GetObjects(field.Value)).Prepend(parent),
+            JsonArray items => items.SelectMany(GetObjects),
+            _ => [],
+        };
 
     private static void CleanMessage(JsonObject message)
     {
@@ -115,10 +142,16 @@ internal static class ChatBodies
     private static bool IsAllowedPart(JsonNode? part) =>
         part.At("type").Text() == "text" || (part.At("type").Text() == "image_url" && GetImage(part) is not null);
 
-    private static string? GetImage(JsonNode? part) =>
-        part.At("image_url").At("url").Text() is { } url && url.StartsWith("data:image/", StringComparison.Ordinal) && url.Split(";base64,", 2) is [_, var data]
-            ? data
-            : null;
+    private static string? GetImage(JsonNode? part)
+    {
+        var url = part.At("image_url").At("url").Text();
+        if (url is null || !url.StartsWith("data:image/", StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        return url.Split(";base64,", 2) is [_, var data] ? data : null;
+    }
 
     // llama.cpp ignores a named tool_choice, and Ollama ignores every one. The model therefore sees only the tools that it may call.
     private static void RestrictTools(JsonObject body)
@@ -131,13 +164,21 @@ internal static class ChatBodies
 
         if (body["tool_choice"].Text() == "none" || body["tools"] is not JsonArray { Count: > 0 })
         {
-            Array.ForEach(["tools", "tool_choice", "parallel_tool_calls"], field => body.Remove(field));
+            Remove(body, ["tools", "tool_choice", "parallel_tool_calls"]);
         }
     }
 
     // llama.cpp fails the whole request if a tool's schema has a pattern that is not anchored at both ends.
-    private static void RemoveOpenPatterns(JsonNode? tools) =>
-        GetObjects(tools).Where(schema => schema["pattern"].Text() is not (null or ['^', .., '$'])).ToList().ForEach(schema => schema.Remove("pattern"));
+    private static void RemoveOpenPatterns(JsonNode? tools)
+    {
+        foreach (var schema in GetObjects(tools).ToList())
+        {
+            if (schema["pattern"].Text() is not (null or ['^', .., '$']))
+            {
+                schema.Remove("pattern");
+            }
+        }
+    }
 
     // Ollama's /v1 endpoint silently drops the start of a long prompt, and so does its context shift.
     private static JsonObject ToOllama(JsonObject chat, int maxTokens)
@@ -154,13 +195,15 @@ internal static class ChatBodies
         var calls = chat["messages"].Objects().SelectMany(message => message["tool_calls"].Objects());
         var toolNames = calls.ToLookup(call => call["id"].Text(), call => call["function"].At("name").Text());
         var format = chat["response_format"];
-        var defaultEffort = format.At("type").Text() is null or "text" ? null : "none";
+        var formatType = format.At("type").Text();
+        var defaultFormat = formatType is "json_object" or "json_schema" ? "json" : null;
+        var defaultEffort = formatType is null or "text" ? null : "none";
         var body = new JsonObject
         {
             ["model"] = chat["model"]!.DeepClone(),
             ["messages"] = new JsonArray([.. chat["messages"].Objects().Select(message => ToOllama(message, toolNames))]),
             ["tools"] = chat["tools"]?.DeepClone(),
-            ["format"] = format.At("json_schema").At("schema")?.DeepClone() ?? (format.At("type").Text() is "json_object" or "json_schema" ? "json" : null),
+            ["format"] = format.At("json_schema").At("schema")?.DeepClone() ?? defaultFormat,
 
             // Only false is valid for every model. Ollama ignores the format if a thinking model does not think, unless thinking is disabled.
             ["think"] = (chat["reasoning_effort"].Text() ?? defaultEffort) == "none" ? false : null,
@@ -172,7 +215,7 @@ internal static class ChatBodies
         };
 
         // Ollama treats "format": null as a format. It then runs a thinking model twice, and counts the thinking as part of the prompt.
-        body.Where(field => field.Value is null).Select(field => field.Key).ToList().ForEach(name => body.Remove(name));
+        Remove(body, body.Where(field => field.Value is null).Select(field => field.Key));
         return body;
     }
 
@@ -185,20 +228,18 @@ internal static class ChatBodies
             ["thinking"] = (message["reasoning_content"] ?? message["reasoning"]).Text(),
             ["tool_call_id"] = message["tool_call_id"].Text(),
             ["tool_name"] = toolNames[message["tool_call_id"].Text()].LastOrDefault(),
-            ["tool_calls"] = new JsonArray([
-                .. message["tool_calls"]
-                    .Objects()
-                    .Select(call => new JsonObject
-                    {
-                        ["id"] = call["id"].Text(),
-                        ["function"] = new JsonObject
-                        {
-                            ["name"] = call["function"].At("name").Text(),
-                            ["arguments"] = ParseArguments(call["function"].At("arguments").Text()),
-                        },
-                    }),
-            ]),
+            ["tool_calls"] = new JsonArray([.. message["tool_calls"].Objects().Select(ToOllamaCall)]),
         };
+
+    private static JsonObject ToOllamaCall(JsonObject call)
+    {
+        var function = call["function"];
+        return new JsonObject
+        {
+            ["id"] = call["id"].Text(),
+            ["function"] = new JsonObject { ["name"] = function.At("name").Text(), ["arguments"] = ParseArguments(function.At("arguments").Text()) },
+        };
+    }
 
     private static JsonObject? ParseArguments(string? arguments)
     {

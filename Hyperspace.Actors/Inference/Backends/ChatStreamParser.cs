@@ -42,7 +42,12 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
     /// <exception cref="JsonException">The line is malformed.</exception>
     public void Read(ReadOnlyMemory<byte> line, List<ChatEvent.Output> events)
     {
-        line = (line.Span.StartsWith("data:"u8) ? line[5..] : line).TrimStart((byte)' ');
+        if (line.Span.StartsWith("data:"u8))
+        {
+            line = line["data:".Length..];
+        }
+
+        line = line.TrimStart((byte)' ');
         if (!line.Span.StartsWith("{"u8))
         {
             return;
@@ -50,23 +55,42 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
 
         using var document = StrictJson.Parse(line);
         var chunk = document.RootElement;
-        Error = chunk.At("error").ValueKind is JsonValueKind.Object or JsonValueKind.String ? chunk.Clone() : Error;
-        if (chunk.At("message") is { ValueKind: JsonValueKind.Object } message)
+        if (chunk.At("error").ValueKind is JsonValueKind.Object or JsonValueKind.String)
         {
-            ReadDelta(message, chunk.At("logprobs"), default, events);
-            if (chunk.At("done").ValueKind == JsonValueKind.True)
-            {
-                _finishReason = chunk.At("done_reason").Text();
-                _usage = new(chunk.At("prompt_eval_count").Count(), 0, chunk.At("eval_count").Count());
-            }
-
-            return;
+            Error = chunk.Clone();
         }
 
+        if (chunk.At("message").ValueKind == JsonValueKind.Object)
+        {
+            ReadOllamaChunk(chunk, events);
+        }
+        else
+        {
+            ReadCompletionChunk(chunk, events);
+        }
+    }
+
+    private void ReadOllamaChunk(JsonElement chunk, List<ChatEvent.Output> events)
+    {
+        ReadDelta(chunk.At("message"), chunk.At("logprobs"), timings: default, events);
+        if (chunk.At("done").ValueKind == JsonValueKind.True)
+        {
+            _finishReason = chunk.At("done_reason").Text();
+            _usage = new TokenUsage(chunk.At("prompt_eval_count").Count(), CachedInput: 0, chunk.At("eval_count").Count());
+        }
+    }
+
+    private void ReadCompletionChunk(JsonElement chunk, List<ChatEvent.Output> events)
+    {
         var choice = chunk.At("choices").Items().FirstOrDefault();
         var usage = chunk.At("usage");
         ReadDelta(choice.At("delta"), choice.At("logprobs").At("content"), chunk.At("timings"), events);
-        _finishReason = choice.At("finish_reason").Text() is { Length: > 0 } and not ("error" or "abort") and var reason ? reason : _finishReason;
+        var reason = choice.At("finish_reason").Text();
+        if (reason is not (null or "" or "error" or "abort"))
+        {
+            _finishReason = reason;
+        }
+
         if (usage.ValueKind == JsonValueKind.Object)
         {
             _usage = new(
@@ -79,19 +103,12 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
 
     private void ReadDelta(JsonElement delta, JsonElement logprobs, JsonElement timings, List<ChatEvent.Output> events)
     {
-        // A chunk holds at least one token, so counting chunks gives a lower bound. Only llama.cpp reports running counts.
-        var cached = timings.At("cache_n").Count();
-        var usage =
-            timings.ValueKind == JsonValueKind.Object
-                ? new TokenUsage(cached + timings.At("prompt_n").Count(), cached, timings.At("predicted_n").Count())
-                : _soFar with
-                {
-                    Output = _soFar.Output + 1,
-                };
+        var usage = GetRunningUsage(timings);
         var before = events.Count;
         var probabilities = logprobs.ValueKind == JsonValueKind.Array ? logprobs.GetRawText() : null;
         var text = delta.At("content").Text() ?? "";
-        if ((delta.At("reasoning_content").Text() ?? delta.At("reasoning").Text() ?? delta.At("thinking").Text()) is { Length: > 0 } reasoning)
+        var reasoning = delta.At("reasoning_content").Text() ?? delta.At("reasoning").Text() ?? delta.At("thinking").Text();
+        if (!string.IsNullOrEmpty(reasoning))
         {
             events.Add(new ChatEvent.Reasoning(reasoning, text.Length > 0 ? null : probabilities) { UsageSoFar = usage });
         }
@@ -106,7 +123,22 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
             events.Add(ReadToolCall(call) with { UsageSoFar = usage });
         }
 
-        _soFar = events.Count > before ? usage : _soFar;
+        if (events.Count > before)
+        {
+            _soFar = usage;
+        }
+    }
+
+    // A chunk holds at least one token, so counting chunks gives a lower bound. Only llama.cpp reports running counts.
+    private TokenUsage GetRunningUsage(JsonElement timings)
+    {
+        if (timings.ValueKind != JsonValueKind.Object)
+        {
+            return _soFar with { Output = _soFar.Output + 1 };
+        }
+
+        var cached = timings.At("cache_n").Count();
+        return new TokenUsage(cached + timings.At("prompt_n").Count(), cached, timings.At("predicted_n").Count());
     }
 
     // Some servers give every parallel call the index 0, so a new ID also begins a new call. Ollama sends each call whole, with an object as its arguments.
@@ -117,9 +149,10 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
         var id = call.At("id").Text() is { Length: > 0 } given ? given : null;
         var isWhole = function.At("arguments").ValueKind == JsonValueKind.Object;
         var arguments = isWhole ? function.At("arguments").GetRawText() : function.At("arguments").Text() ?? "";
-        if (!isWhole && _calls.FindLastIndex(known => known.Index == index && (id is null || id == known.Id)) is >= 0 and var position)
+        var position = _calls.FindLastIndex(known => known.Index == index && (id is null || id == known.Id));
+        if (!isWhole && position >= 0)
         {
-            return new(position, null, null, arguments);
+            return new ChatEvent.ToolCall(position, Id: null, Name: null, arguments);
         }
 
         _calls.Add((index, id));

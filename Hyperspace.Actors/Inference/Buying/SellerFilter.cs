@@ -30,7 +30,7 @@ internal static class SellerFilter
             return ([], new ModelError(404, "model_not_found", message));
         }
 
-        var matching = known.Where(seller => (pinned ?? seller.Id) == seller.Id && Matches(seller.Offer, job)).ToList();
+        var matching = known.Where(seller => (pinned is null || seller.Id == pinned) && Matches(seller.Offer, job)).ToList();
         var allowed = matching.FindAll(seller => IsAllowed(seller, settings));
         if (allowed.Count == 0)
         {
@@ -42,25 +42,42 @@ internal static class SellerFilter
             return ([], ModelError.Invalid($"Vectors of different models are not comparable. Name one of: {ListNames(allowed)}."));
         }
 
-        if (allowed.Exists(IsStranger) && Redactor.FindCredential(job.GetText()) is { } kind && allowed.RemoveAll(IsStranger) > 0 && allowed.Count == 0)
-        {
-            var message =
-                $"The request contains a secret ({kind}), and only strangers sell the model. Nothing was sent or paid. Remove the secret, or trust a seller.";
-            return ([], new ModelError(403, "operation_denied", message));
-        }
-
-        return (allowed, null);
+        return ProtectSecrets(allowed, job);
     }
 
     /// <summary>Returns whether a model has the features and the context size that a job needs, as far as its seller has announced them.</summary>
     public static bool CanServe(ModelOffer offer, ModelJob job) =>
         offer.Features.HasFlag(job.Needs) && (offer.ContextTokens == 0 || job is EmbeddingJob || job.EstimatedInputTokens < offer.ContextTokens);
 
+    /// <summary>Excludes strangers if the request contains a secret.</summary>
+    private static (List<ModelSeller> Sellers, ModelError? Error) ProtectSecrets(List<ModelSeller> sellers, ModelJob job)
+    {
+        if (!sellers.Exists(IsStranger) || Redactor.FindCredential(job.GetText()) is not { } kind)
+        {
+            return (sellers, null);
+        }
+
+        var trusted = sellers.FindAll(seller => !IsStranger(seller));
+        if (trusted.Count > 0)
+        {
+            return (trusted, null);
+        }
+
+        var message =
+            $"The request contains a secret ({kind}), and only strangers sell the model. Nothing was sent or paid. Remove the secret, or trust a seller.";
+        return ([], new ModelError(403, "operation_denied", message));
+    }
+
     // A named model is tried even without the announced features, so that the client receives the backend's own reason. Ollama adds ":latest" to names.
-    private static bool Matches(ModelOffer offer, ModelJob job) =>
-        job.Model == ModelOffer.Auto
-            ? offer.Features.HasFlag(job.Needs)
-            : offer.Name == job.Model || (offer.Name.EndsWith(":latest", StringComparison.Ordinal) && offer.Name[..^7] == job.Model);
+    private static bool Matches(ModelOffer offer, ModelJob job)
+    {
+        if (job.Model == ModelOffer.Auto)
+        {
+            return offer.Features.HasFlag(job.Needs);
+        }
+
+        return offer.Name == job.Model || offer.Name == $"{job.Model}:latest";
+    }
 
     private static bool IsStranger(ModelSeller seller) => seller.Relation == SellerRelation.Stranger;
 

@@ -22,7 +22,13 @@ internal static class ModelFrames
             ChatEvent.ToolCall call => new ModelOutput { ToolCall = ToWire(call) },
             _ => new ModelOutput { Vector = ByteString.CopyFrom(MemoryMarshal.AsBytes(((EmbeddingVector)output).Values.AsSpan())) },
         };
-        if (((output as ChatEvent.Text)?.Logprobs ?? (output as ChatEvent.Reasoning)?.Logprobs) is { } logprobs)
+        var logprobs = output switch
+        {
+            ChatEvent.Text text => text.Logprobs,
+            ChatEvent.Reasoning reasoning => reasoning.Logprobs,
+            _ => null,
+        };
+        if (logprobs is not null)
         {
             wire.Logprobs = logprobs;
         }
@@ -53,20 +59,13 @@ internal static class ModelFrames
     /// <param name="toolCalls">The number of tool calls that the response has begun so far.</param>
     public static ChatEvent.Output? FromWire(ModelOutput wire, int toolCalls)
     {
-        // The endpoints embed this JSON in their responses.
-        var logprobs = wire.HasLogprobs && UntrustedJson.Sanitize(wire.Logprobs) is ['[', ..] json ? JsonSerializer.Serialize(JsonElement.Parse(json)) : null;
+        var logprobs = wire.HasLogprobs ? ReadLogprobs(wire.Logprobs) : null;
         return wire.OutputCase switch
         {
             ModelOutput.OutputOneofCase.Text => new ChatEvent.Text(wire.Text, logprobs),
             ModelOutput.OutputOneofCase.Reasoning => new ChatEvent.Reasoning(wire.Reasoning, logprobs),
-            ModelOutput.OutputOneofCase.ToolCall => wire.ToolCall switch
-            {
-                { HasId: true, HasName: true } call when call.Index == toolCalls => new ChatEvent.ToolCall(toolCalls, call.Id, call.Name, call.Arguments),
-                var call when call.Index < toolCalls => new ChatEvent.ToolCall((int)call.Index, null, null, call.Arguments),
-                _ => null,
-            },
-            ModelOutput.OutputOneofCase.Vector
-                when MemoryMarshal.Cast<byte, float>(wire.Vector.Span).ToArray() is [_, ..] values && values.All(float.IsFinite) => new EmbeddingVector(values),
+            ModelOutput.OutputOneofCase.ToolCall => ReadToolCall(wire.ToolCall, toolCalls),
+            ModelOutput.OutputOneofCase.Vector => ReadVector(wire.Vector),
             _ => null,
         };
     }
@@ -74,12 +73,38 @@ internal static class ModelFrames
     public static TokenUsage FromWire(ModelUsage? usage) => usage is null ? default : new(usage.Input, usage.CachedInput, usage.Output);
 
     /// <summary>Converts a seller's failure. A status that would mislead the client, such as 401, becomes 502.</summary>
-    public static ModelError FromWire(ModelFailure failure) =>
-        new(
-            failure.Status is 400 or 402 or 404 or 413 or 422 or 429 or 503 or 504 ? (int)failure.Status : 502,
-            failure.Code.Length is > 0 and <= MaxCodeLength && failure.Code.All(c => char.IsAsciiLetterOrDigit(c) || c == '_') ? failure.Code : "tool_failed",
-            Truncation.ToLength(failure.Message, MaxMessageLength)
-        );
+    public static ModelError FromWire(ModelFailure failure)
+    {
+        var status = failure.Status is 400 or 402 or 404 or 413 or 422 or 429 or 503 or 504 ? (int)failure.Status : 502;
+        var code = IsValidCode(failure.Code) ? failure.Code : "tool_failed";
+        return new ModelError(status, code, Truncation.ToLength(failure.Message, MaxMessageLength));
+    }
+
+    private static bool IsValidCode(string code) => code.Length is > 0 and <= MaxCodeLength && code.All(c => char.IsAsciiLetterOrDigit(c) || c == '_');
+
+    // The endpoints embed this JSON in their responses.
+    private static string? ReadLogprobs(string untrusted)
+    {
+        var json = UntrustedJson.Sanitize(untrusted);
+        return json is ['[', ..] ? JsonSerializer.Serialize(JsonElement.Parse(json)) : null;
+    }
+
+    private static ChatEvent.ToolCall? ReadToolCall(ModelToolCall call, int begun)
+    {
+        if (call.Index < begun)
+        {
+            return new ChatEvent.ToolCall((int)call.Index, Id: null, Name: null, call.Arguments);
+        }
+
+        var beginsNext = call.Index == begun && call.HasId && call.HasName;
+        return beginsNext ? new ChatEvent.ToolCall(begun, call.Id, call.Name, call.Arguments) : null;
+    }
+
+    private static EmbeddingVector? ReadVector(ByteString bytes)
+    {
+        var values = MemoryMarshal.Cast<byte, float>(bytes.Span).ToArray();
+        return values.Length > 0 && values.All(float.IsFinite) ? new EmbeddingVector(values) : null;
+    }
 
     private static ModelUsage ToWire(TokenUsage usage) =>
         new()

@@ -31,7 +31,7 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRun
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        var (backend, slots) = GetQueue(model);
+        var (backend, slots) = GetOrCreateQueue(model);
         var offer = model.Offer;
         using var slot = await EnterAsync(slots, buyer, cancellationToken).ConfigureAwait(false);
         if (slot is null)
@@ -42,16 +42,12 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRun
 
         var events = job is ChatJob { Request: var chat }
             ? backend.ChatAsync(chat with { Model = offer.Name, MaxTokens = offer.GetMaxTokens(chat) }, cancellationToken)
-            : ToEvents(await backend.EmbedAsync(((EmbeddingJob)job).Request with { Model = offer.Name }, cancellationToken).ConfigureAwait(false), job)
-                .ToAsyncEnumerable();
+            : await EmbedAsync(backend, (EmbeddingJob)job, offer.Name, cancellationToken).ConfigureAwait(false);
         await foreach (var evt in events.ConfigureAwait(false))
         {
             yield return evt switch
             {
-                ChatEvent.Output output when job.Clamp(output.UsageSoFar, offer) is var usage && usage != output.UsageSoFar => output with
-                {
-                    UsageSoFar = usage,
-                },
+                ChatEvent.Output output => WithUsage(output, job.Clamp(output.UsageSoFar, offer)),
                 ChatEvent.Finished finished => finished with { Usage = job.Clamp(finished.Usage, offer) },
                 _ => evt,
             };
@@ -62,21 +58,46 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRun
     {
         lock (_gate)
         {
-            _queues.Values.ToList().ForEach(queue => queue.Backend.Dispose());
+            foreach (var (backend, _) in _queues.Values)
+            {
+                backend.Dispose();
+            }
         }
     }
 
-    private static ChatEvent[] ToEvents(EmbeddingResult result, ModelJob job) =>
-        result is EmbeddingResult.Completed completed && job.Estimate(new TokenUsage(completed.InputTokens, 0, 0)) is var usage
-            ? [.. completed.Vectors.Select(vector => new EmbeddingVector(vector) { UsageSoFar = usage }), new ChatEvent.Finished("stop", usage)]
-            : [new ChatEvent.Failed(((EmbeddingResult.Failed)result).Error)];
+    private static ChatEvent.Output WithUsage(ChatEvent.Output output, TokenUsage usage) =>
+        usage == output.UsageSoFar ? output : output with { UsageSoFar = usage };
+
+    private static async Task<IAsyncEnumerable<ChatEvent>> EmbedAsync(
+        IModelBackend backend,
+        EmbeddingJob job,
+        string model,
+        CancellationToken cancellationToken
+    )
+    {
+        var result = await backend.EmbedAsync(job.Request with { Model = model }, cancellationToken).ConfigureAwait(false);
+        return ToEvents(result, job).ToAsyncEnumerable();
+    }
+
+    private static ChatEvent[] ToEvents(EmbeddingResult result, ModelJob job)
+    {
+        if (result is not EmbeddingResult.Completed completed)
+        {
+            return [new ChatEvent.Failed(((EmbeddingResult.Failed)result).Error)];
+        }
+
+        var usage = job.Estimate(new TokenUsage(completed.InputTokens, CachedInput: 0, Output: 0));
+        var vectors = completed.Vectors.Select(vector => new EmbeddingVector(vector) { UsageSoFar = usage });
+        return [.. vectors, new ChatEvent.Finished("stop", usage)];
+    }
 
     private async Task<IDisposable?> EnterAsync(FairQueue slots, string? buyer, CancellationToken cancellationToken)
     {
         using var timeout = new TimedCancellation(ModelRequestLimits.QueueTimeout, time, cancellationToken);
         try
         {
-            return await slots.EnterAsync(buyer ?? "", buyer is not null && runtime.Components.Seller.IsStranger(buyer), timeout.Token).ConfigureAwait(false);
+            var isStranger = buyer is not null && runtime.Components.Seller.IsStranger(buyer);
+            return await slots.EnterAsync(buyer ?? "", isStranger, timeout.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -84,7 +105,7 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRun
         }
     }
 
-    private (IModelBackend Backend, FairQueue Slots) GetQueue(SoldModel model)
+    private (IModelBackend Backend, FairQueue Slots) GetOrCreateQueue(SoldModel model)
     {
         lock (_gate)
         {
@@ -93,14 +114,22 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRun
                 return queue;
             }
 
-            // The queues of backends that are no longer sold are dropped when a new queue is needed.
-            foreach (var (key, old) in _queues.Where(q => q.Value.Slots.IsIdle && !Models.Any(sold => (sold.Backend, sold.Concurrency) == q.Key)).ToList())
+            RemoveUnsoldQueues();
+            queue = (new HttpModelBackend(model.Backend, time, connect), CreateQueue(model.Concurrency));
+            _queues[(model.Backend, model.Concurrency)] = queue;
+            return queue;
+        }
+    }
+
+    private void RemoveUnsoldQueues()
+    {
+        foreach (var (key, queue) in _queues.ToList())
+        {
+            if (queue.Slots.IsIdle && !Models.Any(sold => (sold.Backend, sold.Concurrency) == key))
             {
                 _queues.Remove(key);
-                old.Backend.Dispose();
+                queue.Backend.Dispose();
             }
-
-            return _queues[(model.Backend, model.Concurrency)] = (new HttpModelBackend(model.Backend, time, connect), CreateQueue(model.Concurrency));
         }
     }
 }

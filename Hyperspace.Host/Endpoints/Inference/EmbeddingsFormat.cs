@@ -13,9 +13,7 @@ internal static class EmbeddingsFormat
     /// <exception cref="ModelRequestException">The request is invalid.</exception>
     public static (EmbeddingRequest Request, bool IsBase64) Read(JsonElement body)
     {
-        List<string> inputs = body.FindString("input") is { } text
-            ? [text]
-            : [.. body.FindMember("input").EnumerateItems().Select(item => item.ValueKind == JsonValueKind.String ? item.GetString()! : "")];
+        var inputs = ReadInputs(body);
         if (inputs.Count == 0 || inputs.Contains(""))
         {
             throw ModelRequestException.Invalid("Invalid input: expected one or more non-empty strings. Token IDs are specific to a model, so send text.");
@@ -27,9 +25,14 @@ internal static class EmbeddingsFormat
             { ValueKind: JsonValueKind.Number } number when number.TryGetInt32(out var value) && value > 0 => value,
             _ => throw ModelRequestException.Invalid("Invalid dimensions: expected a positive integer."),
         };
-        return body.FindString("encoding_format") is var encoding and (null or "float" or "base64")
-            ? (new EmbeddingRequest(ChatRequestBuilder.RequireString(body, "model"), inputs, dimensions), encoding == "base64")
-            : throw ModelRequestException.Invalid("Invalid encoding_format: expected float or base64.");
+        var encoding = body.FindString("encoding_format");
+        if (encoding is not (null or "float" or "base64"))
+        {
+            throw ModelRequestException.Invalid("Invalid encoding_format: expected float or base64.");
+        }
+
+        var model = ChatRequestBuilder.RequireString(body, "model");
+        return (new EmbeddingRequest(model, inputs, dimensions), IsBase64: encoding == "base64");
     }
 
     /// <summary>Returns the response. Base64 encodes a vector's 32-bit floats in little-endian order, which every supported platform uses.</summary>
@@ -38,24 +41,31 @@ internal static class EmbeddingsFormat
         {
             ["object"] = "list",
             ["model"] = result.Model,
-            ["data"] = new JsonArray([
-                .. result.Vectors.Select(
-                    (vector, index) =>
-                        new JsonObject
-                        {
-                            ["object"] = "embedding",
-                            ["index"] = index,
-                            ["embedding"] = isBase64
-                                ? Convert.ToBase64String(MemoryMarshal.AsBytes(vector.AsSpan()))
-                                : JsonSerializer.SerializeToNode(vector, JsonText.Plain),
-                        }
-                ),
-            ]),
+            ["data"] = new JsonArray([.. result.Vectors.Select((vector, index) => CreateEmbedding(vector, index, isBase64))]),
             ["usage"] = new JsonObject
             {
                 ["prompt_tokens"] = result.InputTokens,
                 ["total_tokens"] = result.InputTokens,
                 ["cost"] = ChatEncoder.ToUsdc(result.CostMicro),
             },
+        };
+
+    private static List<string> ReadInputs(JsonElement body)
+    {
+        if (body.FindString("input") is { } text)
+        {
+            return [text];
+        }
+
+        var items = body.FindMember("input").EnumerateItems();
+        return [.. items.Select(item => item.ValueKind == JsonValueKind.String ? item.GetString()! : "")];
+    }
+
+    private static JsonObject CreateEmbedding(float[] vector, int index, bool isBase64) =>
+        new()
+        {
+            ["object"] = "embedding",
+            ["index"] = index,
+            ["embedding"] = isBase64 ? Convert.ToBase64String(MemoryMarshal.AsBytes(vector.AsSpan())) : JsonSerializer.SerializeToNode(vector, JsonText.Plain),
         };
 }

@@ -16,12 +16,14 @@ internal static partial class MessagesTranslator
         chat.Copy("model", "max_tokens", "temperature", "top_p", "top_k");
         chat.Set("stop", ToNode(body.FindMember("stop_sequences")));
         chat.Set("reasoning_effort", body.FindMember("thinking")?.FindString("type") == "disabled" ? "none" : null);
-        if ((body.FindMember("output_config")?.FindMember("format") ?? body.FindMember("output_format")) is { ValueKind: JsonValueKind.Object } format)
+        var outputFormat = body.FindMember("output_config")?.FindMember("format") ?? body.FindMember("output_format");
+        if (outputFormat is { ValueKind: JsonValueKind.Object } format)
         {
             chat.RequireSchema(format);
         }
 
-        chat.AddContent("system", ReadParts(body.FindMember("system")).Select(part => part with { Value = BillingHeader().Replace(part.Value, "") }));
+        var system = ReadParts(body.FindMember("system"));
+        chat.AddContent("system", system.Select(part => part with { Value = BillingHeader().Replace(part.Value, "") }));
         foreach (var message in body.FindMember("messages").EnumerateItems())
         {
             AddMessage(chat, message.FindString("role"), message.FindMember("content"));
@@ -50,7 +52,8 @@ internal static partial class MessagesTranslator
                     break;
                 case "tool_result":
                     var result = ReadParts(block.FindMember("content"));
-                    chat.AddResult(RequireString(block, "tool_use_id"), block.IsTrue("is_error") ? result.Prepend(new PromptPart("The tool failed.")) : result);
+                    var marked = block.IsTrue("is_error") ? result.Prepend(new PromptPart("The tool failed.")) : result;
+                    chat.AddResult(RequireString(block, "tool_use_id"), marked);
                     break;
                 case not "text" when role == "assistant":
                     // Redacted thinking and the traces of hosted tools are meaningless to another model.
@@ -72,7 +75,8 @@ internal static partial class MessagesTranslator
 
         var choice = body.FindMember("tool_choice") ?? default;
         chat.Set("parallel_tool_calls", choice.IsTrue("disable_parallel_tool_use") ? false : null);
-        if (choice.FindString("type") is var type && type == "tool")
+        var type = choice.FindString("type");
+        if (type == "tool")
         {
             chat.RequireTool(choice.FindString("name"));
         }

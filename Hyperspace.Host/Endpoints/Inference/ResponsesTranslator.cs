@@ -58,13 +58,25 @@ internal static class ResponsesTranslator
 
         chat.AddContent("system", ReadParts(body.FindMember("instructions")));
         var items = ResolveItems(body, findStored);
-        items.ForEach(item => AddItem(chat, item));
+        foreach (var item in items)
+        {
+            AddItem(chat, item);
+        }
 
+        var tools = AddTools(chat, body, items);
+        return new ResponsesRequest(body, chat.Build(), items, tools);
+    }
+
+    /// <summary>Adds the tools and the tool choice. Returns the tools by function name.</summary>
+    private static Dictionary<string, DeclaredTool> AddTools(ChatRequestBuilder chat, JsonElement body, List<JsonElement> items)
+    {
         var tools = new Dictionary<string, DeclaredTool>();
 
         // An item can declare a tool again, and the last declaration applies.
         var declarations = items.Where(item => GetItemType(item) is "additional_tools" or "tool_search_output").Prepend(body);
-        foreach (var (declared, tool) in declarations.SelectMany(parent => ReadTools(parent, null)).GroupBy(tool => tool.Declared, (_, all) => all.Last()))
+        var all = declarations.SelectMany(parent => ReadTools(parent, toolNamespace: null));
+        var latest = all.GroupBy(tool => tool.Declared).Select(same => same.Last());
+        foreach (var (declared, tool) in latest)
         {
             var parameters = declared.IsCustom ? CreateCustomParameters(tool) : ToNode(tool.FindMember("parameters"));
             chat.AddTool(declared.FunctionName, tool.FindString("description"), parameters, tool.IsTrue("strict"));
@@ -80,7 +92,7 @@ internal static class ResponsesTranslator
             chat.Copy("tool_choice");
         }
 
-        return new ResponsesRequest(body, chat.Build(), items, tools);
+        return tools;
     }
 
     private static List<JsonElement> ResolveItems(JsonElement body, Func<string, IReadOnlyList<JsonElement>?> findStored)
@@ -109,9 +121,12 @@ internal static class ResponsesTranslator
             }
         }
 
-        return items.Count > 0 || body.FindString("instructions") is not null
-            ? items
-            : throw ModelRequestException.Invalid("Invalid input: expected a string or a non-empty array of items.");
+        if (items.Count == 0 && body.FindString("instructions") is null)
+        {
+            throw ModelRequestException.Invalid("Invalid input: expected a string or a non-empty array of items.");
+        }
+
+        return items;
 
         void Resolve(string id, string code)
         {
@@ -122,13 +137,12 @@ internal static class ResponsesTranslator
 
             // A short request could otherwise expand to any size by repeating a reference.
             resolvedBytes += stored.Sum(item => (long)JsonMarshal.GetRawUtf8Value(item).Length);
-            items.AddRange(
-                resolvedBytes <= ChatRequest.MaxBytes
-                    ? stored
-                    : throw new ModelRequestException(
-                        new ModelError(413, "too_large", $"The referenced items exceed {ChatRequest.MaxBytes} bytes. Send fewer.")
-                    )
-            );
+            if (resolvedBytes > ChatRequest.MaxBytes)
+            {
+                throw new ModelRequestException(new ModelError(413, "too_large", $"The referenced items exceed {ChatRequest.MaxBytes} bytes. Send fewer."));
+            }
+
+            items.AddRange(stored);
         }
     }
 
@@ -147,7 +161,8 @@ internal static class ResponsesTranslator
             case "additional_tools" or "configuration_update":
                 break;
             case "reasoning":
-                chat.AddReasoning(item.FindMember("content").JoinTextBlocks() is { Length: > 0 } text ? text : item.FindMember("summary").JoinTextBlocks());
+                var text = item.FindMember("content").JoinTextBlocks();
+                chat.AddReasoning(text.Length > 0 ? text : item.FindMember("summary").JoinTextBlocks());
                 break;
             case "function_call":
                 chat.AddCall(RequireString(item, "call_id"), GetFunctionName(item), RequireString(item, "arguments"));
@@ -157,7 +172,8 @@ internal static class ResponsesTranslator
                 chat.AddCall(RequireString(item, "call_id"), GetFunctionName(item), arguments.ToJsonString(JsonText.Plain));
                 break;
             case "function_call_output" or "custom_tool_call_output":
-                chat.AddResult(item.FindString("call_id") ?? item.FindString("name") ?? RequireString(item, "call_id"), ReadParts(item.FindMember("output")));
+                var callId = item.FindString("call_id") ?? item.FindString("name") ?? RequireString(item, "call_id");
+                chat.AddResult(callId, ReadParts(item.FindMember("output")));
                 break;
             case var type when type.EndsWith("_call", StringComparison.Ordinal) || type.EndsWith("_output", StringComparison.Ordinal):
                 // The traces of hosted tools are dropped together with the tools.
