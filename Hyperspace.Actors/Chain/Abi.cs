@@ -19,8 +19,12 @@ internal static class Abi
     /// </summary>
     /// <exception cref="ArgumentException">The number or types of the arguments do not match the signature.</exception>
     /// <exception cref="AbiEncodingException">A number is out of range for its type.</exception>
-    public static byte[] EncodeCall(string signature, params object[] arguments) =>
-        [.. GetSelector(signature), .. Encode(signature[(signature.IndexOf('(', StringComparison.Ordinal) + 1)..^1], arguments)];
+    public static byte[] EncodeCall(string signature, params object[] arguments)
+    {
+        var open = signature.IndexOf('(', StringComparison.Ordinal);
+        var types = signature[(open + 1)..^1];
+        return [.. GetSelector(signature), .. Encode(types, arguments)];
+    }
 
     /// <summary>Returns a function's selector: the first 4 bytes of the hash of its signature.</summary>
     public static byte[] GetSelector(string signature) => Keccak256.Hash(Encoding.ASCII.GetBytes(signature))[..4];
@@ -29,9 +33,12 @@ internal static class Abi
     public static byte[] Encode(string types, params object[] arguments)
     {
         var names = types.Split(',', StringSplitOptions.RemoveEmptyEntries);
-        return names.Length == arguments.Length
-            ? new ParametersEncoder().EncodeAbiTypes([.. names.Select(ABIType.CreateABIType)], [.. names.Zip(arguments, ValidateArgument)])
-            : throw new ArgumentException($"({types}) requires {names.Length} arguments, but got {arguments.Length}.", nameof(arguments));
+        if (names.Length != arguments.Length)
+        {
+            throw new ArgumentException($"({types}) requires {names.Length} arguments, but got {arguments.Length}.", nameof(arguments));
+        }
+
+        return new ParametersEncoder().EncodeAbiTypes([.. names.Select(ABIType.CreateABIType)], [.. names.Zip(arguments, ValidateArgument)]);
     }
 
     // Check lengths here, because Nethereum silently pads a short address or bytes32. Nethereum validates numbers itself.
@@ -77,8 +84,15 @@ internal readonly ref struct AbiWords(ReadOnlySpan<byte> returnData)
     /// <summary>Returns the items of the array whose offset is in the specified word.</summary>
     public AbiWords Items(int index) => new(Skip(Skip(_returnData, UInt64(index)), 32));
 
-    private static ReadOnlySpan<byte> Skip(ReadOnlySpan<byte> data, ulong count) =>
-        count <= (ulong)data.Length ? data[(int)count..] : throw new FormatException("The contract returned an offset or length beyond the end of its data.");
+    private static ReadOnlySpan<byte> Skip(ReadOnlySpan<byte> data, ulong count)
+    {
+        if (count > (ulong)data.Length)
+        {
+            throw new FormatException("The contract returned an offset or length beyond the end of its data.");
+        }
+
+        return data[(int)count..];
+    }
 
     private ReadOnlySpan<byte> ReadWord(int index, int size)
     {
@@ -88,8 +102,11 @@ internal readonly ref struct AbiWords(ReadOnlySpan<byte> returnData)
         }
 
         var word = _returnData.Slice(32 * index, 32);
-        return word[..(32 - size)].ContainsAnyExcept((byte)0)
-            ? throw new FormatException("The contract returned a value that is too large.")
-            : word[(32 - size)..];
+        if (word[..^size].ContainsAnyExcept((byte)0))
+        {
+            throw new FormatException("The contract returned a value that is too large.");
+        }
+
+        return word[^size..];
     }
 }

@@ -15,6 +15,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
 {
     private const int MaxResponseBytes = 1024 * 1024;
     private const int MaxErrorLength = 200;
+    private const int MinSecretLength = 4;
     private const int MaxConcurrent = 16;
     private const int ExecutionReverted = 3;
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(15);
@@ -36,37 +37,9 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
 
         // Block timestamps are real time, whichever clock the peer uses.
         Confirmed = new ConfirmedBlocks(chain, this, _second, RealTime.Clock);
-        _http = new HttpClient(
-            new SocketsHttpHandler
-            {
-                AllowAutoRedirect = false,
-                UseCookies = false,
-                MaxConnectionsPerServer = MaxConcurrent,
-                PooledConnectionLifetime = TimeSpan.FromMinutes(5),
-
-                // One chain request can serve many calls, so it belongs to no single trace.
-                ActivityHeadersPropagator = null,
-            }
-        )
-        {
-            Timeout = timeout ?? DefaultTimeout,
-            MaxResponseContentBufferSize = MaxResponseBytes,
-        };
-        if (chain.RpcUrl.UserInfo.Length > 0)
-        {
-            _http.DefaultRequestHeaders.Authorization = new(
-                "Basic",
-                Convert.ToBase64String(System.Text.Encoding.UTF8.GetBytes(Uri.UnescapeDataString(chain.RpcUrl.UserInfo)))
-            );
-        }
-
-        _secrets =
-        [
-            .. chain
-                .RpcUrl.OriginalString.Split(['/', '?', '&', '=', '@', ':', '#'], StringSplitOptions.RemoveEmptyEntries)
-                .Where(part => part.Length >= 4)
-                .OrderByDescending(part => part.Length),
-        ];
+        _http = CreateHttpClient(chain.RpcUrl, timeout ?? DefaultTimeout);
+        var urlParts = chain.RpcUrl.OriginalString.Split(['/', '?', '&', '=', '@', ':', '#'], StringSplitOptions.RemoveEmptyEntries);
+        _secrets = [.. urlParts.Where(part => part.Length >= MinSecretLength).OrderByDescending(part => part.Length)];
     }
 
     /// <inheritdoc/>
@@ -89,22 +62,17 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
         ReadOnlyMemory<byte> to,
         ReadOnlyMemory<byte> data,
         CancellationToken cancellationToken
-    ) =>
-        RpcValue.ReadUInt64(
-            await InvokeAsync(
-                "eth_estimateGas",
-                cancellationToken,
-                to.IsEmpty
-                    ? new { from = Hex.Encode(from.Span), data = Hex.Encode(data.Span) }
-                    : (object)
-                        new
-                        {
-                            from = Hex.Encode(from.Span),
-                            to = Hex.Encode(to.Span),
-                            data = Hex.Encode(data.Span),
-                        }
-            )
-        );
+    )
+    {
+        var call = new Dictionary<string, string> { ["from"] = Hex.Encode(from.Span) };
+        if (!to.IsEmpty)
+        {
+            call["to"] = Hex.Encode(to.Span);
+        }
+
+        call["data"] = Hex.Encode(data.Span);
+        return RpcValue.ReadUInt64(await InvokeAsync("eth_estimateGas", cancellationToken, call));
+    }
 
     /// <inheritdoc/>
     public async Task<GasPrice> GetGasPriceAsync(CancellationToken cancellationToken)
@@ -131,15 +99,19 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
             return null;
         }
 
-        var contract =
-            receipt.TryGetProperty("contractAddress", out var created) && created.ValueKind == JsonValueKind.String ? RpcValue.ReadData(created, 20) : null;
+        ReadOnlyMemory<byte>? contract = null;
+        if (FindMember(receipt, "contractAddress", JsonValueKind.String) is { } created)
+        {
+            contract = RpcValue.ReadData(created, 20);
+        }
+
         return new EvmReceipt(
             RpcValue.ReadUInt64(receipt.ReadMember("blockNumber")),
             RpcValue.ReadData(receipt.ReadMember("blockHash"), 32),
             RpcValue.ReadUInt64(receipt.ReadMember("status")) == 1,
             RpcValue.ReadUInt64(receipt.ReadMember("gasUsed")),
             RpcValue.ReadQuantity(receipt.ReadMember("effectiveGasPrice")),
-            contract is null ? (ReadOnlyMemory<byte>?)null : contract
+            contract
         );
     }
 
@@ -160,14 +132,41 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
         if (!_isChainIdVerified)
         {
             var id = RpcValue.ReadUInt64(await SendAsync("eth_chainId", [], cancellationToken));
-            _isChainIdVerified =
-                id == _chain.ChainId
-                    ? true
-                    : throw new IOException($"The node configured for chain {_chain.ChainId} ({_chain.Name}) serves chain {id} instead. Correct the RPC URL.");
+            if (id != _chain.ChainId)
+            {
+                throw new IOException($"The node configured for chain {_chain.ChainId} ({_chain.Name}) serves chain {id} instead. Correct the RPC URL.");
+            }
+
+            _isChainIdVerified = true;
         }
 
         return await SendAsync(method, arguments, cancellationToken);
     }
+
+    private static HttpClient CreateHttpClient(Uri url, TimeSpan timeout)
+    {
+        var handler = new SocketsHttpHandler
+        {
+            AllowAutoRedirect = false,
+            UseCookies = false,
+            MaxConnectionsPerServer = MaxConcurrent,
+            PooledConnectionLifetime = TimeSpan.FromMinutes(5),
+
+            // One chain request can serve many calls, so it belongs to no single trace.
+            ActivityHeadersPropagator = null,
+        };
+        var http = new HttpClient(handler) { Timeout = timeout, MaxResponseContentBufferSize = MaxResponseBytes };
+        if (url.UserInfo.Length > 0)
+        {
+            var credentials = System.Text.Encoding.UTF8.GetBytes(Uri.UnescapeDataString(url.UserInfo));
+            http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String(credentials));
+        }
+
+        return http;
+    }
+
+    private static JsonElement? FindMember(JsonElement json, string name, JsonValueKind kind) =>
+        json.TryGetProperty(name, out var member) && member.ValueKind == kind ? member : null;
 
     private async Task<JsonElement> SendAsync(string method, object[] arguments, CancellationToken cancellationToken)
     {
@@ -222,29 +221,26 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
             throw NodeFailure("returned an invalid JSON-RPC response");
         }
 
-        if (reply.TryGetProperty("error", out var error) && error.ValueKind == JsonValueKind.Object)
+        if (FindMember(reply, "error", JsonValueKind.Object) is { } error)
         {
             throw ToException(error);
         }
 
-        return
-            reply.TryGetProperty("id", out var echoed)
-            && echoed.ValueKind == JsonValueKind.Number
-            && echoed.TryGetInt64(out var number)
-            && number == id
-            && reply.TryGetProperty("result", out var result)
-            ? result
-            : throw NodeFailure("returned an invalid JSON-RPC response");
+        var hasSameId = FindMember(reply, "id", JsonValueKind.Number) is { } echoed && echoed.TryGetInt64(out var number) && number == id;
+        if (!hasSameId || !reply.TryGetProperty("result", out var result))
+        {
+            throw NodeFailure("returned an invalid JSON-RPC response");
+        }
+
+        return result;
     }
 
     private EvmRpcException ToException(JsonElement error)
     {
-        var code = error.TryGetProperty("code", out var c) && c.ValueKind == JsonValueKind.Number && c.TryGetInt32(out var number) ? number : 0;
-        var errorMessage = error.TryGetProperty("message", out var m) && m.ValueKind == JsonValueKind.String ? m.GetString()! : "(no error message)";
-        var revert =
-            error.TryGetProperty("data", out var data) && data.ValueKind == JsonValueKind.String && Hex.TryParse(data.GetString(), out var revertData)
-                ? revertData
-                : null;
+        var code = FindMember(error, "code", JsonValueKind.Number) is { } member && member.TryGetInt32(out var number) ? number : 0;
+        var errorMessage = FindMember(error, "message", JsonValueKind.String)?.GetString() ?? "(no error message)";
+        var data = FindMember(error, "data", JsonValueKind.String)?.GetString();
+        var revert = Hex.TryParse(data, out var revertData) ? revertData : null;
         if (revert is null && (code == ExecutionReverted || errorMessage.Contains("execution reverted", StringComparison.OrdinalIgnoreCase)))
         {
             revert = [];

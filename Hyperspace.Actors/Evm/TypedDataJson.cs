@@ -52,18 +52,27 @@ internal static class TypedDataJson
     // Returns the fields that are present in the domain, in the order that EIP-712 defines.
     private static List<TypedDataField> InferDomainFields(JsonElement domain)
     {
-        var present = GetMembers(domain).Select(m => m.Name).ToHashSet(StringComparer.Ordinal);
-        var fields = StandardDomain.Where(f => present.Remove(f.Name)).ToList();
-        return present.Count == 0 ? fields : throw new FormatException($"'{present.First()}' is not a valid EIP-712 domain member.");
+        var present = GetMembers(domain).ConvertAll(member => member.Name);
+        if (present.Except(StandardDomain.Select(field => field.Name)).FirstOrDefault() is { } unknown)
+        {
+            throw new FormatException($"'{unknown}' is not a valid EIP-712 domain member.");
+        }
+
+        return [.. StandardDomain.Where(field => present.Contains(field.Name))];
     }
 
     private static List<TypedDataField> ReadDomainFields(JsonElement given) =>
         given.ValueKind == JsonValueKind.Object ? ReadFields(GetMember(given, DomainType)) : ReadFields(given);
 
-    private static List<TypedDataField> ReadFields(JsonElement fields) =>
-        fields.ValueKind == JsonValueKind.Array
-            ? [.. fields.EnumerateArray().Select(f => new TypedDataField(GetString(f, "name"), GetString(f, "type")))]
-            : throw new FormatException("A struct type must be an array of {name, type} objects.");
+    private static List<TypedDataField> ReadFields(JsonElement fields)
+    {
+        if (fields.ValueKind != JsonValueKind.Array)
+        {
+            throw new FormatException("A struct type must be an array of {name, type} objects.");
+        }
+
+        return [.. fields.EnumerateArray().Select(field => new TypedDataField(GetString(field, "name"), GetString(field, "type")))];
+    }
 
     private static Dictionary<string, object> ReadStruct(
         IReadOnlyDictionary<string, IReadOnlyList<TypedDataField>> types,
@@ -82,63 +91,89 @@ internal static class TypedDataJson
         foreach (var (name, member) in GetMembers(json))
         {
             var field = fields.FirstOrDefault(f => f.Name == name);
-            value.Add(
-                name,
-                field.Type is null ? throw new FormatException($"Type {type} does not declare member '{name}'.") : Value(types, field.Type, member, depth + 1)
-            );
+            if (field.Type is null)
+            {
+                throw new FormatException($"Type {type} does not declare member '{name}'.");
+            }
+
+            value.Add(name, ReadValue(types, field.Type, member, depth + 1));
         }
 
         return value;
     }
 
-    private static object Value(IReadOnlyDictionary<string, IReadOnlyList<TypedDataField>> types, string type, JsonElement json, int depth)
+    private static object ReadValue(IReadOnlyDictionary<string, IReadOnlyList<TypedDataField>> types, string type, JsonElement json, int depth)
     {
         if (TypedDataTypes.TryParseArray(type, out var item, out _))
         {
             TypedData.CheckDepth(depth);
-            return json.ValueKind == JsonValueKind.Array
-                ? json.EnumerateArray().Select(i => Value(types, item, i, depth + 1)).ToArray()
-                : throw new FormatException($"A {type} value must be a JSON array.");
+            if (json.ValueKind != JsonValueKind.Array)
+            {
+                throw new FormatException($"A {type} value must be a JSON array.");
+            }
+
+            return json.EnumerateArray().Select(element => ReadValue(types, item, element, depth + 1)).ToArray();
         }
 
         if (types.ContainsKey(type))
         {
-            return json.ValueKind != JsonValueKind.Null
-                ? ReadStruct(types, type, json, depth)
-                : throw new FormatException(
+            if (json.ValueKind == JsonValueKind.Null)
+            {
+                throw new FormatException(
                     $"A {type} value cannot be null, because signing libraries encode null in different ways. "
                         + $"For an optional value, use the array type {type}[], which can be empty."
                 );
+            }
+
+            return ReadStruct(types, type, json, depth);
         }
 
         return type switch
         {
             "string" => GetString(json),
-            "bool" => json.ValueKind is JsonValueKind.True or JsonValueKind.False
-                ? json.GetBoolean()
-                : throw new FormatException("A bool value must be true or false."),
-            "address" => Hex.TryParseAddress(GetString(json), out var address)
-                ? address
-                : throw new FormatException("Invalid address: expected 0x followed by 40 hex digits, with a valid EIP-55 checksum if the case is mixed."),
+            "bool" => ReadBoolean(json),
+            "address" => ReadAddress(json),
             "bytes" => Hex.Parse(GetString(json)),
             _ when TypedDataTypes.IsFixedBytes(type, out _) => Hex.Parse(GetString(json)),
             _ => ReadInteger(json),
         };
     }
 
+    private static bool ReadBoolean(JsonElement json) =>
+        json.ValueKind switch
+        {
+            JsonValueKind.True => true,
+            JsonValueKind.False => false,
+            _ => throw new FormatException("A bool value must be true or false."),
+        };
+
+    private static byte[] ReadAddress(JsonElement json)
+    {
+        if (!Hex.TryParseAddress(GetString(json), out var address))
+        {
+            throw new FormatException("Invalid address: expected 0x followed by 40 hex digits, with a valid EIP-55 checksum if the case is mixed.");
+        }
+
+        return address;
+    }
+
     private static object ReadInteger(JsonElement json)
     {
         var text = json.ValueKind == JsonValueKind.Number ? json.GetRawText() : GetString(json);
         var digits = text.AsSpan(text.StartsWith('-') ? 1 : 0);
-        if (digits.Length is 0 or > MaxIntegerDigits || digits.ContainsAnyExceptInRange('0', '9') || (digits[0] == '0' && text.Length > 1))
+        var hasLeadingZero = digits is ['0', ..] && text.Length > 1;
+        if (digits.Length is 0 or > MaxIntegerDigits || digits.ContainsAnyExceptInRange('0', '9') || hasLeadingZero)
         {
             throw new FormatException("Invalid integer: expected decimal digits without leading zeros, a decimal point or an exponent.");
         }
 
         var number = BigInteger.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
-        return json.ValueKind == JsonValueKind.String || BigInteger.Abs(number) <= MaxJsonNumber
-            ? number
-            : throw new FormatException("An integer above 2^53 − 1 must be written as a string, because JSON parsers may round numbers that large.");
+        if (json.ValueKind != JsonValueKind.String && BigInteger.Abs(number) > MaxJsonNumber)
+        {
+            throw new FormatException("An integer above 2^53 − 1 must be written as a string, because JSON parsers may round numbers that large.");
+        }
+
+        return number;
     }
 
     private static string GetString(JsonElement json)
@@ -153,10 +188,15 @@ internal static class TypedDataJson
         }
     }
 
-    private static JsonElement GetMember(JsonElement json, string name) =>
-        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var value)
-            ? value
-            : throw new FormatException($"Required member '{name}' is missing.");
+    private static JsonElement GetMember(JsonElement json, string name)
+    {
+        if (json.ValueKind != JsonValueKind.Object || !json.TryGetProperty(name, out var value))
+        {
+            throw new FormatException($"Required member '{name}' is missing.");
+        }
+
+        return value;
+    }
 
     // Rejects duplicate names, because JSON parsers would silently use the last value.
     private static List<(string Name, JsonElement Value)> GetMembers(JsonElement json)
