@@ -32,7 +32,12 @@ internal sealed partial record TaskExecution
         }
 
         var overdue = Emit(new TaskEffects.ScheduleDeadline(TaskLimits.DeadlineGracePeriod)) with { IsOverdue = true };
-        return State.GetRunningSteps().Where(step => ActiveSteps.ContainsKey(step.Step.Id)).Aggregate(overdue, (task, step) => task.EndCall(step));
+        foreach (var step in State.GetRunningSteps().Where(step => ActiveSteps.ContainsKey(step.Step.Id)))
+        {
+            overdue = overdue.EndCall(step);
+        }
+
+        return overdue;
     }
 
     /// <summary>
@@ -94,7 +99,12 @@ internal sealed partial record TaskExecution
         var error = IsOverdue ? CreateTimeout(now).Error : StepRetryPolicy.CreateStepTimeout(step, now - ActiveSteps[stepId].StartedAt);
         var failed = new StepResult(StepOutcome.Failed, null, error, result.Cost) { IsUndeliverable = result.End is null || result.IsUndeliverable };
         var isUnsent = reply.Refusal is { Code: ErrorCodes.NotFound };
-        return (isUnsent ? this : Emit(new TaskEffects.ReportUnresponsive(step.Worker!.Value))).EndStep(step, failed, now);
+        if (isUnsent)
+        {
+            return EndStep(step, failed, now);
+        }
+
+        return Emit(new TaskEffects.ReportUnresponsive(step.Worker!.Value)).EndStep(step, failed, now);
     }
 
     private TaskEvents.Ended CreateTimeout(DateTimeOffset now)
@@ -117,7 +127,9 @@ internal sealed partial record TaskExecution
             return EndCall(step);
         }
 
-        if (step.Worker is not null && (step.Step.Timeout ?? (isReplaceable ? half : null)) is { } delay)
+        TimeSpan? defaultTimeout = isReplaceable ? half : null;
+        var timeout = step.Step.Timeout ?? defaultTimeout;
+        if (step.Worker is not null && timeout is { } delay)
         {
             return Emit(new TaskEffects.ScheduleStepTimeout(step.Step.Id, step.Attempt, delay));
         }
@@ -126,10 +138,16 @@ internal sealed partial record TaskExecution
     }
 
     // A nested plan has no call to end. Its subtask has its own deadline.
-    private TaskExecution EndCall(StepState step) =>
-        step.Worker is { } worker && !IsEnding(step)
-            ? WithActive(step.Step.Id, ActiveSteps[step.Step.Id] with { EndingAttempt = step.Attempt }).Emit(new TaskEffects.EndCall(step, worker))
-            : this;
+    private TaskExecution EndCall(StepState step)
+    {
+        if (step.Worker is not { } worker || IsEnding(step))
+        {
+            return this;
+        }
+
+        var ending = ActiveSteps[step.Step.Id] with { EndingAttempt = step.Attempt };
+        return WithActive(step.Step.Id, ending).Emit(new TaskEffects.EndCall(step, worker));
+    }
 
     private bool IsEnding(StepState step) => ActiveSteps[step.Step.Id].EndingAttempt == step.Attempt;
 }

@@ -19,9 +19,11 @@ internal static class TaskProjections
     public static TaskView ToView(TaskState state, Func<string, string?> getProgress)
     {
         var results = state.Ended is null ? [] : state.GetOutputSteps();
+        var texts = results.Select(step => step.Text).OfType<string>().ToList();
+        var runningStatus = state.Questions.IsEmpty ? WorkStatus.Working : WorkStatus.InputRequired;
         return new TaskView(
             state.Begun.Id,
-            state.Ended?.Status ?? (state.Questions.IsEmpty ? WorkStatus.Working : WorkStatus.InputRequired),
+            state.Ended?.Status ?? runningStatus,
             state.Begun.Request,
             state.Begun.Budget,
             state.Cost,
@@ -36,7 +38,7 @@ internal static class TaskProjections
             Redacted = ToTrajectory(state) is { } run ? GetRedactionReport(run) : null,
             Questions = [.. state.Questions],
             QuestionsVersion = state.QuestionsVersion,
-            Text = results.Exists(step => step.Text is not null) ? string.Join("\n\n", results.Select(step => step.Text).OfType<string>()) : null,
+            Text = texts.Count > 0 ? string.Join("\n\n", texts) : null,
             Blocks = results.Exists(step => step.Blocks.Count > 0) ? [.. results.SelectMany(ToBlocks)] : [],
         };
     }
@@ -50,30 +52,35 @@ internal static class TaskProjections
         }
 
         var request = state.Begun.Request;
-        var withResults = state.Begun.Request.Sharing.IncludesResults;
-        var steps = state
-            .Steps.Where(step => step.Worker is not null && step.Attempt > 0)
-            .Select(step => new TrajectoryStepView(
-                StepKinds.Tool,
-                step.Worker!.Value.Value,
-                null,
-                // The input of a later step can contain the results of earlier steps.
-                withResults || step.Step.After.IsEmpty
-                    ? step.Input
-                    : null,
-                withResults ? step.Output : null,
-                step.Cost,
-                state.Ended!.At - state.Begun.At,
-                step.Status == WorkStatus.Completed,
-                withResults ? step.Error?.ToErrorText() : step.Error?.Code
-            ));
-        return new TrajectoryCommands.Record(request.TaskType!, request.Input, [.. steps], withResults ? state.GetOutput() : null, reward, null)
+        var withResults = request.Sharing.IncludesResults;
+        var duration = state.Ended!.At - state.Begun.At;
+        var attempted = state.Steps.Where(step => step.Worker is not null && step.Attempt > 0);
+        var steps = attempted.Select(step => ToTrajectoryStep(step, duration, withResults));
+        var output = withResults ? state.GetOutput() : null;
+        return new TrajectoryCommands.Record(request.TaskType!, request.Input, [.. steps], output, reward, null)
         {
             Audience = request.Sharing.Audience,
             SkipsReflection = true,
             Scope = request.Scope,
             IsTaskTypePublic = request.Audience is { IsPublic: true },
         };
+    }
+
+    private static TrajectoryStepView ToTrajectoryStep(StepState step, TimeSpan duration, bool withResults)
+    {
+        // The input of a later step can contain the results of earlier steps.
+        var withInput = withResults || step.Step.After.IsEmpty;
+        return new TrajectoryStepView(
+            Kind: StepKinds.Tool,
+            Name: step.Worker!.Value.Value,
+            Thought: null,
+            Input: withInput ? step.Input : null,
+            Output: withResults ? step.Output : null,
+            Cost: step.Cost,
+            Duration: duration,
+            Ok: step.Status == WorkStatus.Completed,
+            Error: withResults ? step.Error?.ToErrorText() : step.Error?.Code
+        );
     }
 
     // The run is recorded after the caller has its result, so the report cannot come from the recording.
@@ -89,16 +96,19 @@ internal static class TaskProjections
         return redactor.Report;
     }
 
-    private static TaskStepView ToView(TaskState state, StepState step, string? progress) =>
-        new(
+    private static TaskStepView ToView(TaskState state, StepState step, string? progress)
+    {
+        var work = step.Step.Kind switch
+        {
+            StepKind.Plan => "plan",
+            StepKind.Approval => "approval",
+            _ => step.Step.Work,
+        };
+        var hasSubtask = step.Step.Kind == StepKind.Plan && step.Attempt > 0;
+        return new TaskStepView(
             step.Step.Id,
             GetStepStatus(state, step),
-            step.Step.Kind switch
-            {
-                StepKind.Plan => "plan",
-                StepKind.Approval => "approval",
-                _ => step.Step.Work,
-            },
+            work,
             step.Worker,
             step.Attempt - step.AnswerCalls,
             step.Cost,
@@ -107,12 +117,13 @@ internal static class TaskProjections
             progress
         )
         {
-            Subtask = step.Step.Kind == StepKind.Plan && step.Attempt > 0 ? TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt) : null,
+            Subtask = hasSubtask ? TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt) : null,
             Attempts = [.. step.History.Select(entry => entry.Attempt with { EndedAt = entry.Attempt.EndedAt ?? state.Ended?.At })],
             Text = step.Text,
             Blocks = [.. step.Blocks],
             IsDenied = step.IsDenied,
         };
+    }
 
     private static WorkStatus GetStepStatus(TaskState state, StepState step)
     {
@@ -131,19 +142,24 @@ internal static class TaskProjections
             return step.Blocks;
         }
 
-        return new[] { step.Text, step.Output is ['"', ..] ? (string?)StrictJson.ParseNode(step.Output) : step.Output }
-            .OfType<string>()
-            .Select(text => new JsonObject { ["type"] = "text", ["text"] = text }.ToText());
+        var output = step.Output is ['"', ..] ? (string?)StrictJson.ParseNode(step.Output) : step.Output;
+        return new[] { step.Text, output }.OfType<string>().Select(text => new JsonObject { ["type"] = "text", ["text"] = text }.ToText());
     }
 
     // An answer is not proof of success, so a completed task is recorded only with the caller's reward.
-    private static double? GetReward(TaskState state) =>
-        state.Begun.Request is not { TaskType: not null, IsShared: true } || state.Steps.TrueForAll(step => step.Outcomes.IsEmpty)
-            ? null
-            : state.Ended?.Status switch
-            {
-                WorkStatus.Completed => state.Begun.Request.Sharing.Reward,
-                WorkStatus.Failed => 0,
-                _ => null,
-            };
+    private static double? GetReward(TaskState state)
+    {
+        var isShared = state.Begun.Request is { TaskType: not null, IsShared: true };
+        if (!isShared || state.Steps.TrueForAll(step => step.Outcomes.IsEmpty))
+        {
+            return null;
+        }
+
+        return state.Ended?.Status switch
+        {
+            WorkStatus.Completed => state.Begun.Request.Sharing.Reward,
+            WorkStatus.Failed => 0,
+            _ => null,
+        };
+    }
 }

@@ -50,16 +50,20 @@ internal sealed record TaskListState
     /// <summary>Returns a page of tasks, newest first.</summary>
     public IReadOnlyList<TaskEntry> GetPage(TaskCommands.List list)
     {
-        var before = list.Before is { } id ? Positions.GetValueOrDefault(id, RecentlyRemoved.FindLast(task => task.Id == id).Position) : long.MaxValue;
+        var before = list.Before is { } id ? GetPosition(id) : long.MaxValue;
         return
         [
             .. Tasks
                 .Reverse()
-                .Where(t => t.Key < before && list.Scope.Includes(t.Value.Owner) && (list.SessionId is null || t.Value.SessionId == list.SessionId))
-                .Take(list.Limit)
-                .Select(t => t.Value),
+                .Where(pair => pair.Key < before)
+                .Select(pair => pair.Value)
+                .Where(task => list.Scope.Includes(task.Owner))
+                .Where(task => list.SessionId is null || task.SessionId == list.SessionId)
+                .Take(list.Limit),
         ];
     }
+
+    private long GetPosition(TaskId id) => Positions.TryGetValue(id, out var position) ? position : RecentlyRemoved.FindLast(task => task.Id == id).Position;
 
     private TaskListState Add(TaskListEvents.Listed listed)
     {
@@ -69,24 +73,30 @@ internal sealed record TaskListState
             Owner = listed.Owner ?? Audience.Private,
         };
         var grown = this with { Tasks = Tasks.Add(position, entry), Positions = Positions.Add(listed.Id, position) };
-        return grown.Tasks.Count > TaskLimits.MaxListedTasks && Tasks.Values.FirstOrDefault(task => task.EndedAt is not null) is { } oldest
-            ? grown.Remove(oldest.Id)
-            : grown;
+        if (grown.Tasks.Count <= TaskLimits.MaxListedTasks)
+        {
+            return grown;
+        }
+
+        var oldestEnded = Tasks.Values.FirstOrDefault(task => task.EndedAt is not null);
+        return oldestEnded is null ? grown : grown.Remove(oldestEnded.Id);
     }
 
-    private TaskListState Remove(TaskId id) =>
-        this with
-        {
-            Tasks = Tasks.Remove(Positions[id]),
-            Positions = Positions.Remove(id),
-            RecentlyRemoved = (RecentlyRemoved.Count < TaskLimits.MaxListedTasks ? RecentlyRemoved : RecentlyRemoved.RemoveAt(0)).Add((id, Positions[id])),
-        };
+    private TaskListState Remove(TaskId id)
+    {
+        var position = Positions[id];
+        var retained = RecentlyRemoved.Count < TaskLimits.MaxListedTasks ? RecentlyRemoved : RecentlyRemoved.RemoveAt(0);
+        return this with { Tasks = Tasks.Remove(position), Positions = Positions.Remove(id), RecentlyRemoved = retained.Add((id, position)) };
+    }
 
-    private TaskListState Close(TaskListEvents.Closed closed) =>
-        Positions.TryGetValue(closed.Id, out var position)
-            ? this with
-            {
-                Tasks = Tasks.SetItem(position, Tasks[position] with { Status = closed.Status, EndedAt = closed.At }),
-            }
-            : this;
+    private TaskListState Close(TaskListEvents.Closed closed)
+    {
+        if (!Positions.TryGetValue(closed.Id, out var position))
+        {
+            return this;
+        }
+
+        var ended = Tasks[position] with { Status = closed.Status, EndedAt = closed.At };
+        return this with { Tasks = Tasks.SetItem(position, ended) };
+    }
 }
