@@ -18,12 +18,12 @@ public static class FilePaths
     }
 
     /// <summary>Returns whether a path is the given folder or is inside it. Links are not resolved.</summary>
-    public static bool IsInside(string folder, string path) =>
-        Path.GetRelativePath(folder, path) is var relative
-        && relative != ".."
-        && !relative.StartsWith("../", StringComparison.Ordinal)
-        && !relative.StartsWith(@"..\", StringComparison.Ordinal)
-        && !Path.IsPathRooted(relative);
+    public static bool IsInside(string folder, string path)
+    {
+        var relative = Path.GetRelativePath(folder, path);
+        var startsAtParent = relative is ".." or ['.', '.', '/' or '\\', ..];
+        return !startsAtParent && !Path.IsPathRooted(relative);
+    }
 
     /// <summary>Returns whether a folder exists and this process may list it.</summary>
     public static bool IsReadableFolder(string path)

@@ -23,7 +23,9 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
         }
 
         var quoted = begin < text.Length && text[begin] is '"' or '\'' or '`';
-        var value = quoted ? new NamedValue(begin + 1, text[begin], begin - at, "") : new NamedValue(at, null, 0, "");
+        var value = quoted
+            ? new NamedValue(Start: begin + 1, Quote: text[begin], Escapes: begin - at, Head: "")
+            : new NamedValue(Start: at, Quote: null, Escapes: 0, Head: "");
         var end = value.FindEnd(text, Math.Min(text.Length, value.Start + MaxHeadLength));
         return end == value.Start ? null : value with { Head = text[value.Start..end] };
     }
@@ -70,7 +72,7 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
     /// </summary>
     private static int FindUnquotedEnd(string text, int start, int limit)
     {
-        if (start < text.Length && (text[start] is ':' or ',' or ';' or ')' or ']' or '}' || (text[start] is '{' or '[' && EndsAt(text, start + 1))))
+        if (start < text.Length && IsEmptyOrNested(text, start))
         {
             return start;
         }
@@ -94,23 +96,35 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
         return limit;
     }
 
+    private static bool IsEmptyOrNested(string text, int start) =>
+        text[start] switch
+        {
+            ':' or ',' or ';' or ')' or ']' or '}' => true,
+            '{' or '[' => EndsAt(text, start + 1),
+            _ => false,
+        };
+
     /// <summary>
     /// Returns whether a value ends at index <paramref name="i"/>. A value ends at the end of the text, at whitespace or a delimiter, or where the next
     /// name-value pair begins.
     /// </summary>
     private static bool EndsAt(string text, int i)
     {
-        if (i >= text.Length || char.IsWhiteSpace(text[i]) || text[i] is '"' or '\'' or '\\' or '`' or ',' or ';' or ')' or ']' or '}' or '.')
+        if (i >= text.Length || IsDelimiter(text[i]))
         {
             return true;
         }
 
         var name = i;
-        while (i < text.Length && i - name <= MaxNextNameLength && (char.IsLetterOrDigit(text[i]) || text[i] is '_' or '-' or '.'))
+        while (i < text.Length && i - name <= MaxNextNameLength && IsNameCharacter(text[i]))
         {
             i++;
         }
 
         return i > name && i < text.Length && text[i] is ':' or '=';
     }
+
+    private static bool IsDelimiter(char c) => char.IsWhiteSpace(c) || c is '"' or '\'' or '\\' or '`' or ',' or ';' or ')' or ']' or '}' or '.';
+
+    private static bool IsNameCharacter(char c) => char.IsLetterOrDigit(c) || c is '_' or '-' or '.';
 }
