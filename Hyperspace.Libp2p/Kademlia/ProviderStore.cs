@@ -38,22 +38,38 @@ internal sealed class ProviderStore(DhtKey self, int maxKeys, int maxProvidersPe
         while (_byKey.Count > maxKeys)
         {
             var farthest = _byDistance.Max;
-            _byKey[farthest].Keys.ToList().ForEach(p => Remove(farthest, p));
+            foreach (var peer in _byKey[farthest].Keys.ToList())
+            {
+                Remove(farthest, peer);
+            }
         }
     }
 
     /// <summary>Returns the unexpired providers of a key, newest first.</summary>
-    public IReadOnlyList<PeerAddresses> Get(ReadOnlySpan<byte> key, DateTimeOffset now) =>
-        _byKey.TryGetValue(DhtKey.From(key).DistanceTo(self), out var providers)
-            ? [.. providers.Values.Where(p => now - p.AddedAt < timeToLive).OrderByDescending(p => p.AddedAt).Select(p => p.Provider)]
-            : [];
+    public IReadOnlyList<PeerAddresses> Get(ReadOnlySpan<byte> key, DateTimeOffset now)
+    {
+        if (!_byKey.TryGetValue(DhtKey.From(key).DistanceTo(self), out var providers))
+        {
+            return [];
+        }
+
+        var unexpired = providers.Values.Where(entry => now - entry.AddedAt < timeToLive);
+        return [.. unexpired.OrderByDescending(entry => entry.AddedAt).Select(entry => entry.Provider)];
+    }
 
     /// <summary>Removes expired provider records.</summary>
-    public void Expire(DateTimeOffset now) =>
-        _byKey
-            .SelectMany(k => k.Value.Where(p => now - p.Value.AddedAt >= timeToLive).Select(p => (k.Key, Provider: p.Key)))
-            .ToList()
-            .ForEach(e => Remove(e.Key, e.Provider));
+    public void Expire(DateTimeOffset now)
+    {
+        var expired =
+            from key in _byKey
+            from provider in key.Value
+            where now - provider.Value.AddedAt >= timeToLive
+            select (Distance: key.Key, Peer: provider.Key);
+        foreach (var (distance, peer) in expired.ToList())
+        {
+            Remove(distance, peer);
+        }
+    }
 
     private static Dictionary<TInner, TValue> GetOrAdd<TKey, TInner, TValue>(Dictionary<TKey, Dictionary<TInner, TValue>> outer, TKey key)
         where TKey : notnull
@@ -70,13 +86,17 @@ internal sealed class ProviderStore(DhtKey self, int maxKeys, int maxProvidersPe
 
     private void Remove(DhtKey distance, PeerId provider)
     {
-        if (_byKey.TryGetValue(distance, out var providers) && providers.Remove(provider) && providers.Count == 0)
+        var providers = _byKey.GetValueOrDefault(distance);
+        providers?.Remove(provider);
+        if (providers is { Count: 0 })
         {
             _byKey.Remove(distance);
             _byDistance.Remove(distance);
         }
 
-        if (_keysByProvider.TryGetValue(provider, out var keys) && keys.Remove(distance) && keys.Count == 0)
+        var keys = _keysByProvider.GetValueOrDefault(provider);
+        keys?.Remove(distance);
+        if (keys is { Count: 0 })
         {
             _keysByProvider.Remove(provider);
         }

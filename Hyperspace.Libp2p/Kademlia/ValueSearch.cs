@@ -36,16 +36,16 @@ internal sealed class ValueSearch
     }
 
     /// <summary>Creates a search without starting it. Returns null if the key is too long or has no validator.</summary>
-    public static ValueSearch? Create(
-        ReadOnlyMemory<byte> key,
-        KademliaNode node,
-        KademliaMaintenance maintenance,
-        KademliaOptions options,
-        TimeProvider time
-    ) =>
-        key.Length <= KademliaLimits.MaxKeyBytes && node.WithLock(s => s.GetValidator(key.Span)) is { } validator
-            ? new ValueSearch(key, validator, node, maintenance, options, time)
-            : null;
+    public static ValueSearch? Create(ReadOnlyMemory<byte> key, KademliaNode node, KademliaMaintenance maintenance, KademliaOptions options, TimeProvider time)
+    {
+        if (key.Length > KademliaLimits.MaxKeyBytes)
+        {
+            return null;
+        }
+
+        var validator = node.WithLock(state => state.GetValidator(key.Span));
+        return validator is null ? null : new ValueSearch(key, validator, node, maintenance, options, time);
+    }
 
     /// <summary>Runs the search and returns the best value, or null if none is found.</summary>
     /// <param name="onBetterValue">Called for each value that is better than all previous values.</param>
@@ -80,13 +80,23 @@ internal sealed class ValueSearch
         }
     }
 
-    private bool IsValidReply(Message reply) =>
-        reply.Record is not { } record
-        || (record.Key.Span.SequenceEqual(_key.Span) && record.Value.Length <= _options.MaxRecordBytes && _validator.IsValid(_key.Span, record.Value.Span));
+    private bool IsValidReply(Message reply)
+    {
+        if (reply.Record is not { } record)
+        {
+            return true;
+        }
+
+        var isWellFormed = record.Key.Span.SequenceEqual(_key.Span) && record.Value.Length <= _options.MaxRecordBytes;
+        return isWellFormed && _validator.IsValid(_key.Span, record.Value.Span);
+    }
+
+    private bool IsBetter(ReadOnlyMemory<byte> candidate, ReadOnlyMemory<byte> current) =>
+        !current.Span.SequenceEqual(candidate.Span) && _validator.Select(_key.Span, [current, candidate]) == 1;
 
     private void UpdateBest(PeerId? from, ReadOnlyMemory<byte> value, Action<ReadOnlyMemory<byte>>? onBetterValue)
     {
-        if (_best is not { } best || (!best.Value.Span.SequenceEqual(value.Span) && _validator.Select(_key.Span, [best.Value, value]) == 1))
+        if (_best is not { } best || IsBetter(value, best.Value))
         {
             _best = (from, value);
             onBetterValue?.Invoke(value);
@@ -106,6 +116,7 @@ internal sealed class ValueSearch
             _node.WithLock(s => s.Put(_key, best.Value, best.From, _time.GetUtcNow()));
         }
 
-        _maintenance.UpdateStalePeers(_key, best.Value, [.. _received.Where(h => !h.Value.Span.SequenceEqual(best.Value.Span)).Select(h => h.Peer)]);
+        var stale = _received.Where(reply => !reply.Value.Span.SequenceEqual(best.Value.Span));
+        _maintenance.UpdateStalePeers(_key, best.Value, [.. stale.Select(reply => reply.Peer)]);
     }
 }

@@ -60,7 +60,8 @@ internal static class PcpMessages
 
         // An error response may consist of the header alone.
         var hasPayload = packet.Length >= PcpMapLength;
-        if (hasPayload ? !packet.Slice(24, NonceLength).SequenceEqual(nonce) || packet[36] != Tcp || ReadUInt16(packet[40..]) != internalPort : result == 0)
+        var answersRequest = hasPayload ? MatchesMapping(packet, nonce, internalPort) : result != 0;
+        if (!answersRequest)
         {
             return null;
         }
@@ -76,9 +77,12 @@ internal static class PcpMessages
             }
         );
         var external = new IPAddress(packet.Slice(44, 16));
-        return external.IsIPv4MappedToIPv6
-            ? CreateLease(external.MapToIPv4(), ReadUInt16(packet[42..]), BinaryPrimitives.ReadUInt32BigEndian(packet[4..]))
-            : throw new PortMappingException(PortMappingFailure.Refused, "the external address is not an IPv4 address");
+        if (!external.IsIPv4MappedToIPv6)
+        {
+            throw new PortMappingException(PortMappingFailure.Refused, "the external address is not an IPv4 address");
+        }
+
+        return CreateLease(external.MapToIPv4(), ReadUInt16(packet[42..]), BinaryPrimitives.ReadUInt32BigEndian(packet[4..]));
     }
 
     /// <summary>Creates a NAT-PMP request for the external address.</summary>
@@ -106,6 +110,9 @@ internal static class PcpMessages
 
     /// <summary>Returns whether a packet announces a router restart or a new external address.</summary>
     public static bool IsAnnouncement(ReadOnlySpan<byte> packet) => packet is [PmpVersion or PcpVersion, Response, _, 0, ..];
+
+    private static bool MatchesMapping(ReadOnlySpan<byte> packet, ReadOnlySpan<byte> nonce, int internalPort) =>
+        packet.Slice(24, NonceLength).SequenceEqual(nonce) && packet[36] == Tcp && ReadUInt16(packet[40..]) == internalPort;
 
     private static bool IsPmpSuccess(ReadOnlySpan<byte> packet, byte opcode, int length)
     {
@@ -146,10 +153,15 @@ internal static class PcpMessages
         }
     }
 
-    private static PortLease CreateLease(IPAddress external, int port, uint seconds) =>
-        port > 0 && seconds > 0
-            ? new PortLease(new IPEndPoint(external, port), TimeSpan.FromSeconds(seconds))
-            : throw new PortMappingException(PortMappingFailure.Refused, "the granted port or lifetime is zero");
+    private static PortLease CreateLease(IPAddress external, int port, uint seconds)
+    {
+        if (port == 0 || seconds == 0)
+        {
+            throw new PortMappingException(PortMappingFailure.Refused, "the granted port or lifetime is zero");
+        }
+
+        return new PortLease(new IPEndPoint(external, port), TimeSpan.FromSeconds(seconds));
+    }
 
     private static ushort ReadUInt16(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadUInt16BigEndian(bytes);
 }

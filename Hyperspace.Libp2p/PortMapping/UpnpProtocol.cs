@@ -29,13 +29,21 @@ internal sealed class UpnpProtocol(IGatewayChannel gateway, IPEndPoint local) : 
                 return new PortLease(new IPEndPoint(external, port), PortMappingLimits.Lease);
             }
 
-            (port, lease) = (response.ErrorCode, requests < PortMappingLimits.MaxUpnpRequests) switch
+            var mayRetry = requests < PortMappingLimits.MaxUpnpRequests;
+            switch (response.ErrorCode)
             {
-                (ConflictInMappingEntry, true) => ((port % IPEndPoint.MaxPort) + 1, lease),
-                (SamePortValuesRequired, true) => (local.Port, lease),
-                (OnlyPermanentLeasesSupported, true) => (port, TimeSpan.Zero),
-                _ => throw new PortMappingException(PortMappingFailure.Refused, $"error {response.ErrorCode}"),
-            };
+                case ConflictInMappingEntry when mayRetry:
+                    port = (port % IPEndPoint.MaxPort) + 1;
+                    break;
+                case SamePortValuesRequired when mayRetry:
+                    port = local.Port;
+                    break;
+                case OnlyPermanentLeasesSupported when mayRetry:
+                    lease = TimeSpan.Zero;
+                    break;
+                default:
+                    throw new PortMappingException(PortMappingFailure.Refused, $"error {response.ErrorCode}");
+            }
         }
     }
 
@@ -57,10 +65,13 @@ internal sealed class UpnpProtocol(IGatewayChannel gateway, IPEndPoint local) : 
             candidates.Add((service, response.ExternalAddress ?? IPAddress.Any));
         }
 
-        var best =
-            candidates.Count > 0
-                ? candidates.MaxBy(c => (PublicAddress.IsPublic(c.External), !c.External.Equals(IPAddress.Any)))
-                : throw new PortMappingException(PortMappingFailure.Refused, "the device description has no port mapping service on the router");
+        if (candidates.Count == 0)
+        {
+            throw new PortMappingException(PortMappingFailure.Refused, "the device description has no port mapping service on the router");
+        }
+
+        var publicFirst = candidates.OrderByDescending(candidate => PublicAddress.IsPublic(candidate.External));
+        var best = publicFirst.ThenBy(candidate => candidate.External.Equals(IPAddress.Any)).First();
         PortMappingException.ThrowIfNotPublic(best.External);
         return best;
     }

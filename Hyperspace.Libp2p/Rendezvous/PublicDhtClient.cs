@@ -63,20 +63,24 @@ internal sealed class PublicDhtClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the known servers, most recently useful first. Unlike the routing table, the list does not shrink while this peer is offline.</summary>
-    public IReadOnlyList<PeerAddresses> GetKnownServers()
+    /// <summary>
+    /// Merges the routing table into the known servers and returns them, most recently useful first. Unlike the routing table, the list does not shrink
+    /// while this peer is offline.
+    /// </summary>
+    public IReadOnlyList<PeerAddresses> UpdateKnownServers()
     {
         var current = _node.GetKnownPeers(RendezvousLimits.MaxSavedServers).Select(p => p with { Addresses = [.. AddressRanking.Diversify(p.Addresses)] });
         lock (_gate)
         {
-            return _known = [.. current.Concat(_known).DistinctBy(server => server.Peer).Take(RendezvousLimits.MaxSavedServers)];
+            _known = [.. current.Concat(_known).DistinctBy(server => server.Peer).Take(RendezvousLimits.MaxSavedServers)];
+            return _known;
         }
     }
 
     /// <summary>Dials some known servers and the given bootstrap nodes. Returns each node's error, or null if it responded.</summary>
     public Task<string?[]> BootstrapAsync(IEnumerable<Multiaddr> list)
     {
-        var servers = Sample(GetKnownServers().Where(server => !_switch.HasDialed(server.Peer)), MaxServersPerDial);
+        var servers = Sample(UpdateKnownServers().Where(server => !_switch.HasDialed(server.Peer)), MaxServersPerDial);
         return Task.WhenAll([
             .. Sample(list, 2 * MaxServersPerDial).Select(address => TryJoinAsync(() => _switch.DialAsync(address, _stopping))),
             .. servers.Select(server => TryJoinAsync(() => _switch.ConnectAsync(server, _stopping))),
@@ -107,12 +111,22 @@ internal sealed class PublicDhtClient : IAsyncDisposable
             return renewed.Count(isAccepted => isAccepted);
         }
 
-        var sent = GetClosest(walk).ToDictionary(server => server, SendAsync);
+        var sent = new Dictionary<PeerId, Task<bool>>();
+        foreach (var server in GetClosest(walk))
+        {
+            sent[server] = SendAsync(server);
+        }
+
         await walk.Completion.ConfigureAwait(false);
         await Task.WhenAll(sent.Values).ConfigureAwait(false);
 
         // The rest of the walk, and failures, may have changed the closest servers.
-        var accepted = await Task.WhenAll([.. sent.Values, .. GetClosest(walk).Except(sent.Keys).Select(SendAsync)]).ConfigureAwait(false);
+        foreach (var server in GetClosest(walk).Except(sent.Keys).ToList())
+        {
+            sent[server] = SendAsync(server);
+        }
+
+        var accepted = await Task.WhenAll(sent.Values).ConfigureAwait(false);
         return accepted.Count(isAccepted => isAccepted);
 
         async Task<bool> SendAsync(PeerId server)
@@ -140,6 +154,8 @@ internal sealed class PublicDhtClient : IAsyncDisposable
         var counts = await Task.WhenAll(Sample(GetClosest(walk), RendezvousLimits.Replicas / 2).Select(QueryAsync)).ConfigureAwait(false);
         return counts.DefaultIfEmpty().Max();
 
+        bool IsWanted(Message.Types.Peer provider) => ids is null || ids.Contains(provider.Id);
+
         async Task<int> QueryAsync(PeerId server)
         {
             if (await _node.RequestAsync(server, KademliaMessages.GetProviders(key), _stopping).ConfigureAwait(false) is not { } reply)
@@ -148,11 +164,10 @@ internal sealed class PublicDhtClient : IAsyncDisposable
                 return 0;
             }
 
-            var providers = reply.ProviderPeers.Where(provider => provider.Addrs.Count > 0 && ids?.Contains(provider.Id) != false).ToList();
+            var providers = reply.ProviderPeers.Where(provider => provider.Addrs.Count > 0 && IsWanted(provider)).ToList();
             RepeatedField<Message.Types.Peer> sample = [.. Sample(providers, ids?.Count ?? RendezvousLimits.MaxSampledProviders)];
-            onFound([
-                .. _node.ReadAndStorePeers(server, sample, sample.Count).Where(provider => provider.Peer != _switch.LocalPeer && provider.Addresses.Count > 0),
-            ]);
+            var found = _node.ReadAndStorePeers(server, sample, sample.Count);
+            onFound([.. found.Where(provider => provider.Peer != _switch.LocalPeer && provider.Addresses.Count > 0)]);
             return providers.Count;
         }
     }
@@ -187,7 +202,8 @@ internal sealed class PublicDhtClient : IAsyncDisposable
     private async Task<Walk> WalkUntilQuietAsync(byte[] key)
     {
         var walk = GetOrStartWalk(key);
-        for (var before = 0; !walk.Completion.IsCompleted; )
+        var before = 0;
+        while (!walk.Completion.IsCompleted)
         {
             await walk.Completion.WaitAsync(QuietPeriod, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lock (_gate)
@@ -218,7 +234,8 @@ internal sealed class PublicDhtClient : IAsyncDisposable
 
             if (!_walks.TryGetValue(target, out var walk))
             {
-                walk = _walks[target] = new Walk(target, now);
+                walk = new Walk(target, now);
+                _walks[target] = walk;
                 walk.Completion = Task.Run(() => _node.LookupAsync(key, KademliaMessages.FindNode(key), null, OnReply, _stopping), CancellationToken.None);
             }
 
@@ -273,13 +290,21 @@ internal sealed class PublicDhtClient : IAsyncDisposable
 
         public int Failures { get; set; }
 
-        // After many failures, the remaining servers are too far from the key to store its records.
-        public bool IsExpired(DateTimeOffset now) =>
-            Completion.IsCompleted
-            && (
-                Servers.Count == 0
-                || Failures >= RendezvousLimits.Replicas / 2
-                || (now - startedAt).Duration() >= (Servers.Count < RendezvousLimits.Replicas ? IncompleteWalkLifetime : RendezvousLimits.WalkLifetime)
-            );
+        public bool IsExpired(DateTimeOffset now)
+        {
+            if (!Completion.IsCompleted)
+            {
+                return false;
+            }
+
+            // After many failures, the remaining servers are too far from the key to store its records.
+            if (Servers.Count == 0 || Failures >= RendezvousLimits.Replicas / 2)
+            {
+                return true;
+            }
+
+            var lifetime = Servers.Count < RendezvousLimits.Replicas ? IncompleteWalkLifetime : RendezvousLimits.WalkLifetime;
+            return (now - startedAt).Duration() >= lifetime;
+        }
     }
 }

@@ -122,7 +122,7 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
         _observation?.Dispose();
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _tasks.DrainAsync().ConfigureAwait(false);
-        await SaveAsync(_dht.GetKnownServers()).ConfigureAwait(false);
+        await SaveAsync(_dht.UpdateKnownServers()).ConfigureAwait(false);
         await _dht.DisposeAsync().ConfigureAwait(false);
         _stopping.Dispose();
     }
@@ -382,7 +382,7 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
         if (_dht.TableSize > 0 && (_dht.TableSize >= 2 * _saved.Count || (now - _saved.At).Duration() >= SaveInterval))
         {
             _saved = (now, _dht.TableSize);
-            await SaveAsync(_dht.GetKnownServers()).ConfigureAwait(false);
+            await SaveAsync(_dht.UpdateKnownServers()).ConfigureAwait(false);
         }
     }
 

@@ -27,7 +27,12 @@ internal sealed class DialBackoffTable(TimeSpan initialBackoff, TimeSpan maxBack
     {
         lock (_gate)
         {
-            var remaining = _index.TryGetValue((peer, address), out var entry) ? entry.Wait - time.GetElapsedTime(entry.At) : TimeSpan.Zero;
+            if (!_index.TryGetValue((peer, address), out var entry))
+            {
+                return TimeSpan.Zero;
+            }
+
+            var remaining = entry.Wait - time.GetElapsedTime(entry.At);
             return remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero;
         }
     }
@@ -37,7 +42,8 @@ internal sealed class DialBackoffTable(TimeSpan initialBackoff, TimeSpan maxBack
     {
         lock (_gate)
         {
-            var failures = _index.Remove((peer, address), out var last) ? last.Failures + 1 : 1;
+            _index.Remove((peer, address), out var last);
+            var failures = (last?.Failures ?? 0) + 1;
             _index.Add((peer, address), new Entry(failures, time.GetTimestamp(), ComputeDelay(failures, random())));
             if (_index.Count > maxEntries)
             {
@@ -51,7 +57,10 @@ internal sealed class DialBackoffTable(TimeSpan initialBackoff, TimeSpan maxBack
     {
         lock (_gate)
         {
-            _index.Keys.Where(key => key.Peer == peer).ToList().ForEach(key => _index.Remove(key));
+            foreach (var key in _index.Keys.Where(key => key.Peer == peer).ToList())
+            {
+                _index.Remove(key);
+            }
         }
     }
 

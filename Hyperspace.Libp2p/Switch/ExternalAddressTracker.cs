@@ -37,12 +37,7 @@ internal sealed class ExternalAddressTracker(Libp2pSwitch host, SwitchOptions op
         {
             lock (_observedGate)
             {
-                return
-                [
-                    .. _observed
-                        .SelectMany(t => t.Current is { } current && tcp.FindListenPort(current.Ip.AddressFamily) is { } port ? t.GetCandidates(port) : [])
-                        .Select(Multiaddr.FromTcp),
-                ];
+                return [.. _observed.SelectMany(GetCandidates).Select(Multiaddr.FromTcp)];
             }
         }
     }
@@ -57,12 +52,16 @@ internal sealed class ExternalAddressTracker(Libp2pSwitch host, SwitchOptions op
         }
 
         var now = options.TimeProvider.GetUtcNow();
-        bool hasMoved;
+        var hasMoved = false;
         lock (_observedGate)
         {
             var table = _observed[family == AddressFamily.InterNetwork ? 0 : 1];
             var before = table.Current;
-            hasMoved = table.Add(report, now) && _externalChanges.TryTake(family, now);
+            if (table.Add(report, now))
+            {
+                hasMoved = _externalChanges.TryTake(family, now);
+            }
+
             if (table.Current == before)
             {
                 return;
@@ -82,11 +81,26 @@ internal sealed class ExternalAddressTracker(Libp2pSwitch host, SwitchOptions op
     public void RecordObservedAddress(PeerConnection connection, Multiaddr? observed)
     {
         // Only the first report counts. An Identify push repeats the address that the connection had when it opened.
-        if (!connection.HasReportedAddress && connection.Endpoints is { } endpoints && observed is not null && TcpSockets.ToEndpoint(observed) is { } seen)
+        if (connection.HasReportedAddress || observed is null)
+        {
+            return;
+        }
+
+        if (connection.Endpoints is { } endpoints && TcpSockets.ToEndpoint(observed) is { } seen)
         {
             connection.HasReportedAddress = true;
             RecordObservation(new AddressObservation(endpoints.Remote.Address, endpoints.Local, seen, connection.Inbound));
         }
+    }
+
+    private IEnumerable<System.Net.IPEndPoint> GetCandidates(ObservedAddressTable table)
+    {
+        if (table.Current is not { } current)
+        {
+            return [];
+        }
+
+        return tcp.FindListenPort(current.Ip.AddressFamily) is { } port ? table.GetCandidates(port) : [];
     }
 
     private void Report(IReadOnlyList<ExternalAddress> addresses)

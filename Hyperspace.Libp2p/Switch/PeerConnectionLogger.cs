@@ -20,7 +20,13 @@ internal sealed partial class PeerConnectionLogger(ILogger logger, TimeProvider 
     /// <param name="inbound">Whether the remote peer dialed the connection.</param>
     public void OnConnected(PeerRecord peer, Multiaddr? address, bool inbound)
     {
-        if (isLogged(peer) && _connected.Add(peer.Peer) && logger.IsEnabled(LogLevel.Information) && _connectedLimiter.TryTake(out var more))
+        if (!isLogged(peer))
+        {
+            return;
+        }
+
+        var isNew = _connected.Add(peer.Peer);
+        if (isNew && TryTakeLogEntry(_connectedLimiter, out var more))
         {
             var agent = peer.AgentVersion is { Length: > 0 } version ? version[..Math.Min(version.Length, MaxAgentLength)] : "unknown agent";
             LogConnected(peer.Peer, inbound ? "inbound from" : "outbound to", address, agent, _connected.Count, more);
@@ -30,7 +36,8 @@ internal sealed partial class PeerConnectionLogger(ILogger logger, TimeProvider 
     /// <summary>Logs that the last connection to a peer closed.</summary>
     public void OnDisconnected(PeerId peer, string reason)
     {
-        if (_connected.Remove(peer) && logger.IsEnabled(LogLevel.Information) && _disconnectedLimiter.TryTake(out var more))
+        var wasConnected = _connected.Remove(peer);
+        if (wasConnected && TryTakeLogEntry(_disconnectedLimiter, out var more))
         {
             LogDisconnected(peer, reason.TrimEnd('.'), _connected.Count, more);
         }
@@ -41,10 +48,21 @@ internal sealed partial class PeerConnectionLogger(ILogger logger, TimeProvider 
     /// </summary>
     public void OnUnreachable(PeerRecord peer, string reason)
     {
-        if (isLogged(peer) && logger.IsEnabled(LogLevel.Information) && _unreachableLimiter.TryTake(out var more))
+        if (isLogged(peer) && TryTakeLogEntry(_unreachableLimiter, out var more))
         {
             LogUnreachable(peer.Peer, reason.TrimEnd('.'), more);
         }
+    }
+
+    private bool TryTakeLogEntry(LogRateLimiter limiter, out string more)
+    {
+        if (!logger.IsEnabled(LogLevel.Information))
+        {
+            more = "";
+            return false;
+        }
+
+        return limiter.TryTake(out more);
     }
 
     [LoggerMessage(EventId = 1001, Level = LogLevel.Information, Message = "{Peer} connected, {Direction} {Address}: {Agent}; connected peers: {Peers}{More}")]

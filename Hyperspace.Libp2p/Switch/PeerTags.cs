@@ -15,11 +15,17 @@ internal sealed class PeerTags
     {
         lock (_gate)
         {
+            var tags = _values.GetValueOrDefault(peer);
             if (value != 0)
             {
-                (_values.TryGetValue(peer, out var tags) ? tags : _values[peer] = new(StringComparer.Ordinal))[tag] = value;
+                tags ??= new(StringComparer.Ordinal);
+                tags[tag] = value;
+                _values[peer] = tags;
+                return;
             }
-            else if (_values.TryGetValue(peer, out var tags) && tags.Remove(tag) && tags.Count == 0)
+
+            tags?.Remove(tag);
+            if (tags is { Count: 0 })
             {
                 _values.Remove(peer);
             }
@@ -31,11 +37,17 @@ internal sealed class PeerTags
     {
         lock (_gate)
         {
+            var tags = _protected.GetValueOrDefault(peer);
             if (isProtected)
             {
-                (_protected.TryGetValue(peer, out var tags) ? tags : _protected[peer] = new(StringComparer.Ordinal)).Add(tag);
+                tags ??= new(StringComparer.Ordinal);
+                tags.Add(tag);
+                _protected[peer] = tags;
+                return;
             }
-            else if (_protected.TryGetValue(peer, out var tags) && tags.Remove(tag) && tags.Count == 0)
+
+            tags?.Remove(tag);
+            if (tags is { Count: 0 })
             {
                 _protected.Remove(peer);
             }
@@ -47,7 +59,8 @@ internal sealed class PeerTags
     {
         lock (_gate)
         {
-            return (_values.TryGetValue(peer, out var tags) ? tags.Values.Sum() : 0, _protected.ContainsKey(peer));
+            var value = _values.TryGetValue(peer, out var tags) ? tags.Values.Sum() : 0;
+            return (value, _protected.ContainsKey(peer));
         }
     }
 }
