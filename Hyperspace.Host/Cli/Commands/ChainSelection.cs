@@ -24,19 +24,24 @@ internal sealed class ChainSelection(bool prefersConfigured)
         new("--rpc-url") { Description = "The chain's JSON-RPC URL, or env:NAME (default: the saved URL, or the chain's public endpoint).", HelpName = "url" };
 
     /// <summary>Returns the value of a URL option. The error for an invalid value names the option, but not the value, which may contain an API key.</summary>
-    public static string? GetUrl(ParseResult parsed, Option<string?> option) =>
-        parsed.GetValue(option) is var url && url?.Split(':')[0].ToLowerInvariant() is null or "http" or "https" or "env" or ChainsFile.NoFacilitator
-            ? url
-            : throw CommandException.Usage($"{option.Name} must start with http://, https:// or env:. Nothing was changed.");
+    public static string? GetUrl(ParseResult parsed, Option<string?> option)
+    {
+        var url = parsed.GetValue(option);
+        var scheme = url?.Split(':')[0].ToLowerInvariant();
+        if (scheme is not (null or "http" or "https" or "env" or ChainsFile.NoFacilitator))
+        {
+            throw CommandException.Usage($"{option.Name} must start with http://, https:// or env:. Nothing was changed.");
+        }
+
+        return url;
+    }
 
     /// <summary>Adds the options to a command.</summary>
     public Command AddTo(Command command)
     {
-        foreach (var option in (Option[])[_testnet, _chain, RpcUrl])
-        {
-            command.Add(option);
-        }
-
+        command.Add(_testnet);
+        command.Add(_chain);
+        command.Add(RpcUrl);
         return command;
     }
 
@@ -47,24 +52,42 @@ internal sealed class ChainSelection(bool prefersConfigured)
     /// <exception cref="CommandException">The options are invalid.</exception>
     public (ulong ChainId, JsonObject Entry) Select(ParseResult parsed, ChainsFileEditor file)
     {
-        var name = (parsed.GetValue(_chain), parsed.GetValue(_testnet)) switch
-        {
-            (null, true) => KnownChains.BaseSepolia.Name,
-            (null, false) => _prefersConfigured && file.Validate() is [var first, ..] ? first.Name : KnownChains.Base.Name,
-            ({ } given, false) => given,
-            _ => throw CommandException.Usage("--testnet cannot be combined with --chain. Pass only one of them."),
-        };
-        var (id, entry) = KnownChains.Find(name) switch
-        {
-            { } known => (known.ChainId, file.GetOrAdd(known)),
-            null when file.Validate().FirstOrDefault(chain => chain.Name == name) is { } custom => (custom.ChainId, file.Find(custom.ChainId)!),
-            null => throw CommandException.Usage($"--chain: '{name}' is neither a built-in chain nor listed in {file.Path}. Add the chain to that file."),
-        };
+        var (id, entry) = GetOrAddEntry(GetName(parsed, file), file);
         if (GetUrl(parsed, RpcUrl) is { } rpcUrl)
         {
             entry["rpcUrl"] = rpcUrl;
         }
 
         return (id, entry);
+    }
+
+    private static (ulong ChainId, JsonObject Entry) GetOrAddEntry(string name, ChainsFileEditor file)
+    {
+        if (KnownChains.Find(name) is { } known)
+        {
+            return (known.ChainId, file.GetOrAdd(known));
+        }
+
+        var custom = file.Validate().FirstOrDefault(chain => chain.Name == name)
+            ?? throw CommandException.Usage($"--chain: '{name}' is neither a built-in chain nor listed in {file.Path}. Add the chain to that file.");
+        return (custom.ChainId, file.Find(custom.ChainId)!);
+    }
+
+    private string GetName(ParseResult parsed, ChainsFileEditor file)
+    {
+        var given = parsed.GetValue(_chain);
+        var isTestnet = parsed.GetValue(_testnet);
+        if (given is not null && isTestnet)
+        {
+            throw CommandException.Usage("--testnet cannot be combined with --chain. Pass only one of them.");
+        }
+
+        return isTestnet ? KnownChains.BaseSepolia.Name : given ?? GetDefaultName(file);
+    }
+
+    private string GetDefaultName(ChainsFileEditor file)
+    {
+        var configured = _prefersConfigured ? file.Validate() : [];
+        return configured is [var first, ..] ? first.Name : KnownChains.Base.Name;
     }
 }

@@ -85,8 +85,11 @@ internal static partial class ImportPreview
         }
     }
 
-    private static string FormatLine(object? value, int maxLength) =>
-        Print.Format(value) is var line && line.Length <= maxLength ? line : line[..maxLength] + "…";
+    private static string FormatLine(object? value, int maxLength)
+    {
+        var line = Print.Format(value);
+        return line.Length <= maxLength ? line : line[..maxLength] + "…";
+    }
 
     [GeneratedRegex(@"\[redacted:([a-z-]+)\]", RegexOptions.CultureInvariant)]
     private static partial Regex RedactionPattern();

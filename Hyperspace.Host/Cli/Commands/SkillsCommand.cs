@@ -31,22 +31,29 @@ internal static class SkillsCommand
             new ApiCommand<SkillsShow>("show", "Print a file of a skill.").Argument(r => r.Name).Argument(r => r.File).Shows(PrintFile),
             new ApiCommand<SkillsInstall>("install", "Install a skill. Executable content needs your approval.") { into }
                 .With(r => r.Approve)
-                .Runs(
-                    async (cli, r) =>
-                        await cli.PrintAsync(await InstallAsync(cli.Api, r with { Into = GetParents(cli) }, cli.Token), s => Print.Lines(Format(s)))
-                ),
+                .Runs(InstallAndPrintAsync),
             new ApiCommand<SkillsFollow>("follow", "Keep the circle's approved skills installed and up to date.") { into }
                 .With(r => r.Stop)
-                .Runs((cli, r) => cli.ShowAsync(r with { Into = GetParents(cli) }, Format)),
+                .Runs(FollowAsync),
             new ApiCommand<SkillsRemove>("remove", "Uninstall a skill, and delete your versions of it for everyone.").Shows(Format),
-            new ApiCommand<SkillsRemove>("uninstall", "Delete a skill's installed files, except those that you edited.").Runs(
-                (cli, r) => cli.ShowAsync(r with { UninstallOnly = true }, Format)
-            ),
+            new ApiCommand<SkillsRemove>("uninstall", "Delete a skill's installed files, except those that you edited.").Runs(UninstallAsync),
             Review("approve", "Approve a version for the circle and its followers.", skill => skill.Version),
             Review("takedown", "Erase all versions of a skill at every member.", skill => skill.Key),
         };
 
-        IReadOnlyList<string>? GetParents(CommandContext cli) => cli.Get(into) is { } root ? KnownClients.GetSkillFolders(root.FullName).Installed : null;
+        IReadOnlyList<string>? GetParents(CommandContext cli)
+        {
+            var root = cli.Get(into);
+            return root is null ? null : KnownClients.GetSkillFolders(root.FullName).Installed;
+        }
+
+        async Task InstallAndPrintAsync(CommandContext cli, SkillsInstall request)
+        {
+            var installed = await InstallAsync(cli.Api, request with { Into = GetParents(cli) }, cli.Token);
+            await cli.PrintAsync(installed, skill => Print.Lines(Format(skill)));
+        }
+
+        Task FollowAsync(CommandContext cli, SkillsFollow request) => cli.ShowAsync(request with { Into = GetParents(cli) }, Format);
 
         async Task AddAsync(CommandContext cli, SkillsAdd request)
         {
@@ -62,7 +69,8 @@ internal static class SkillsCommand
     /// <summary>Installs a skill, after showing the user any content that needs approval.</summary>
     public static async Task<SkillInfo> InstallAsync(ApiClient client, SkillsInstall request, CancellationToken cancellationToken)
     {
-        var (skill, diff) = await client.CallAsync(await new NameResolver(client, cancellationToken).ResolveAsync(request), cancellationToken);
+        var resolved = await new NameResolver(client, cancellationToken).ResolveAsync(request);
+        var (skill, diff) = await client.CallAsync(resolved, cancellationToken);
         if (diff is null)
         {
             return skill;
@@ -84,22 +92,30 @@ internal static class SkillsCommand
         return await InstallAsync(client, request with { Approve = skill.Version }, cancellationToken);
     }
 
+    private static Task UninstallAsync(CommandContext cli, SkillsRemove request) => cli.ShowAsync(request with { UninstallOnly = true }, Format);
+
     private static Command Review(string decision, string description, Func<SkillInfo, string> getId)
     {
         var name = new Argument<string>("NAME") { Description = "The skill's name or version." };
-        return new Command(decision, description + " Requires an admin.") { name }.Runs(async cli =>
+        var command = new Command(decision, description + " Requires an admin.") { name };
+        return command.Runs(cli => ReviewAsync(cli, cli.Get(name), decision, getId));
+    }
+
+    private static async Task ReviewAsync(CommandContext cli, string name, string decision, Func<SkillInfo, string> getId)
+    {
+        // The manifest suffices, so that a skill with missing or invalid files can be taken down.
+        var page = await cli.CallAsync(new SkillsList());
+        var shared = page.Skills.Where(skill => skill.Audience is not ("private" or "public"));
+        var named = shared.Where(skill => skill.Name == name || skill.Version.StartsWith(name, StringComparison.Ordinal));
+        var ids = named.Where(skill => decision == "takedown" || !skill.Approved).Select(getId).Distinct().ToList();
+        if (ids.Count != 1)
         {
-            // The manifest suffices, so that a skill with missing or invalid files can be taken down.
-            var shared = (await cli.CallAsync(new SkillsList())).Skills.Where(skill => skill.Audience is not ("private" or "public"));
-            var named = shared.Where(skill => skill.Name == cli.Get(name) || skill.Version.StartsWith(cli.Get(name), StringComparison.Ordinal));
-            var ids = named.Where(skill => decision == "takedown" || !skill.Approved).Select(getId).Distinct().ToList();
-            var result =
-                ids.Count == 1
-                    ? await cli.CallAsync(new LessonsReview(ids, decision))
-                    : throw new CommandException($"{ids.Count} versions match. Nothing was changed. Pass a version from 'hyperspace skills list'.");
-            var delivery = result.Waiting ? " Members receive the decision when they connect." : "";
-            await cli.ReportAsync(result, $"Applied to {string.Join(", ", result.Circles)}.{delivery}");
-        });
+            throw new CommandException($"{ids.Count} versions match. Nothing was changed. Pass a version from 'hyperspace skills list'.");
+        }
+
+        var result = await cli.CallAsync(new LessonsReview(ids, decision));
+        var delivery = result.Waiting ? " Members receive the decision when they connect." : "";
+        await cli.ReportAsync(result, $"Applied to {string.Join(", ", result.Circles)}.{delivery}");
     }
 
     private static void PrintFile(SkillContent shown)
@@ -120,10 +136,11 @@ internal static class SkillsCommand
 
     private static string Format(SkillInfo skill)
     {
+        var shortVersion = string.Concat(skill.Version.Take(12));
+        var approval = skill.Approved ? ", approved" : "";
         string[] lines =
         [
-            $"{skill.Name}  v{skill.Number} {string.Concat(skill.Version.Take(12))}  {skill.Audience}, {skill.Status}"
-                + $"{(skill.Approved ? ", approved" : "")}  {PeerNames.Replace(skill.Author)}",
+            $"{skill.Name}  v{skill.Number} {shortVersion}  {skill.Audience}, {skill.Status}{approval}  {PeerNames.Replace(skill.Author)}",
             Print.Shorten(skill.Description),
             .. skill.Folders.Select(folder => $"Installed in {folder}"),
             .. skill.Warnings.Select(warning => $"Warning: {warning}"),

@@ -23,15 +23,22 @@ internal sealed record MemberBinding(Symbol Symbol, PropertyInfo Property, strin
         field ??= ApiRecord.For(Property.DeclaringType!).Members.Single(m => m.Name.Equals(Property.Name, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Returns the property that an expression such as <c>r => r.Limit</c> selects.</summary>
-    public static PropertyInfo GetProperty(LambdaExpression selector) =>
-        (PropertyInfo)((MemberExpression)(selector.Body is UnaryExpression boxed ? boxed.Operand : selector.Body)).Member;
+    public static PropertyInfo GetProperty(LambdaExpression selector)
+    {
+        var access = selector.Body is UnaryExpression boxed ? boxed.Operand : selector.Body;
+        return (PropertyInfo)((MemberExpression)access).Member;
+    }
 
     /// <summary>Returns the help without the default. It can contain the API's names.</summary>
     public string Describe()
     {
         var text = Help ?? Regex.Replace(Member.Description, "^Whether to (.)", match => match.Groups[1].Value.ToUpperInvariant());
-        var range = Parse is null && Member.Range is { Maximum: not int.MaxValue } limits ? $" Range: {limits.Minimum} to {limits.Maximum}." : "";
-        return text + range + (Symbol is Option<string[]> ? " Can be repeated." : "");
+        if (Parse is null && Member.Range is { Maximum: not int.MaxValue } limits)
+        {
+            text += $" Range: {limits.Minimum} to {limits.Maximum}.";
+        }
+
+        return Symbol is Option<string[]> ? $"{text} Can be repeated." : text;
     }
 
     /// <summary>Returns the member's value, validated by the API's own rules.</summary>
@@ -50,14 +57,15 @@ internal sealed record MemberBinding(Symbol Symbol, PropertyInfo Property, strin
         return json is null ? Member.Default : RequestReader.ReadValue(Member, Member.Type, Values.ToElement(json), Symbol.Name);
     }
 
+    private static bool TryParseFinite(string word, out double number) =>
+        double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out number) && double.IsFinite(number);
+
     private JsonNode? ToJson(string word)
     {
         if (Parse is null)
         {
             var isNumeric = Member.Type == typeof(int) || Member.Type == typeof(double);
-            return isNumeric && double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number)
-                ? number
-                : word;
+            return isNumeric && TryParseFinite(word, out var number) ? number : word;
         }
 
         try

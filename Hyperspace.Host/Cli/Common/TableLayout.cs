@@ -34,6 +34,10 @@ internal sealed class TableColumn(ColumnKind kind, string[] cells)
         Width = widest == 0 ? 0 : Math.Max(HeadingWidth, widest);
     }
 
+    public bool Overflows(int row) => kind == ColumnKind.Label && TextLayout.Measure(Cells[row]) > Width;
+
+    public int GetWidth(int maxTextWidth) => kind == ColumnKind.Text ? Math.Min(Width, maxTextWidth) : Width;
+
     public string Pad(string cell)
     {
         var padding = new string(' ', Math.Max(0, Width - TextLayout.Measure(cell)));
@@ -81,31 +85,38 @@ internal sealed class TableLayout
     /// <summary>Returns the lines of a row. Row 0 has the headings.</summary>
     public IEnumerable<string> FormatRow(int row)
     {
-        bool Overflows(TableColumn column) => row > 0 && column.Kind == ColumnKind.Label && TextLayout.Measure(column.Cells[row]) > column.Width;
-
         if (Overflows(_columns[0]))
         {
             yield return _columns[0].Cells[row];
         }
 
         var shown = _columns.FindAll(column => column.Width > 0);
-        var boxes = shown.ConvertAll(column => Overflows(column) ? PointToValue(column) : TextLayout.Fit(column.Cells[row], column.Width, MaxTextLines));
+        var boxes = shown.ConvertAll(FormatCell);
         foreach (var line in Enumerable.Range(0, boxes.Max(box => box.Count)))
         {
-            yield return string.Join(Gap, shown.Zip(boxes, (column, box) => column.Pad(box.ElementAtOrDefault(line) ?? ""))).TrimEnd();
+            var cells = shown.Zip(boxes, (column, box) => column.Pad(box.ElementAtOrDefault(line) ?? ""));
+            yield return string.Join(Gap, cells).TrimEnd();
         }
 
         foreach (var column in _columns.Skip(1).Where(Overflows))
         {
             yield return TextLayout.Wrap($"{Gap}{column.Cells[0].ToLowerInvariant()}:{Gap}{column.Cells[row]}", _width);
         }
+
+        bool Overflows(TableColumn column) => row > 0 && column.Overflows(row);
+
+        IReadOnlyList<string> FormatCell(TableColumn column) =>
+            Overflows(column) ? PointToValue(column) : TextLayout.Fit(column.Cells[row], column.Width, MaxTextLines);
     }
 
     // An empty cell would look like a missing value. The first column's value is directly above its cell.
     private List<string> PointToValue(TableColumn column) => column == _columns[0] ? [] : ["↓"];
 
-    private int GetWidth(int maxTextWidth) =>
-        _columns.Where(c => c.Width > 0).Sum(c => Gap.Length + (c.Kind == ColumnKind.Text ? Math.Min(c.Width, maxTextWidth) : c.Width)) - Gap.Length;
+    private int GetWidth(int maxTextWidth)
+    {
+        var shown = _columns.Where(column => column.Width > 0);
+        return shown.Sum(column => Gap.Length + column.GetWidth(maxTextWidth)) - Gap.Length;
+    }
 
     private TableColumn? FindWidestLabel() =>
         _columns.Where(column => column.Kind == ColumnKind.Label && column.Width > column.HeadingWidth).MaxBy(column => column.Width);

@@ -23,22 +23,14 @@ internal sealed class TomlEditor(string file, string text) : ConfigurationEditor
         AddLines(root, document.KeyValues);
         foreach (var section in document.Tables)
         {
-            var names = GetNames(section.Name!);
-            var table = GetOrAdd(
-                names[..^1].Aggregate(root, (parent, name) => GetOrAdd(parent, name) is var found && found.HasItems ? found.Children[^1] : found),
-                names[^1],
-                section is TableArraySyntax ? ConfigurationNodeKind.TableArray : ConfigurationNodeKind.Table
-            );
-            if (table.HasItems)
-            {
-                table.Children.Add(new ConfigurationNode(null, ConfigurationNodeKind.Table));
-                table = table.Children[^1];
-            }
+            var table = AddSection(root, section);
 
             // The blank line that precedes a header belongs to the section.
             var start = GetLineStart(section.OpenBracket!.Span.Offset);
             var end = GetLineEnd(section.OpenBracket.Span.Offset);
-            table.Lines = (start > 0 && GetIndent(start - 1) is not null ? GetLineStart(start - 1) : start)..end;
+            var followsBlankLine = start > 0 && GetIndent(start - 1) is not null;
+            var first = followsBlankLine ? GetLineStart(start - 1) : start;
+            table.Lines = first..end;
             table.NextKey = (end, "");
             AddLines(table, section.Items);
         }
@@ -50,14 +42,7 @@ internal sealed class TomlEditor(string file, string text) : ConfigurationEditor
     protected override JsonNode? ReadScalar(ConfigurationNode node) => node.Scalar?.DeepClone();
 
     /// <inheritdoc/>
-    protected override string Format(string? name, JsonNode value, string? indent) =>
-        (name is null ? "" : $"{FormatKey(name)} = ")
-        + value switch
-        {
-            JsonObject properties => $"{{ {string.Join(", ", properties.Select(p => Format(p.Key, p.Value!, null)))} }}",
-            JsonArray items => $"[{string.Join(", ", items.Select(item => Format(null, item!, null)))}]",
-            _ => value.GetValueKind() == JsonValueKind.String ? Quote(value.ToString()) : value.ToJsonString(),
-        };
+    protected override string Format(string? name, JsonNode value, string? indent) => name is null ? FormatValue(value) : FormatPair(name, value);
 
     /// <inheritdoc/>
     protected override int SkipTrivia(int offset)
@@ -111,24 +96,58 @@ internal sealed class TomlEditor(string file, string text) : ConfigurationEditor
             return;
         }
 
-        var lines = GetLines(node).OrderByDescending(range => range.Start.Value);
-        Splice(.., lines.Aggregate(Source, (rest, range) => rest[..range.Start] + rest[range.End..]));
+        var remaining = Source;
+        foreach (var range in GetLines(node).OrderByDescending(range => range.Start.Value))
+        {
+            remaining = remaining[..range.Start] + remaining[range.End..];
+        }
+
+        Splice(.., remaining);
     }
 
-    private static IEnumerable<Range> GetLines(ConfigurationNode node) => node.Children.SelectMany(GetLines).Concat(node.Lines is { } own ? [own] : []);
+    private static IEnumerable<Range> GetLines(ConfigurationNode node)
+    {
+        var nested = node.Children.SelectMany(GetLines);
+        return node.Lines is { } own ? nested.Append(own) : nested;
+    }
+
+    /// <summary>Adds the table that a section's header names. Within a header, an array of tables stands for its last item.</summary>
+    private static ConfigurationNode AddSection(ConfigurationNode root, TableSyntaxBase section)
+    {
+        var names = GetNames(section.Name!);
+        var parent = root;
+        foreach (var name in names[..^1])
+        {
+            var child = GetOrAdd(parent, name);
+            parent = child.HasItems ? child.Children[^1] : child;
+        }
+
+        var kind = section is TableArraySyntax ? ConfigurationNodeKind.TableArray : ConfigurationNodeKind.Table;
+        var table = GetOrAdd(parent, names[^1], kind);
+        if (!table.HasItems)
+        {
+            return table;
+        }
+
+        var item = new ConfigurationNode(null, ConfigurationNodeKind.Table);
+        table.Children.Add(item);
+        return item;
+    }
 
     private static ConfigurationNode GetOrAdd(ConfigurationNode parent, string name, ConfigurationNodeKind kind = ConfigurationNodeKind.Table)
     {
         if (parent.Find(name) is not { } child)
         {
-            parent.Children.Add(child = new ConfigurationNode(name, kind));
+            child = new ConfigurationNode(name, kind);
+            parent.Children.Add(child);
         }
 
         return child;
     }
 
-    private static string[] GetNames(KeySyntax key) =>
-        [.. key.DotKeys.Select(dotted => dotted.Key).Prepend(key.Key).Select(part => part is StringValueSyntax s ? s.Value! : GetToken(part!).Text!)];
+    private static string[] GetNames(KeySyntax key) => [GetName(key.Key!), .. key.DotKeys.Select(dotted => GetName(dotted.Key!))];
+
+    private static string GetName(SyntaxNode part) => part is StringValueSyntax quoted ? quoted.Value! : GetToken(part).Text!;
 
     private static SyntaxToken GetToken(SyntaxNode node) => node.Tokens(false).OfType<SyntaxToken>().First();
 
@@ -140,12 +159,11 @@ internal sealed class TomlEditor(string file, string text) : ConfigurationEditor
         {
             case ArraySyntax array:
                 node = node with { Kind = ConfigurationNodeKind.Array, End = array.CloseBracket!.Span.Offset + 1 };
-                node.Children.AddRange(array.Items.Select(item => ToNode(null, item.Value!, item.Value!)));
+                node.Children.AddRange(array.Items.Select(item => ToItemNode(item.Value!)));
                 return node;
             case InlineTableSyntax table:
-                // A dotted key inside an inline table is treated as one name. An edit that would collide with it fails validation.
                 node = node with { Kind = ConfigurationNodeKind.Object, End = table.CloseBrace!.Span.Offset + 1 };
-                node.Children.AddRange(table.Items.Select(item => item.KeyValue!).Select(p => ToNode(string.Join('.', GetNames(p.Key!)), p.Key!, p.Value!)));
+                node.Children.AddRange(table.Items.Select(item => ToInlineNode(item.KeyValue!)));
                 return node;
         }
 
@@ -160,8 +178,31 @@ internal sealed class TomlEditor(string file, string text) : ConfigurationEditor
         return node with { Scalar = scalar, End = token.Span.Offset + token.Text!.Length };
     }
 
-    private static string FormatKey(params string[] names) =>
-        string.Join('.', names.Select(name => name.Length > 0 && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-') ? name : Quote(name)));
+    private static ConfigurationNode ToItemNode(ValueSyntax item) => ToNode(name: null, start: item, item);
+
+    // A dotted key inside an inline table is treated as one name. An edit that would collide with it fails validation.
+    private static ConfigurationNode ToInlineNode(KeyValueSyntax pair)
+    {
+        var key = pair.Key!;
+        return ToNode(string.Join('.', GetNames(key)), key, pair.Value!);
+    }
+
+    private static string FormatPair(string name, JsonNode value) => $"{FormatKey(name)} = {FormatValue(value)}";
+
+    private static IEnumerable<string> FormatPairs(JsonObject table) => table.Select(pair => FormatPair(pair.Key, pair.Value!));
+
+    private static string FormatValue(JsonNode value) =>
+        value switch
+        {
+            JsonObject table => $"{{ {string.Join(", ", FormatPairs(table))} }}",
+            JsonArray items => $"[{string.Join(", ", items.Select(item => FormatValue(item!)))}]",
+            _ when value.GetValueKind() == JsonValueKind.String => Quote(value.ToString()),
+            _ => value.ToJsonString(),
+        };
+
+    private static string FormatKey(params string[] names) => string.Join('.', names.Select(name => IsBareKey(name) ? name : Quote(name)));
+
+    private static bool IsBareKey(string name) => name.Length > 0 && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-');
 
     // JSON's escapes cannot be reused, because TOML rejects escaped surrogate pairs.
     private static string Quote(string value) => $"\"{string.Concat(value.Select(Escape))}\"";
@@ -194,9 +235,16 @@ internal sealed class TomlEditor(string file, string text) : ConfigurationEditor
         }
     }
 
-    private void AppendSection(string header, JsonObject table) =>
-        InsertLines(Source.Length, [Source.Length == 0 ? header : NewLine + header, .. table.Select(p => Format(p.Key, p.Value!, null))]);
+    private void AppendSection(string header, JsonObject table)
+    {
+        var separator = Source.Length == 0 ? "" : NewLine;
+        InsertLines(Source.Length, [separator + header, .. FormatPairs(table)]);
+    }
 
-    private void InsertLines(int offset, string[] lines) =>
-        Splice(offset..offset, (offset == 0 || Source[offset - 1] == '\n' ? "" : NewLine) + string.Join(NewLine, lines) + NewLine);
+    private void InsertLines(int offset, string[] lines)
+    {
+        var isLineStart = offset == 0 || Source[offset - 1] == '\n';
+        var separator = isLineStart ? "" : NewLine;
+        Splice(offset..offset, separator + string.Join(NewLine, lines) + NewLine);
+    }
 }

@@ -9,6 +9,9 @@ namespace Hyperspace.Host.Cli.Common;
 /// <summary>Converts words of the command line to the values of requests. An invalid word causes a usage error.</summary>
 internal static class Values
 {
+    private const long SecondsPerDay = 86_400;
+    private const long MaxSeconds = 366 * SecondsPerDay;
+
     /// <summary>Converts JSON to the type that requests use.</summary>
     public static JsonElement ToElement(JsonNode? json)
     {
@@ -51,31 +54,27 @@ internal static class Values
         path.Length > 0 ? Path.GetFullPath(path) : throw CommandException.Usage("The path is empty. Check for an unset shell variable.");
 
     /// <summary>Converts a date to the time at which it starts.</summary>
-    public static JsonNode Date(string text, DateTimeKind zone) =>
-        DateOnly.TryParse(text, CultureInfo.InvariantCulture, out var day)
-            ? day.ToDateTime(TimeOnly.MinValue, zone)
-            : throw CommandException.Usage($"Invalid date '{text}'. Specify a date such as 2026-12-31.");
+    public static JsonNode Date(string text, DateTimeKind zone)
+    {
+        if (!DateOnly.TryParse(text, CultureInfo.InvariantCulture, out var day))
+        {
+            throw CommandException.Usage($"Invalid date '{text}'. Specify a date such as 2026-12-31.");
+        }
+
+        return day.ToDateTime(TimeOnly.MinValue, zone);
+    }
 
     /// <summary>Converts a duration such as <c>12h</c> to seconds.</summary>
-    public static JsonNode Seconds(string text) =>
-        text is [.. var digits, var unit]
-        && int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
-        && count
-            * (
-                unit switch
-                {
-                    's' => 1L,
-                    'm' => 60,
-                    'h' => 3600,
-                    'd' => 86_400,
-                    _ => 0,
-                }
-            )
-            is > 0
-                and <= 366 * 86_400
-                and var seconds
-            ? seconds
-            : throw CommandException.Usage($"Invalid duration '{text}'. Specify a number and a unit, such as 30m, 12h or 7d. The maximum is 366d.");
+    public static JsonNode Seconds(string text)
+    {
+        var seconds = ParseSeconds(text);
+        if (seconds is <= 0 or > MaxSeconds)
+        {
+            throw CommandException.Usage($"Invalid duration '{text}'. Specify a number and a unit, such as 30m, 12h or 7d. The maximum is 366d.");
+        }
+
+        return seconds;
+    }
 
     /// <summary>Parses <c>NAME:VALUE</c> words for <c>--header</c>, and otherwise <c>NAME=VALUE</c>. Errors omit the word, which may hold a secret.</summary>
     public static Dictionary<string, string> Pairs(IEnumerable<string> words, string option)
@@ -84,11 +83,32 @@ internal static class Values
         var separator = option == "--header" ? ':' : '=';
         foreach (var pair in words.Select(word => word.Split(separator, 2, StringSplitOptions.TrimEntries)))
         {
-            pairs[pair[0]] = pair is [[_, ..], var value]
-                ? value
-                : throw CommandException.Usage($"{option}: invalid value. Use the format NAME{separator}VALUE.");
+            if (pair is not [{ Length: > 0 } name, var value])
+            {
+                throw CommandException.Usage($"{option}: invalid value. Use the format NAME{separator}VALUE.");
+            }
+
+            pairs[name] = value;
         }
 
         return pairs;
+    }
+
+    /// <summary>Returns the seconds in a duration, or 0 if it is malformed.</summary>
+    private static long ParseSeconds(string text)
+    {
+        if (text is not [.. var digits, var unit] || !int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var count))
+        {
+            return 0;
+        }
+
+        return unit switch
+        {
+            's' => count,
+            'm' => count * 60L,
+            'h' => count * 3600L,
+            'd' => count * SecondsPerDay,
+            _ => 0,
+        };
     }
 }

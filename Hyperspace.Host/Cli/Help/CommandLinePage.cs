@@ -29,8 +29,9 @@ internal static class CommandLinePage
         var groups =
             from section in root.Groups
             let commands = section.Commands.SelectMany(entry => root.Subcommands.Single(command => command.Name == entry.Name).GetTree())
-            select $"## {section.Title}\n\n"
-                + FormatTable("Command", commands.Where(c => c is { Hidden: false, Action: not null }).Select(c => (FormatSyntax(c), c.Description!)));
+            let runnable = commands.Where(command => command is { Hidden: false, Action: not null })
+            let rows = runnable.Select(command => (FormatSyntax(command, listsOptions: command != start), command.Description!))
+            select $"## {section.Title}\n\n{FormatTable("Command", rows)}";
         string[] sections =
         [
             Introduction.ReplaceLineEndings("\n"),
@@ -40,11 +41,13 @@ internal static class CommandLinePage
             FormatTable("Option", HelpText.FormatOptions(start, start.Options)),
         ];
         return string.Join("\n\n", sections) + "\n";
+    }
 
-        string FormatSyntax(Command command) =>
-            command.GetPath()
-            + HelpText.FormatArguments(command)
-            + string.Concat(command.Options.Where(o => !o.Hidden && command != start).Select(o => o.Required ? $" {o.Name}" : $" [{o.Name}]"));
+    private static string FormatSyntax(Command command, bool listsOptions)
+    {
+        var listed = command.Options.Where(option => listsOptions && !option.Hidden);
+        var options = listed.Select(option => option.Required ? $" {option.Name}" : $" [{option.Name}]");
+        return command.GetPath() + HelpText.FormatArguments(command) + string.Concat(options);
     }
 
     private static string FormatTable(string title, IEnumerable<(string Label, string Text)> rows) =>

@@ -22,23 +22,10 @@ internal static class HelpText
         text.AppendLine().AppendLine($"Usage: {FormatUsage(command)}");
 
         var subcommands = command.Subcommands.Where(c => !c.Hidden).ToList();
-        var nameWidth = subcommands.Select(c => c.Name.Length).DefaultIfEmpty().Max();
-        var groups = command is CommandRoot root
-            ? root.Groups.Select(group => (group.Title, group.Commands.Where(entry => showsAll || entry.IsCommon).Select(entry => entry.Name)))
-            : [("Commands", subcommands.Select(c => c.Name))];
-        foreach (var (title, names) in groups)
-        {
-            var members = names.SelectMany(name => subcommands.Where(c => c.Name == name));
-            AppendSection(text, title, [.. members.Select(c => (c.Name.PadRight(nameWidth), GetSummary(c)))], width);
-        }
-
-        AppendSection(
-            text,
-            "Arguments",
-            [.. command.Arguments.Select(a => (a.Name, Describe(command, a, a.HasDefaultValue ? a.GetDefaultValue() : null)))],
-            width
-        );
-        var options = command.Options.Where(o => showsAll || command.GetPath() != "start" || CommonStartOptions.Contains(o.Name)).ToList();
+        AppendCommands(text, command, subcommands, width, showsAll);
+        AppendSection(text, "Arguments", [.. command.Arguments.Select(argument => FormatRow(command, argument))], width);
+        var listsAllOptions = showsAll || command.GetPath() != "start";
+        var options = command.Options.Where(option => listsAllOptions || CommonStartOptions.Contains(option.Name)).ToList();
         var inherited = command.GetAncestors().SelectMany(parent => parent.Options.Where(o => o.Recursive));
         AppendSection(text, "Options", FormatOptions(command, options), width);
         AppendSection(text, "Global options", FormatOptions(command, inherited), width);
@@ -56,7 +43,8 @@ internal static class HelpText
 
         if (!showsAll && (command is CommandRoot || options.Count < command.Options.Count))
         {
-            text.AppendLine().AppendLine($"Run '{command.GetFullName()} --help-all' to list all {(command is CommandRoot ? "commands" : "options")}.");
+            var omitted = command is CommandRoot ? "commands" : "options";
+            text.AppendLine().AppendLine($"Run '{command.GetFullName()} --help-all' to list all {omitted}.");
         }
 
         return text.ToString();
@@ -66,12 +54,13 @@ internal static class HelpText
     public static string GetSummary(Command command) => command.Description!.Split(". ")[0].TrimEnd('.');
 
     /// <summary>Returns the syntax of a command's arguments, each with a leading space.</summary>
-    public static string FormatArguments(Command command) =>
-        string.Concat(
-            command.Arguments.Select(a =>
-                (a.Arity.MinimumNumberOfValues == 0 ? $" [{a.Name}]" : $" {a.Name}") + (a.Arity.MaximumNumberOfValues > 1 ? "..." : "")
-            )
-        );
+    public static string FormatArguments(Command command) => string.Concat(command.Arguments.Select(FormatSyntax));
+
+    private static string FormatSyntax(Argument argument)
+    {
+        var name = argument.Arity.MinimumNumberOfValues == 0 ? $"[{argument.Name}]" : argument.Name;
+        return argument.Arity.MaximumNumberOfValues > 1 ? $" {name}..." : $" {name}";
+    }
 
     private static string FormatUsage(Command command)
     {
@@ -86,11 +75,17 @@ internal static class HelpText
 
     /// <summary>Returns the syntax and the description of each visible option.</summary>
     public static List<(string Label, string Text)> FormatOptions(Command command, IEnumerable<Option> options) =>
-        [
-            .. options
-                .Where(o => !o.Hidden)
-                .Select(o => (FormatLabel(o), Describe(command, o, o.HasDefaultValue ? o.GetDefaultValue() : null) + (o.Required ? " Required." : ""))),
-        ];
+        [.. options.Where(option => !option.Hidden).Select(option => FormatRow(command, option))];
+
+    private static (string Label, string Text) FormatRow(Command command, Argument argument) =>
+        (argument.Name, Describe(command, argument, argument.HasDefaultValue ? argument.GetDefaultValue() : null));
+
+    private static (string Label, string Text) FormatRow(Command command, Option option)
+    {
+        var label = FormatLabel(option);
+        var description = Describe(command, option, option.HasDefaultValue ? option.GetDefaultValue() : null);
+        return (label, option.Required ? $"{description} Required." : description);
+    }
 
     private static string FormatLabel(Option option)
     {
@@ -109,14 +104,39 @@ internal static class HelpText
     {
         var binding = (command as ApiCommand)?.Bindings.Find(binding => binding.Symbol == symbol);
         var description = binding is null ? symbol.Description! : CliErrorTranslator.Translate(command, binding.Describe());
-        defaultValue ??= symbol is Argument { Arity.MinimumNumberOfValues: > 0 } ? null : binding?.Initial ?? binding?.Member.Default;
+        var isRequired = symbol is Argument { Arity.MinimumNumberOfValues: > 0 };
+        if (!isRequired)
+        {
+            defaultValue ??= binding?.Initial ?? binding?.Member.Default;
+        }
+
         if (defaultValue is null or false or "" or ICollection { Count: 0 } || description.Contains("(default: ", StringComparison.Ordinal))
         {
             return description;
         }
 
-        var end = description.IndexOf(". [env: ", StringComparison.Ordinal) is >= 0 and var at ? at : description.TrimEnd('.').Length;
+        var variableStart = description.IndexOf(". [env: ", StringComparison.Ordinal);
+        var end = variableStart >= 0 ? variableStart : description.TrimEnd('.').Length;
         return description.Insert(end, string.Create(CultureInfo.InvariantCulture, $" (default: {defaultValue})"));
+    }
+
+    private static void AppendCommands(StringBuilder text, Command command, List<Command> subcommands, int width, bool showsAll)
+    {
+        var nameWidth = subcommands.Select(subcommand => subcommand.Name.Length).DefaultIfEmpty().Max();
+        if (command is not CommandRoot root)
+        {
+            AppendGroup("Commands", subcommands);
+            return;
+        }
+
+        foreach (var group in root.Groups)
+        {
+            var listed = group.Commands.Where(entry => showsAll || entry.IsCommon);
+            AppendGroup(group.Title, listed.SelectMany(entry => subcommands.Where(subcommand => subcommand.Name == entry.Name)));
+        }
+
+        void AppendGroup(string title, IEnumerable<Command> members) =>
+            AppendSection(text, title, [.. members.Select(member => (member.Name.PadRight(nameWidth), GetSummary(member)))], width);
     }
 
     private static void AppendSection(StringBuilder text, string title, List<(string Label, string Text)> rows, int width)
@@ -133,7 +153,9 @@ internal static class HelpText
             if (label.Length > MaxLabelWidth)
             {
                 // A long list of choices wraps after a bar.
-                AppendWrapped(text.Append("  "), label.Length + 2 > width ? label.Replace("|", " | ", StringComparison.Ordinal) : label, 2, width);
+                var breakable = label.Length + 2 > width ? label.Replace("|", " | ", StringComparison.Ordinal) : label;
+                text.Append("  ");
+                AppendWrapped(text, breakable, indent: 2, width);
                 text.Append(' ', indent);
             }
             else

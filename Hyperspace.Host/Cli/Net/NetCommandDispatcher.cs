@@ -45,10 +45,15 @@ internal sealed class NetCommandDispatcher : IDisposable
     }
 
     /// <exception cref="NetRequestException">The request is invalid.</exception>
-    public Task<NetReply> RunAsync(NetRequest request, CancellationToken cancellationToken) =>
-        _commands.TryGetValue(request.Cmd ?? "", out var command)
-            ? command(request, cancellationToken)
-            : throw new NetRequestException($"cmd: unknown command '{request.Cmd}'. Use one of: {string.Join(", ", _commands.Keys.Append("quit"))}.");
+    public Task<NetReply> RunAsync(NetRequest request, CancellationToken cancellationToken)
+    {
+        if (!_commands.TryGetValue(request.Cmd ?? "", out var command))
+        {
+            throw new NetRequestException($"cmd: unknown command '{request.Cmd}'. Use one of: {string.Join(", ", _commands.Keys.Append("quit"))}.");
+        }
+
+        return command(request, cancellationToken);
+    }
 
     public void Dispose() => _gossip.Dispose();
 
@@ -57,16 +62,27 @@ internal sealed class NetCommandDispatcher : IDisposable
         value is { Length: > 0 } ? value : throw new NetRequestException($"{name}: this field is required.");
 
     /// <summary>Parses the request's required peer id.</summary>
-    public static PeerId RequirePeerId(NetRequest request) =>
-        PeerId.TryParse(Require(request.Peer, "peer"), out var peer)
-            ? peer
-            : throw new NetRequestException($"peer: invalid peer id '{request.Peer}'. Use an id such as 12D3KooW….");
+    public static PeerId RequirePeerId(NetRequest request)
+    {
+        if (!PeerId.TryParse(Require(request.Peer, "peer"), out var peer))
+        {
+            throw new NetRequestException($"peer: invalid peer id '{request.Peer}'. Use an id such as 12D3KooW….");
+        }
+
+        return peer;
+    }
 
     /// <summary>Returns an integer field's value or its default, or throws if the value is out of range.</summary>
-    public static int RequireInRange(int? value, string name, int fallback, int min, int max) =>
-        (value ?? fallback) is var number && number >= min && number <= max
-            ? number
-            : throw new NetRequestException($"{name}: expected an integer from {min} to {max}.");
+    public static int RequireInRange(int? value, string name, int fallback, int min, int max)
+    {
+        var number = value ?? fallback;
+        if (number < min || number > max)
+        {
+            throw new NetRequestException($"{name}: expected an integer from {min} to {max}.");
+        }
+
+        return number;
+    }
 
     private async Task<NetReply> DialAsync(NetRequest request, CancellationToken cancellationToken)
     {
@@ -83,7 +99,7 @@ internal sealed class NetCommandDispatcher : IDisposable
     private async Task<NetReply> PingAsync(NetRequest request, CancellationToken cancellationToken)
     {
         var peer = RequirePeerId(request);
-        var count = RequireInRange(request.Count, "count", 1, 1, MaxCount);
+        var count = RequireInRange(request.Count, "count", fallback: 1, min: 1, MaxCount);
         var rtts = new List<double>();
         while (rtts.Count < count)
         {
@@ -95,8 +111,8 @@ internal sealed class NetCommandDispatcher : IDisposable
 
     private async Task<NetReply> EchoAsync(NetRequest request, CancellationToken cancellationToken)
     {
-        var bytes = RequireInRange(request.Bytes, "bytes", 32, 0, 1 << 30);
-        var count = RequireInRange(request.Count, "count", 1, 1, MaxCount);
+        var bytes = RequireInRange(request.Bytes, "bytes", fallback: 32, min: 0, max: 1 << 30);
+        var count = RequireInRange(request.Count, "count", fallback: 1, min: 1, MaxCount);
         var start = RealTime.Clock.GetTimestamp();
         var rounds = await _peer.Echo.EchoAsync(RequirePeerId(request), bytes, count, cancellationToken);
         var milliseconds = rounds.Select(r => r.TotalMilliseconds).ToList();

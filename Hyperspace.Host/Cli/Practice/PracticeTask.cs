@@ -24,9 +24,17 @@ internal sealed record PracticeTask(string Text, string Json)
         try
         {
             var json = line.StartsWith('{') ? StrictJson.ParseNode(line)! : new JsonObject { ["task"] = line };
-            return line.Length <= MaxLength && json["task"] is JsonValue value && value.TryGetValue(out string? text) && !string.IsNullOrWhiteSpace(text)
-                ? new PracticeTask(text, json.ToJsonString(JsonText.Plain))
-                : null;
+            if (line.Length > MaxLength || json["task"] is not JsonValue value)
+            {
+                return null;
+            }
+
+            if (!value.TryGetValue(out string? text) || string.IsNullOrWhiteSpace(text))
+            {
+                return null;
+            }
+
+            return new PracticeTask(text, json.ToJsonString(JsonText.Plain));
         }
         catch (JsonException)
         {
@@ -38,22 +46,39 @@ internal sealed record PracticeTask(string Text, string Json)
     /// <exception cref="CommandException">A line is invalid, or the file has no task.</exception>
     public static List<PracticeTask> ReadFile(string path)
     {
-        var tasks =
-            from line in SmallFile.ReadText(path, MaxFileLength).Split('\n', StringSplitOptions.TrimEntries).Index()
-            where line.Item.Length > 0
-            select Parse(line.Item)
+        var lines = SmallFile.ReadText(path, MaxFileLength).Split('\n', StringSplitOptions.TrimEntries);
+        var tasks = new List<PracticeTask>();
+        foreach (var (index, line) in lines.Index())
+        {
+            if (line.Length == 0)
+            {
+                continue;
+            }
+
+            var task = Parse(line)
                 ?? throw CommandException.Usage(
-                    $"{path}, line {line.Index + 1}: expected text or a JSON object with a \"task\" string, of at most {MaxLength} characters."
+                    $"{path}, line {index + 1}: expected text or a JSON object with a \"task\" string, of at most {MaxLength} characters."
                 );
-        return tasks.DistinctBy(task => task.Text).ToList() is { Count: > 0 } found
-            ? found
-            : throw CommandException.Usage($"{path} is empty. Write one task per line.");
+            tasks.Add(task);
+        }
+
+        if (tasks.Count == 0)
+        {
+            throw CommandException.Usage($"{path} is empty. Write one task per line.");
+        }
+
+        return [.. tasks.DistinctBy(task => task.Text)];
     }
 
     /// <summary>Holds out every second task. Similar tasks stay on one side, unless nearly all tasks are similar.</summary>
     public static (List<PracticeTask> Training, List<PracticeTask> HeldOut) Split(IReadOnlyList<PracticeTask> tasks)
     {
-        var groups = PracticeRules.GroupSimilar(tasks, task => task.Text) is { Count: >= MinCount } similar ? similar : [.. tasks.Chunk(1)];
+        var groups = PracticeRules.GroupSimilar(tasks, task => task.Text);
+        if (groups.Count < MinCount)
+        {
+            groups = [.. tasks.Chunk(1)];
+        }
+
         var heldOut = groups.Where((_, i) => i % 2 == 1).SelectMany(group => group).ToList();
         return ([.. tasks.Except(heldOut)], heldOut);
     }

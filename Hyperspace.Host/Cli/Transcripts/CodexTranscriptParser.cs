@@ -22,10 +22,7 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
     {
         // A subagent's rollout repeats its parent's history, and its requests come from the agent.
         var type = line.FindString("type");
-        _isSubagent |=
-            type == "session_meta"
-            && payload.FindMember("source") is { } source
-            && (source.FindMember("subagent") ?? source.FindMember("internal")) is not null;
+        _isSubagent |= type == "session_meta" && HasAgentSource(payload);
         if (_isSubagent)
         {
             return;
@@ -38,7 +35,8 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
                 runs.AddLocation(payload.FindMember("git")?.FindString("repository_url"));
                 break;
             case "event_msg":
-                ReadEvent(payload.FindString("type") == "item_completed" ? payload.FindMember("item") ?? default : payload, line.FindTimestamp("timestamp"));
+                var item = payload.FindString("type") == "item_completed" ? payload.FindMember("item") : payload;
+                ReadEvent(item ?? default, line.FindTimestamp("timestamp"));
                 break;
             case "response_item":
                 ReadResponseItem(payload, line.FindTimestamp("timestamp"));
@@ -64,12 +62,11 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
                 runs.End(TranscriptRunOutcome.Failed);
                 break;
             case "task_complete":
-                runs.End(item.FindMember("error") is { ValueKind: JsonValueKind.Object } ? TranscriptRunOutcome.Failed : TranscriptRunOutcome.Answered);
+                var hasError = item.FindMember("error") is { ValueKind: JsonValueKind.Object };
+                runs.End(hasError ? TranscriptRunOutcome.Failed : TranscriptRunOutcome.Answered);
                 break;
-            case "CommandExecution" when item.FindString("source") != "user_shell" && item.FindMember("exit_code") is { ValueKind: JsonValueKind.Number }:
-                var command = item.FindMember("command").EnumerateItems().LastOrDefault();
-                var input = JsonSerializer.SerializeToElement(new { cmd = command.ValueKind == JsonValueKind.String ? command.GetString() : null });
-                ReadStatus(item, "exec_command", input, item.FindString("aggregated_output"), at);
+            case "CommandExecution":
+                ReadCommand(item, at);
                 break;
             case "FileChange":
                 ReadStatus(item, "apply_patch", item.FindMember("changes") ?? default, item.FindString("stdout") + item.FindString("stderr"), at);
@@ -82,6 +79,19 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
                 _statuses[GetCallId(item)] = item.FindMember("result")?.FindMember("Ok") is { } returned && !returned.IsTrue("isError");
                 break;
         }
+    }
+
+    private void ReadCommand(JsonElement item, DateTimeOffset? at)
+    {
+        var hasExited = item.FindMember("exit_code") is { ValueKind: JsonValueKind.Number };
+        if (!hasExited || item.FindString("source") == "user_shell")
+        {
+            return;
+        }
+
+        var command = item.FindMember("command").EnumerateItems().LastOrDefault();
+        var text = command.ValueKind == JsonValueKind.String ? command.GetString() : null;
+        ReadStatus(item, "exec_command", JsonSerializer.SerializeToElement(new { cmd = text }), item.FindString("aggregated_output"), at);
     }
 
     /// <summary>Records a call's status. Also records the call itself, because a call made by a script or a review has no response item.</summary>
@@ -144,16 +154,7 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
     private void ReadOutput(string id, JsonElement? output, DateTimeOffset? at)
     {
         var tool = _toolNames.GetValueOrDefault(id, "");
-        var text = output is { ValueKind: JsonValueKind.Object } whole ? whole.FindMember("content").JoinTextBlocks() : output.JoinTextBlocks();
-        var header = OutputHeader().Match(text);
-        var exitCode = header.Groups["exit"].Success ? header.Groups["exit"].Value : null;
-        text = text[header.Length..];
-        if (!header.Success && TranscriptReader.ParseOrString(text) is var json && json.FindMember("metadata")?.FindMember("exit_code") is { } code)
-        {
-            text = json.FindString("output") ?? "";
-            exitCode = code.GetRawText();
-        }
-
+        var (text, exitCode, session) = ParseOutput(output);
         bool? ok = null;
         if (exitCode is not null)
         {
@@ -165,9 +166,9 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
             ok = status;
         }
 
-        if (header.Groups["session"].Success)
+        if (session is not null)
         {
-            _runningCommands[header.Groups["session"].Value] = _runningCommands.GetValueOrDefault(id, id);
+            _runningCommands[session] = _runningCommands.GetValueOrDefault(id, id);
         }
         else if (ok != true && exitCode is null && Denial().IsMatch(text))
         {
@@ -177,6 +178,34 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
         {
             runs.AddToolResult(id, text, isOk, at);
         }
+    }
+
+    /// <summary>Separates an output's text from its metadata, which is in header lines or in a JSON wrapper.</summary>
+    private static (string Text, string? ExitCode, string? Session) ParseOutput(JsonElement? output)
+    {
+        var content = output is { ValueKind: JsonValueKind.Object } wrapper ? wrapper.FindMember("content") : output;
+        var text = content.JoinTextBlocks();
+        var header = OutputHeader().Match(text);
+        if (header.Success)
+        {
+            return (text[header.Length..], FindGroup("exit"), FindGroup("session"));
+        }
+
+        var json = TranscriptReader.ParseOrString(text);
+        if (json.FindMember("metadata")?.FindMember("exit_code") is { } code)
+        {
+            return (json.FindString("output") ?? "", code.GetRawText(), Session: null);
+        }
+
+        return (text, ExitCode: null, Session: null);
+
+        string? FindGroup(string name) => header.Groups[name].Success ? header.Groups[name].Value : null;
+    }
+
+    private static bool HasAgentSource(JsonElement session)
+    {
+        var source = session.FindMember("source");
+        return source?.FindMember("subagent") is not null || source?.FindMember("internal") is not null;
     }
 
     /// <summary>Infers the status of a call that has no exit code and no status event. Returns null for an MCP tool, whose errors look like results.</summary>

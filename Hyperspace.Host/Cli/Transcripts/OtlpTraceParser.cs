@@ -15,16 +15,13 @@ internal sealed class OtlpTraceParser
     /// <summary>Adds the spans of an OTLP export request.</summary>
     public void Read(JsonElement? resourceSpans)
     {
-        foreach (
-            var span in resourceSpans
-                .EnumerateItems()
-                .SelectMany(resource => resource.FindMember("scopeSpans").EnumerateItems())
-                .SelectMany(scope => scope.FindMember("spans").EnumerateItems())
-        )
+        var scopes = resourceSpans.EnumerateItems().SelectMany(resource => resource.FindMember("scopeSpans").EnumerateItems());
+        foreach (var span in scopes.SelectMany(scope => scope.FindMember("spans").EnumerateItems()))
         {
             if (span.FindString("traceId") is { Length: > 0 } trace)
             {
-                (_traces.TryGetValue(trace, out var spans) ? spans : _traces[trace] = []).Add(Span.Parse(span));
+                _traces.TryAdd(trace, []);
+                _traces[trace].Add(Span.Parse(span));
             }
         }
     }
@@ -36,9 +33,10 @@ internal sealed class OtlpTraceParser
     {
         var runs = new RunCollector();
         var ordered = spans.OrderBy(span => span.Start).ToList();
-        var request = ordered.Select(span => GetLastMessage(span, "gen_ai.input.messages", "user")).FirstOrDefault(text => text.Length > 0);
-        runs.AddRequest(request ?? "", ordered[0].Start);
-        foreach (var (span, i) in ordered.Where(span => span.Attribute("gen_ai.tool.name").ValueKind != JsonValueKind.Undefined).Select((span, i) => (span, i)))
+        var requests = ordered.Select(span => GetLastMessage(span, "gen_ai.input.messages", "user"));
+        runs.AddRequest(requests.FirstOrDefault(text => text.Length > 0, ""), ordered[0].Start);
+        var toolSpans = ordered.Where(span => span.Attribute("gen_ai.tool.name").ValueKind != JsonValueKind.Undefined);
+        foreach (var (i, span) in toolSpans.Index())
         {
             var id = i.ToString(CultureInfo.InvariantCulture);
             var output = ToText(span.Attribute("gen_ai.tool.call.result"));
@@ -46,33 +44,26 @@ internal sealed class OtlpTraceParser
             runs.AddToolResult(id, span.Error ?? output, span.Error is null, span.End);
         }
 
-        runs.AddReply(
-            ordered.OrderBy(span => span.End).Select(span => GetLastMessage(span, "gen_ai.output.messages", "assistant")).LastOrDefault(text => text.Length > 0)
-                ?? ""
-        );
+        var replies = ordered.OrderBy(span => span.End).Select(span => GetLastMessage(span, "gen_ai.output.messages", "assistant"));
+        runs.AddReply(replies.LastOrDefault(text => text.Length > 0, ""));
         var root = ordered.Find(span => span.IsRoot);
         runs.End(root?.Error is null ? TranscriptRunOutcome.Answered : TranscriptRunOutcome.Failed);
         return runs.Finish();
     }
 
     /// <summary>Returns the text parts of the last message with the given role.</summary>
-    private static string GetLastMessage(Span span, string attribute, string role) =>
-        ((JsonElement?)ParseStructured(span.Attribute(attribute)))
-            .EnumerateItems()
-            .Where(message => message.FindString("role") == role)
-            .Select(message =>
-                string.Join(
-                    '\n',
-                    message
-                        .FindMember("parts")
-                        .EnumerateItems()
-                        .Where(part => part.FindString("type") == "text")
-                        .Select(part => part.FindString("content"))
-                        .OfType<string>()
-                )
-            )
-            .LastOrDefault(text => text.Length > 0)
-        ?? "";
+    private static string GetLastMessage(Span span, string attribute, string role)
+    {
+        JsonElement? messages = ParseStructured(span.Attribute(attribute));
+        var texts = messages.EnumerateItems().Where(message => message.FindString("role") == role).Select(JoinTextParts);
+        return texts.LastOrDefault(text => text.Length > 0, "");
+    }
+
+    private static string JoinTextParts(JsonElement message)
+    {
+        var parts = message.FindMember("parts").EnumerateItems().Where(part => part.FindString("type") == "text");
+        return string.Join('\n', parts.Select(part => part.FindString("content")).OfType<string>());
+    }
 
     /// <summary>Parses a string attribute as JSON. Programs that cannot record structured attributes use JSON strings instead.</summary>
     private static JsonElement ParseStructured(JsonElement value) =>
@@ -91,11 +82,8 @@ internal sealed class OtlpTraceParser
         public static Span Parse(JsonElement span)
         {
             var attributes = new Dictionary<string, JsonElement>(StringComparer.Ordinal);
-            foreach (
-                var attribute in span.FindMember("attributes")
-                    .EnumerateItems()
-                    .Concat(span.FindMember("events").EnumerateItems().SelectMany(e => e.FindMember("attributes").EnumerateItems()))
-            )
+            var spanAndEvents = span.FindMember("events").EnumerateItems().Prepend(span);
+            foreach (var attribute in spanAndEvents.SelectMany(owner => owner.FindMember("attributes").EnumerateItems()))
             {
                 if (attribute.FindString("key") is { } key && attribute.FindMember("value") is { } value)
                 {
@@ -103,21 +91,29 @@ internal sealed class OtlpTraceParser
                 }
             }
 
-            var status = span.FindMember("status");
-            var hasFailed = status?.FindMember("code") is { } code && code.ToString() is "2" or "STATUS_CODE_ERROR";
-            var error = attributes.TryGetValue("error.type", out var type) ? ToText(type) : null;
+            var errorType = attributes.TryGetValue("error.type", out var type) ? ToText(type) : null;
             return new Span(
-                string.IsNullOrEmpty(span.FindString("parentSpanId")),
-                ParseTime(span.FindMember("startTimeUnixNano")),
-                ParseTime(span.FindMember("endTimeUnixNano")),
-                hasFailed || error is not null
-                    ? string.Join(": ", new[] { error, status?.FindString("message") }.Where(text => !string.IsNullOrEmpty(text)))
-                    : null,
+                IsRoot: string.IsNullOrEmpty(span.FindString("parentSpanId")),
+                Start: ParseTime(span.FindMember("startTimeUnixNano")),
+                End: ParseTime(span.FindMember("endTimeUnixNano")),
+                Error: DescribeError(span.FindMember("status"), errorType),
                 attributes
             );
         }
 
         public JsonElement Attribute(string name) => Attributes.GetValueOrDefault(name);
+
+        private static string? DescribeError(JsonElement? status, string? errorType)
+        {
+            var hasFailed = status?.FindMember("code")?.ToString() is "2" or "STATUS_CODE_ERROR";
+            if (!hasFailed && errorType is null)
+            {
+                return null;
+            }
+
+            string?[] parts = [errorType, status?.FindString("message")];
+            return string.Join(": ", parts.Where(text => !string.IsNullOrEmpty(text)));
+        }
 
         private static DateTimeOffset ParseTime(JsonElement? nanoseconds) =>
             long.TryParse(nanoseconds?.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var time)

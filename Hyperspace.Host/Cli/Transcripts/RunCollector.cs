@@ -103,22 +103,9 @@ internal sealed partial class RunCollector
     /// <summary>Closes the current run and ignores all events until the next request. Call this method when a request may have been missed.</summary>
     public void Break()
     {
-        if (_current is { } run && (run.Ending ?? (run.IsAnswered ? TranscriptRunOutcome.Answered : null)) is { } ending)
+        if (_current is not null && ToTranscriptRun(_current) is { } run)
         {
-            var calls = run
-                .Calls.Where(call => call is { IsDenied: false, Output: not null })
-                .Select(call => new TranscriptToolCall(call.Name, call.Input, call.Output!, call.Ok, call.Duration))
-                .ToList();
-            if (calls.Count > 0)
-            {
-                ending = ending == TranscriptRunOutcome.Answered && run.Calls[^1].IsDenied ? TranscriptRunOutcome.Denied : ending;
-                _runs.Add(
-                    new TranscriptRun(ComputeRunId(run), run.At, run.Request, run.Reply, calls, ending, [.. _locations], run.Folder)
-                    {
-                        CallFolders = [.. run.CallFolders.OfType<string>()],
-                    }
-                );
-            }
+            _runs.Add(run);
         }
 
         _current = null;
@@ -129,6 +116,34 @@ internal sealed partial class RunCollector
     {
         Break();
         return _runs;
+    }
+
+    private TranscriptRun? ToTranscriptRun(OpenRun run)
+    {
+        var calls = run
+            .Calls.Where(call => call is { IsDenied: false, Output: not null })
+            .Select(call => new TranscriptToolCall(call.Name, call.Input, call.Output!, call.Ok, call.Duration))
+            .ToList();
+        if (calls.Count == 0 || GetOutcome(run) is not { } outcome)
+        {
+            return null;
+        }
+
+        return new TranscriptRun(ComputeRunId(run), run.At, run.Request, run.Reply, calls, outcome, [.. _locations], run.Folder)
+        {
+            CallFolders = [.. run.CallFolders.OfType<string>()],
+        };
+    }
+
+    private static TranscriptRunOutcome? GetOutcome(OpenRun run)
+    {
+        var isAnswered = run is { Ending: TranscriptRunOutcome.Answered } or { Ending: null, IsAnswered: true };
+        if (!isAnswered)
+        {
+            return run.Ending;
+        }
+
+        return run.Calls[^1].IsDenied ? TranscriptRunOutcome.Denied : TranscriptRunOutcome.Answered;
     }
 
     private static string ComputeRunId(OpenRun run) =>

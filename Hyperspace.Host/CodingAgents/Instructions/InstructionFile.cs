@@ -19,8 +19,7 @@ internal sealed partial record InstructionFile(string FullName, string Root)
     public static IEnumerable<string> UserFiles => KnownClients.Agents.Select(agent => FilePaths.ResolveLinks(agent.UserInstructions));
 
     /// <summary>The file's path in its repository. Any other path would name the user, so its folder is replaced by <c>#HASH</c>.</summary>
-    public string Source =>
-        IsInRepository ? RelativePath : $"{Path.GetFileName(FullName)}#{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(FullName)), 0, 3)}";
+    public string Source => IsInRepository ? RelativePath : $"{Path.GetFileName(FullName)}#{PathHash}";
 
     /// <summary>The subfolder of the project to which the file applies, or an empty string for the whole project.</summary>
     public string Location => IsInRepository ? KnownPath().Match(RelativePath).Groups["location"].Value : "";
@@ -33,7 +32,11 @@ internal sealed partial record InstructionFile(string FullName, string Root)
         FilePaths.IsInside(Root, FullName)
         && Path.Exists(Path.Combine(Root, ".git"))
         && !UserFiles.Contains(FullName)
-        && !KnownClients.Agents.SelectMany(agent => agent.TranscriptFolders).Any(folder => FilePaths.IsInside(FilePaths.ResolveLinks(folder), FullName));
+        && !ClientFolders.Any(folder => FilePaths.IsInside(folder, FullName));
+
+    private static IEnumerable<string> ClientFolders => KnownClients.Agents.SelectMany(agent => agent.TranscriptFolders).Select(FilePaths.ResolveLinks);
+
+    private string PathHash => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(FullName)), 0, 3);
 
     private string RelativePath => Path.GetRelativePath(Root, FullName).Replace('\\', '/');
 
@@ -46,27 +49,27 @@ internal sealed partial record InstructionFile(string FullName, string Root)
     {
         var real = FilePaths.ResolveLinks(Path.GetFullPath(path));
         var folder = Path.GetDirectoryName(real)!;
-        return new(real, (current is not null && GetMemoryFolders(current).Contains(folder) ? current : GitRepository.Find(folder))?.Root ?? folder);
+        var isMemory = current is not null && GetMemoryFolders(current).Contains(folder);
+        var project = isMemory ? current : GitRepository.Find(folder);
+        return new InstructionFile(real, project?.Root ?? folder);
     }
 
     /// <summary>Returns the instruction files in a folder, except for dependencies, other repositories and links, which could lead to any file.</summary>
-    public static IEnumerable<string> FindIn(string folder, bool isRecursive) =>
-        new FileSystemEnumerable<string>(
-            folder,
-            (ref entry) => entry.ToFullPath(),
-            new()
-            {
-                RecurseSubdirectories = isRecursive,
-                MaxRecursionDepth = MaxDepth,
-                AttributesToSkip = FileAttributes.ReparsePoint,
-            }
-        )
+    public static IEnumerable<string> FindIn(string folder, bool isRecursive)
+    {
+        var options = new EnumerationOptions
+        {
+            RecurseSubdirectories = isRecursive,
+            MaxRecursionDepth = MaxDepth,
+            AttributesToSkip = FileAttributes.ReparsePoint,
+        };
+        var files = new FileSystemEnumerable<string>(folder, (ref entry) => entry.ToFullPath(), options)
         {
             ShouldIncludePredicate = (ref entry) => !entry.IsDirectory && KnownPath().IsMatch(entry.ToFullPath().Replace('\\', '/')),
-            ShouldRecursePredicate = (ref entry) =>
-                entry.FileName is ".claude" or ".cursor" or ".github" or not (['.', ..] or "node_modules" or "vendor" or "site-packages")
-                && !Path.Exists(Path.Combine(entry.ToFullPath(), ".git")),
-        }.Order(StringComparer.Ordinal);
+            ShouldRecursePredicate = (ref entry) => IsSearched(entry.FileName) && !Path.Exists(Path.Combine(entry.ToFullPath(), ".git")),
+        };
+        return files.Order(StringComparer.Ordinal);
+    }
 
     /// <summary>Returns the canonical paths of the folders for the agents' memories of a project.</summary>
     public static IEnumerable<string> GetMemoryFolders(GitRepository project) =>
@@ -86,6 +89,14 @@ internal sealed partial record InstructionFile(string FullName, string Root)
             0 => "",
             > MaxBytes => throw new IOException($"The file exceeds {MaxBytes} bytes. Split it."),
             _ => File.ReadAllText(FullName),
+        };
+
+    private static bool IsSearched(ReadOnlySpan<char> folderName) =>
+        folderName switch
+        {
+            ".claude" or ".cursor" or ".github" => true,
+            "node_modules" or "vendor" or "site-packages" => false,
+            _ => !folderName.StartsWith('.'),
         };
 
     [GeneratedRegex(

@@ -28,26 +28,22 @@ internal sealed partial class MarkdownLessons
     {
         var headings = new List<(int Level, string Text)> { (0, location) };
         var section = new List<Block>();
-        foreach (var block in Markdown.Parse(_markdown = TagLine().Replace(markdown, "${code}"), Pipeline))
+        _markdown = TagLine().Replace(markdown, "${code}");
+        foreach (var block in Markdown.Parse(_markdown, Pipeline))
         {
             if (block is YamlFrontMatterBlock header)
             {
-                headings.Add(
-                    (0, Clean(Globs().Match(header.Lines.ToString()).Groups[1].Value).Replace("\"", "", StringComparison.Ordinal).Trim('[', ']', '-', ' '))
-                );
+                headings.Add((0, ReadGlobs(header)));
             }
             else if (block is HeadingBlock || (block is ParagraphBlock && BoldLine().IsMatch(GetSource(block))))
             {
                 var level = (block as HeadingBlock)?.Level ?? int.MaxValue;
                 AddSection();
                 headings.RemoveAll(heading => heading.Level >= level);
-                headings.Add((level, HeadingNoise().Replace(Clean(GetSource(block).Split('\n')[0].TrimStart('#')), "")));
+                var title = Clean(GetSource(block).Split('\n')[0].TrimStart('#'));
+                headings.Add((level, HeadingNoise().Replace(title, "")));
             }
-            else if (
-                block is not (ThematicBreakBlock or LinkReferenceDefinitionGroup)
-                && Render(block) is var text
-                && (text is null || !Boilerplate().IsMatch(text))
-            )
+            else if (IsContent(block))
             {
                 section.Add(block);
             }
@@ -73,10 +69,66 @@ internal sealed partial class MarkdownLessons
 
     private static bool Fits(string text) => Encoding.UTF8.GetByteCount(text) <= MaxBytes;
 
-    private static string Join(string first, string next) =>
-        first is "" or [.., ' '] ? first + next : $"{first}{(".:;,!?。".Contains(first[^1]) ? "" : ";")} {next}";
+    private static string ReadGlobs(YamlFrontMatterBlock header)
+    {
+        var globs = Clean(Globs().Match(header.Lines.ToString()).Groups[1].Value);
+        return globs.Replace("\"", "", StringComparison.Ordinal).Trim('[', ']', '-', ' ');
+    }
+
+    private static string Join(string first, string next)
+    {
+        if (first.Length == 0 || first.EndsWith(' '))
+        {
+            return first + next;
+        }
+
+        var hasPunctuation = ".:;,!?。".Contains(first[^1]);
+        return hasPunctuation ? $"{first} {next}" : $"{first}; {next}";
+    }
 
     private static bool IsRule(string text) => text.Length >= MinRuleLength && !BackReference().IsMatch(text);
+
+    private static bool Introduces(string passage, Block block)
+    {
+        var isCaption = passage.Length is > 0 and < MinRuleLength && !passage.EndsWith('.');
+        return passage.EndsWith(':') || (block is ListBlock && isCaption);
+    }
+
+    // Steps, rows and examples depend on their neighbours. The rules of a plain list do not.
+    private static bool Continues(string passage, Block block, string text)
+    {
+        var isSeparate = block switch
+        {
+            ListBlock { IsOrdered: false } => true,
+            ListItemBlock { Parent: ListBlock { IsOrdered: false } } => IsRule(text),
+            ParagraphBlock => IsRule(text) && Join(passage, text).Length > MaxProseLength,
+            _ => false,
+        };
+        return !isSeparate || Introduces(passage, block) || passage.Length is > 0 and < MinRuleLength;
+    }
+
+    /// <summary>Returns the end of a passage that belongs to the next block, or an empty string.</summary>
+    private static string GetLead(string passage, Block next, bool isOmitted)
+    {
+        // A rule still holds without its example.
+        if (!Introduces(passage, next) || (isOmitted && IsRule(passage)))
+        {
+            return "";
+        }
+
+        return passage.Length <= MaxLeadLength ? passage : SentenceEnd().Split(passage)[^1];
+    }
+
+    private bool IsContent(Block block)
+    {
+        if (block is ThematicBreakBlock or LinkReferenceDefinitionGroup)
+        {
+            return false;
+        }
+
+        var text = Render(block);
+        return text is null || !Boilerplate().IsMatch(text);
+    }
 
     private void Add(string context, IEnumerable<Block> blocks)
     {
@@ -84,32 +136,25 @@ internal sealed partial class MarkdownLessons
         foreach (var block in blocks)
         {
             var text = Render(block);
-            var isIntroduced = passage.EndsWith(':') || (block is ListBlock && passage is [.., not '.'] and { Length: < MinRuleLength });
             var joined = Join(passage, text ?? "");
-
-            // Steps, rows and examples depend on their neighbours. The rules of a plain list do not.
-            var isSeparate = block switch
-            {
-                ListBlock { IsOrdered: false } => true,
-                ListItemBlock { Parent: ListBlock { IsOrdered: false } } => IsRule(text!),
-                ParagraphBlock => IsRule(text!) && joined.Length > MaxProseLength,
-                _ => false,
-            };
-            if (text is not null && (isIntroduced || !isSeparate || passage.Length is > 0 and < MinRuleLength) && Fits(context + joined))
+            if (text is not null && Continues(passage, block, text) && Fits(context + joined))
             {
                 passage = joined;
                 continue;
             }
 
-            // A rule still holds without its example.
-            var lead = "";
-            if (isIntroduced && (text is not null || !IsRule(passage)))
+            var lead = GetLead(passage, block, isOmitted: text is null);
+            Pack(context, passage[..^lead.Length].TrimEnd(':'));
+            if (text is null)
             {
-                lead = passage.Length <= MaxLeadLength ? passage : SentenceEnd().Split(passage)[^1];
+                passage = "";
+                Skipped++;
+            }
+            else
+            {
+                passage = Join(lead, text);
             }
 
-            Pack(context, passage[..^lead.Length].TrimEnd(':'));
-            (passage, Skipped) = text is null ? ("", Skipped + 1) : (Join(lead, text), Skipped);
             if (block is ContainerBlock parts and not TableRow && (block is ListBlock || !Fits(context + passage)))
             {
                 Add(Join(context + lead, ""), parts);
@@ -123,8 +168,9 @@ internal sealed partial class MarkdownLessons
     private void Pack(string context, string passage)
     {
         var text = "";
-        var topic = Join(context + SentenceEnd().Split(passage)[0], "… ");
-        foreach (var piece in SentenceEnd().Split(passage).Where(sentence => sentence.Any(char.IsLetterOrDigit) && !sentence.EndsWith(':')))
+        var sentences = SentenceEnd().Split(passage);
+        var topic = Join(context + sentences[0], "… ");
+        foreach (var piece in sentences.Where(sentence => sentence.Any(char.IsLetterOrDigit) && !sentence.EndsWith(':')))
         {
             if (!Fits(context + piece))
             {
@@ -132,12 +178,15 @@ internal sealed partial class MarkdownLessons
             }
             else if (text.Length > 0 && Fits(Join(text, piece)))
             {
-                Lessons[^1] = text = Join(text, piece);
+                text = Join(text, piece);
+                Lessons[^1] = text;
             }
             else
             {
                 // The rest of a long passage repeats its first sentence, which names the subject.
-                Lessons.Add(text = text.Length > 0 && topic.Length <= MaxProseLength && Fits(topic + piece) ? topic + piece : context + piece);
+                var repeatsTopic = text.Length > 0 && topic.Length <= MaxProseLength && Fits(topic + piece);
+                text = repeatsTopic ? topic + piece : context + piece;
+                Lessons.Add(text);
             }
         }
     }
@@ -148,13 +197,23 @@ internal sealed partial class MarkdownLessons
         {
             CodeBlock code => RenderCode(code.Lines.ToString(), (code as FencedCodeBlock)?.Info ?? ""),
             TableRow { IsHeader: true } => "",
-            TableRow row => string.Join(", ", ((TableRow)row.Parent![0]).Zip(row, (name, cell) => $"{Render(name)}: {Render(cell)}".Trim(':', ' '))),
-            ContainerBlock parts => parts
-                .Select(part => Render(part) ?? "(example omitted)")
-                .Where(text => text.Length > 0)
-                .Aggregate(parts is ListItemBlock { Parent: ListBlock { IsOrdered: true } list } ? $"({list.IndexOf(block) + 1}) " : "", Join),
+            TableRow row => RenderRow(row),
+            ContainerBlock parts => RenderContainer(parts),
             _ => Clean(GetSource(block)),
         };
+
+    private string RenderRow(TableRow row)
+    {
+        var header = (TableRow)row.Parent![0];
+        return string.Join(", ", header.Zip(row, (name, cell) => $"{Render(name)}: {Render(cell)}".Trim(':', ' ')));
+    }
+
+    private string RenderContainer(ContainerBlock parts)
+    {
+        var number = parts is ListItemBlock { Parent: ListBlock { IsOrdered: true } list } ? $"({list.IndexOf(parts) + 1}) " : "";
+        var texts = parts.Select(part => Render(part) ?? "(example omitted)");
+        return texts.Where(text => text.Length > 0).Aggregate(number, Join);
+    }
 
     private static string? RenderCode(string code, string language)
     {

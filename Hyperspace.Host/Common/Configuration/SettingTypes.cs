@@ -23,7 +23,7 @@ internal static class SettingTypes
     public static SettingType<string> FilePath { get; } = Text with { ResolvePaths = v => Path.GetFullPath(v.Text) };
 
     public static SettingType<string[]> Folders { get; } =
-        new(v => Array.Find(v.Items, folder => !Directory.Exists(folder)) is { } missing ? throw v.Error($"folder '{missing}' does not exist.") : v.Items)
+        new(ParseFolders)
         {
             IsList = true,
             ResolvePaths = v => string.Join(',', v.Items.Select(folder => Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder)))),
@@ -45,60 +45,19 @@ internal static class SettingTypes
         ).RankedBy(micro => micro);
 
     /// <summary>A size with a unit, parsed to bytes.</summary>
-    public static SettingType<long> Size { get; } =
-        new SettingType<long>(
-            v => Is(v, Unlimited) ? long.MaxValue : ByteSize.Parse(v.Text) ?? throw v.Invalid("size", "a size such as 50MB or 2GB, or unlimited"),
-            bytes => bytes == long.MaxValue ? Unlimited : string.Create(CultureInfo.InvariantCulture, $"{(decimal)bytes / Megabyte}MB")
-        ).RankedBy(bytes => bytes);
+    public static SettingType<long> Size { get; } = new SettingType<long>(ParseSize, FormatSize).RankedBy(bytes => bytes);
 
     public static SettingType<TimeSpan> Duration { get; } = new SettingType<TimeSpan>(ParseDuration, FormatDuration).RankedBy(duration => duration.Ticks);
 
-    public static SettingType<TimeSpan> Days { get; } =
-        new SettingType<TimeSpan>(ParseDays, period => period == TimeSpan.MaxValue ? Unlimited : FormatDuration(period)).RankedBy(period => period.Ticks);
+    public static SettingType<TimeSpan> Days { get; } = new SettingType<TimeSpan>(ParseDays, FormatDays).RankedBy(period => period.Ticks);
 
     public static SettingType<long> Port { get; } = Number(0, IPEndPoint.MaxPort) with { Rank = null };
 
-    public static SettingType<IReadOnlyList<Multiaddr>> Addresses { get; } =
-        new(
-            v =>
-                [
-                    .. v.Items.Select(item =>
-                        Multiaddr.TryParse(item, out var address)
-                            ? address
-                            : throw v.Error($"invalid multiaddr '{item}'. Specify an address such as /ip4/127.0.0.1/tcp/7421.")
-                    ),
-                ],
-            addresses => string.Join(',', addresses)
-        )
-        {
-            IsList = true,
-        };
+    public static SettingType<IReadOnlyList<Multiaddr>> Addresses { get; } = new(ParseAddresses, addresses => string.Join(',', addresses)) { IsList = true };
 
-    public static SettingType<IReadOnlyList<Multiaddr>> PeerAddresses { get; } =
-        Addresses with
-        {
-            Parse = v =>
-                Addresses.Parse(v).FirstOrDefault(address => address.PeerId is null) is { } incomplete
-                    ? throw v.Error($"'{incomplete}' has no peer ID. Append /p2p/PEER_ID to the address.")
-                    : Addresses.Parse(v),
-        };
+    public static SettingType<IReadOnlyList<Multiaddr>> PeerAddresses { get; } = Addresses with { Parse = ParsePeerAddresses };
 
-    public static SettingType<ClusterEndpoint?> HostAndPort { get; } =
-        new(v =>
-        {
-            if (v.Text is "" or Off)
-            {
-                return null;
-            }
-
-            var colon = v.Text.LastIndexOf(':');
-            return
-                colon > 0
-                && Uri.CheckHostName(v.Text[..colon]) is UriHostNameType.Dns or UriHostNameType.IPv4
-                && ushort.TryParse(v.Text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
-                ? new ClusterEndpoint(v.Text[..colon], port)
-                : throw v.Invalid("address", "HOST:PORT, such as 10.0.0.7:7423");
-        });
+    public static SettingType<ClusterEndpoint?> HostAndPort { get; } = new(ParseHostAndPort);
 
     public static SettingType<IPEndPoint?> IpAndPort { get; } =
         new(v =>
@@ -121,33 +80,17 @@ internal static class SettingTypes
             return DatabaseUrl.TryParse(v.Text, out var url, out var error) ? url : throw v.Error(error);
         });
 
-    public static SettingType<string> ClusterName { get; } =
-        new(v =>
-            v.Text.Length <= MaxClusterNameLength && v.Text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.')
-                ? v.Text
-                : throw v.Error($"invalid cluster name. Use at most {MaxClusterNameLength} letters, digits, dots, hyphens and underscores.")
-        );
+    public static SettingType<string> ClusterName { get; } = new(ParseClusterName);
 
     public static SettingType<Uri?> SecureOrigin { get; } =
         Url("https://HOST, or http://127.0.0.1:PORT for this machine, because the secret key is sent to this URL", url =>
             url is { PathAndQuery: "/", UserInfo: "", Fragment: "" } && (url.Scheme == Uri.UriSchemeHttps || PublicAddresses.IsLoopback(url.Host))
         );
 
-    public static SettingType<IChatModel?> ChatModel { get; } =
-        new(v =>
-            v.Text.Length == 0 ? null : ModelEndpointOption.ParseModel(v.Text, ReadKey(ModelEndpointOption.KeyVariable), out var error) ?? throw v.Error(error)
-        );
+    public static SettingType<IChatModel?> ChatModel { get; } = new(ParseChatModel);
 
     public static SettingType<IEmbeddingModel?> EmbeddingModel { get; } =
-        new(v =>
-        {
-            if (v.Text.Length == 0 || Is(v, "builtin"))
-            {
-                return OnnxModel.Default;
-            }
-
-            return Is(v, "none") ? null : EmbedderOption.Parse(v.Text, ReadKey(ModelEndpointOption.KeyVariable), out var error) ?? throw v.Error(error);
-        })
+        new(ParseEmbeddingModel)
         {
             ResolvePaths = v => ModelEndpointOption.SplitPair(v.Text) is ("onnx", [_, ..] folder) ? $"onnx={Path.GetFullPath(folder)}" : v.Text,
         };
@@ -162,15 +105,22 @@ internal static class SettingTypes
     public static SettingType<T> Choice<T>(params (string Name, T Value)[] choices)
     {
         string[] names = [.. choices.Select(choice => choice.Name)];
-        int IndexOf(SettingValue v) =>
-            Array.FindIndex(names, name => Is(v, name)) is >= 0 and var index
-                ? index
-                : throw v.Invalid("value", $"{string.Join(", ", names[..^1])} or {names[^1]}");
         return new(v => choices[IndexOf(v)].Value, value => choices.First(choice => Equals(choice.Value, value)).Name)
         {
             Choices = names,
             Rank = v => IndexOf(v),
         };
+
+        int IndexOf(SettingValue value)
+        {
+            var index = Array.FindIndex(names, name => Is(value, name));
+            if (index < 0)
+            {
+                throw value.Invalid("value", $"{string.Join(", ", names[..^1])} or {names[^1]}");
+            }
+
+            return index;
+        }
     }
 
     /// <summary>Returns a type with the members of an enumeration, listed from the strictest to the loosest.</summary>
@@ -179,13 +129,7 @@ internal static class SettingTypes
 
     /// <summary>Returns a type for the integers in a range. Lower numbers are stricter.</summary>
     public static SettingType<long> Number(long min, long max = int.MaxValue) =>
-        new SettingType<long>(
-            v =>
-                long.TryParse(v.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max
-                    ? number
-                    : throw v.Invalid("value", $"an integer from {min} to {max}"),
-            number => number.ToString(CultureInfo.InvariantCulture)
-        ).RankedBy(number => number);
+        new SettingType<long>(v => ParseNumber(v, min, max), number => number.ToString(CultureInfo.InvariantCulture)).RankedBy(number => number);
 
     /// <summary>Returns a type that also accepts the empty string, as null. <paramref name="emptyRank"/> is the rank of the behavior without a value.</summary>
     public static SettingType<T?> Optional<T>(SettingType<T> type, decimal emptyRank = 0)
@@ -212,20 +156,141 @@ internal static class SettingTypes
     /// <summary>Returns a type for an optional Stripe key or ID. Errors omit the value.</summary>
     public static SettingType<string> StripeId(string expected, params string[] prefixes) =>
         new(v =>
-            v.Text.Length == 0
-            || (
-                v.Text.Length <= MaxStripeIdLength
-                && v.Text.All(c => char.IsAsciiLetterOrDigit(c) || c == '_')
-                && prefixes.Any(prefix => v.Text.Length > prefix.Length && v.Text.StartsWith(prefix, StringComparison.Ordinal))
-            )
-                ? v.Text
-                : throw v.Error($"invalid value. Specify {expected}.")
-        );
+        {
+            if (v.Text.Length > 0 && !IsStripeId(v.Text, prefixes))
+            {
+                throw v.Error($"invalid value. Specify {expected}.");
+            }
+
+            return v.Text;
+        });
 
     /// <summary>Returns whether a value is a keyword, in any case.</summary>
     public static bool Is(SettingValue value, string keyword) => value.Text.Equals(keyword, StringComparison.OrdinalIgnoreCase);
 
     private static string? ReadKey(string variable) => Terminal.GetVariable(variable) is { Length: > 0 } key ? key : null;
+
+    private static bool IsStripeId(string text, string[] prefixes) =>
+        text.Length <= MaxStripeIdLength
+        && text.All(c => char.IsAsciiLetterOrDigit(c) || c == '_')
+        && prefixes.Any(prefix => text.Length > prefix.Length && text.StartsWith(prefix, StringComparison.Ordinal));
+
+    private static string[] ParseFolders(SettingValue value)
+    {
+        if (Array.Find(value.Items, folder => !Directory.Exists(folder)) is { } missing)
+        {
+            throw value.Error($"folder '{missing}' does not exist.");
+        }
+
+        return value.Items;
+    }
+
+    private static long ParseNumber(SettingValue value, long min, long max)
+    {
+        var isNumber = long.TryParse(value.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var number);
+        if (!isNumber || number < min || number > max)
+        {
+            throw value.Invalid("value", $"an integer from {min} to {max}");
+        }
+
+        return number;
+    }
+
+    private static long ParseSize(SettingValue value)
+    {
+        if (Is(value, Unlimited))
+        {
+            return long.MaxValue;
+        }
+
+        return ByteSize.Parse(value.Text) ?? throw value.Invalid("size", "a size such as 50MB or 2GB, or unlimited");
+    }
+
+    private static List<Multiaddr> ParseAddresses(SettingValue value)
+    {
+        var addresses = new List<Multiaddr>();
+        foreach (var item in value.Items)
+        {
+            if (!Multiaddr.TryParse(item, out var address))
+            {
+                throw value.Error($"invalid multiaddr '{item}'. Specify an address such as /ip4/127.0.0.1/tcp/7421.");
+            }
+
+            addresses.Add(address);
+        }
+
+        return addresses;
+    }
+
+    private static List<Multiaddr> ParsePeerAddresses(SettingValue value)
+    {
+        var addresses = ParseAddresses(value);
+        if (addresses.Find(address => address.PeerId is null) is { } incomplete)
+        {
+            throw value.Error($"'{incomplete}' has no peer ID. Append /p2p/PEER_ID to the address.");
+        }
+
+        return addresses;
+    }
+
+    private static ClusterEndpoint? ParseHostAndPort(SettingValue value)
+    {
+        var text = value.Text;
+        if (text is "" or Off)
+        {
+            return null;
+        }
+
+        var colon = text.LastIndexOf(':');
+        var hasHost = colon > 0 && Uri.CheckHostName(text[..colon]) is UriHostNameType.Dns or UriHostNameType.IPv4;
+        if (!hasHost || !ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port))
+        {
+            throw value.Invalid("address", "HOST:PORT, such as 10.0.0.7:7423");
+        }
+
+        return new ClusterEndpoint(text[..colon], port);
+    }
+
+    private static string ParseClusterName(SettingValue value)
+    {
+        var hasValidCharacters = value.Text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
+        if (!hasValidCharacters || value.Text.Length > MaxClusterNameLength)
+        {
+            throw value.Error($"invalid cluster name. Use at most {MaxClusterNameLength} letters, digits, dots, hyphens and underscores.");
+        }
+
+        return value.Text;
+    }
+
+    private static IChatModel? ParseChatModel(SettingValue value)
+    {
+        if (value.Text.Length == 0)
+        {
+            return null;
+        }
+
+        return ModelEndpointOption.ParseModel(value.Text, ReadKey(ModelEndpointOption.KeyVariable), out var error) ?? throw value.Error(error);
+    }
+
+    private static IEmbeddingModel? ParseEmbeddingModel(SettingValue value)
+    {
+        if (value.Text.Length == 0 || Is(value, "builtin"))
+        {
+            return OnnxModel.Default;
+        }
+
+        if (Is(value, "none"))
+        {
+            return null;
+        }
+
+        return EmbedderOption.Parse(value.Text, ReadKey(ModelEndpointOption.KeyVariable), out var error) ?? throw value.Error(error);
+    }
+
+    private static string FormatSize(long bytes) =>
+        bytes == long.MaxValue ? Unlimited : string.Create(CultureInfo.InvariantCulture, $"{(decimal)bytes / Megabyte}MB");
+
+    private static string FormatDays(TimeSpan period) => period == TimeSpan.MaxValue ? Unlimited : FormatDuration(period);
 
     private static string FormatDuration(TimeSpan duration)
     {
@@ -249,7 +314,8 @@ internal static class SettingTypes
 
     private static TimeSpan ParseDuration(SettingValue value)
     {
-        var count = value.Text is [.. var digits, _] && ushort.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+        var digits = value.Text.Length > 0 ? value.Text[..^1] : "";
+        var count = ushort.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
         var duration = value.Text switch
         {
             [.., 's'] => TimeSpan.FromSeconds(count),
@@ -268,8 +334,9 @@ internal static class SettingTypes
             return TimeSpan.MaxValue;
         }
 
+        var digits = value.Text.EndsWith('d') ? value.Text[..^1] : value.Text;
         if (
-            int.TryParse(value.Text is [.. var number, 'd'] ? number : value.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var days)
+            int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var days)
             && days >= RetentionLimits.MinPeriod.Days
             && days <= RetentionLimits.MaxPeriod.Days
         )

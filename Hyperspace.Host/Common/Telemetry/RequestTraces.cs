@@ -27,7 +27,8 @@ internal static class RequestTraces
     {
         var parent = GetParentContext(context.Request);
         var isProbe = context.Request.Path.Value is "/healthz" or "/readyz" or MetricsEndpoint.Path or ListenerProof.Path;
-        return !isProbe && (parent != default || TraceContext.CanStartTrace(Activities)) ? ServeTracedAsync(context, next, parent, tags: null) : next(context);
+        var isTraced = !isProbe && (parent != default || TraceContext.CanStartTrace(Activities));
+        return isTraced ? ServeTracedAsync(context, next, parent, tags: null) : next(context);
     }
 
     /// <summary>
@@ -37,9 +38,12 @@ internal static class RequestTraces
     public static Task TracePublicRequestAsync(HttpContext context, RequestDelegate next)
     {
         var parent = GetParentContext(context.Request);
-        return (parent != default || Activities.HasListeners()) && PublicTraceRate.TryTake()
-            ? ServeTracedAsync(context, next, parent, TraceContext.StrangerCallTags)
-            : next(context);
+        if (parent == default && !Activities.HasListeners())
+        {
+            return next(context);
+        }
+
+        return PublicTraceRate.TryTake() ? ServeTracedAsync(context, next, parent, TraceContext.StrangerCallTags) : next(context);
     }
 
     private static ActivityContext GetParentContext(HttpRequest request) =>
@@ -66,7 +70,8 @@ internal static class RequestTraces
         }
         finally
         {
-            End(span, context.RequestAborted.IsCancellationRequested && !context.Response.HasStarted ? StatusCodes.Status499ClientClosedRequest : status);
+            var isAborted = context.RequestAborted.IsCancellationRequested && !context.Response.HasStarted;
+            End(span, isAborted ? StatusCodes.Status499ClientClosedRequest : status);
         }
     }
 

@@ -33,46 +33,71 @@ internal sealed class ClientServerReader(ClientVariables variables, Uri ownApi)
         if (files.Count == 0)
         {
             var file = Path.Combine(variables.Workspace, source);
-            files = File.Exists(file)
-                ? [Path.GetFullPath(file)]
-                : throw CommandException.Usage($"Invalid --from '{source}': expected a file or one of {string.Join(", ", clients.Select(c => c.Name))}.");
+            if (!File.Exists(file))
+            {
+                throw CommandException.Usage($"Invalid --from '{source}': expected a file or one of {string.Join(", ", clients.Select(c => c.Name))}.");
+            }
+
+            files.Add(Path.GetFullPath(file));
         }
 
-        // A cloned repository could otherwise run its commands and send environment variables to its URLs.
-        var note =
-            clients.FirstOrDefault(client => client.Name == source)?.ProjectFile is { } project
-            && Path.GetFullPath(project, variables.Workspace) is var path
-            && File.Exists(path)
-            && !files.Contains(path)
-                ? $"This project also has {project}. Review it, then import it with --from {project}."
-                : null;
+        var projectFile = clients.FirstOrDefault(client => client.Name == source)?.ProjectFile;
+        var note = projectFile is null ? null : DescribeUnreadFile(projectFile, files);
         List<ConfiguredServer> servers = [.. files.Where(File.Exists).SelectMany(ReadFile).DistinctBy(server => server.Name)];
-        return servers.Count > 0 ? (servers, note) : throw new CommandException($"No MCP servers were found in {string.Join(" or ", files)}. {note}".TrimEnd());
+        if (servers.Count == 0)
+        {
+            throw new CommandException($"No MCP servers were found in {string.Join(" or ", files)}. {note}".TrimEnd());
+        }
+
+        return (servers, note);
+    }
+
+    // A project's file is read only on request. A cloned repository could otherwise run its commands and send environment variables to its URLs.
+    private string? DescribeUnreadFile(string projectFile, List<string> readFiles)
+    {
+        var path = Path.GetFullPath(projectFile, variables.Workspace);
+        if (!File.Exists(path) || readFiles.Contains(path))
+        {
+            return null;
+        }
+
+        return $"This project also has {projectFile}. Review it, then import it with --from {projectFile}.";
+    }
+
+    private string GetWorkspace(string file)
+    {
+        var folder = Path.GetDirectoryName(file)!;
+        var isClientFolder = KnownClients.All.Any(client => Path.GetDirectoryName(client.ProjectFile) == Path.GetFileName(folder));
+        var parent = isClientFolder ? Path.GetDirectoryName(folder) : null;
+        var workspace = Path.GetFileName(file) == ".mcp.json" ? folder : parent;
+        return workspace is null || workspace == variables.Home ? variables.Workspace : workspace;
+    }
+
+    private Dictionary<string, string> ReadInputs(JsonNode? root)
+    {
+        var inputs = new Dictionary<string, string>(variables.Inputs);
+        var node = Find(root, "inputs") ?? Find(root, "mcp", "inputs");
+        var declared = node as JsonArray ?? [];
+        foreach (var input in declared.OfType<JsonObject>().Where(input => input["default"] is not null))
+        {
+            inputs.TryAdd($"{input["id"]}", $"{input["default"]}");
+        }
+
+        return inputs;
     }
 
     private IEnumerable<ConfiguredServer> ReadFile(string file)
     {
         var root = Parse(file);
-        var folder = Path.GetDirectoryName(file)!;
-        var isClientFolder = KnownClients.All.Any(client => Path.GetDirectoryName(client.ProjectFile) == Path.GetFileName(folder));
-        var parent = isClientFolder ? Path.GetDirectoryName(folder) : null;
-        var workspace = Path.GetFileName(file) == ".mcp.json" ? folder : parent;
-        var inputs = new Dictionary<string, string>(variables.Inputs);
-        foreach (
-            var input in ((Find(root, "inputs") ?? Find(root, "mcp", "inputs")) as JsonArray ?? []).OfType<JsonObject>().Where(i => i["default"] is not null)
-        )
-        {
-            inputs.TryAdd($"{input["id"]}", $"{input["default"]}");
-        }
-
-        var own = variables with { Workspace = workspace is null || workspace == variables.Home ? variables.Workspace : workspace, Inputs = inputs };
+        var own = variables with { Workspace = GetWorkspace(file), Inputs = ReadInputs(root) };
         var expands = Path.GetExtension(file) != ".toml" && Path.GetFileName(file) != DesktopFile;
 
         // Claude Code stores the servers of its local scope under the project's path. They take precedence.
         var project = Find(root, "projects", variables.Workspace);
         var disabled = (Find(project, "disabledMcpServers") as JsonArray ?? []).Select(name => $"{name}").ToList();
         var shared = ServerLists.Select(list => Find(root, list)).OfType<JsonObject>().FirstOrDefault() ?? [];
-        foreach (var (name, node) in (Find(project, "mcpServers") as JsonObject ?? []).Concat(shared))
+        var local = Find(project, "mcpServers") as JsonObject ?? [];
+        foreach (var (name, node) in local.Concat(shared))
         {
             yield return node switch
             {

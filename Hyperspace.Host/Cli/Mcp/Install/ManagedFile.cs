@@ -20,7 +20,7 @@ internal static class ManagedFile
     public static bool Write(string path, string text, FileChanges changes)
     {
         var current = changes.Read(path);
-        if (current?.Contains(Marker, StringComparison.Ordinal) == false)
+        if (current is not null && !IsManaged(current))
         {
             changes.Notes.Add($"{path} will be kept, because this command did not write it. To replace the file, delete it first.");
             return false;
@@ -33,9 +33,11 @@ internal static class ManagedFile
     /// <summary>Deletes a file, unless it belongs to the user.</summary>
     public static void Delete(string path, FileChanges changes)
     {
-        if (changes.Read(path)?.Contains(Marker, StringComparison.Ordinal) == true)
+        if (changes.Read(path) is { } current && IsManaged(current))
         {
             changes.Write(path, null);
         }
     }
+
+    private static bool IsManaged(string text) => text.Contains(Marker, StringComparison.Ordinal);
 }
