@@ -29,7 +29,17 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
     {
         var error = call.Ok ? FindReturnedError(call.Output) : call.Output ?? "";
         var output = error is null ? call.Output : null;
-        return new(StepKinds.Tool, call.Name, null, call.Input, output, Amount.MicroUsdc(0), TimeSpan.Zero, error is null, error);
+        return new TrajectoryStepView(
+            Kind: StepKinds.Tool,
+            Name: call.Name,
+            Thought: null,
+            Input: call.Input,
+            Output: output,
+            Cost: Amount.MicroUsdc(0),
+            Duration: TimeSpan.Zero,
+            Ok: error is null,
+            Error: error
+        );
     }
 
     // Frameworks count an error that a tool returns as a success.
@@ -60,37 +70,50 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
 
     private async Task<Dto.AgentGuidance> StepAsync(Dto.AgentStep request, CancellationToken cancellationToken)
     {
-        if (request.Usage is { SessionId: not null } and not { Budget: null, MaxTokens: null })
+        var guidance = await CheckBudgetAsync(request.Usage, cancellationToken);
+        if (request.Run is { Calls.Count: > 0 } run)
+        {
+            return await RecordAsync(request, run, guidance, cancellationToken);
+        }
+
+        if (guidance.Allowed && request is { Run: null, Tools: { } tools })
+        {
+            // Every untagged lesson has the default type, including a team's internal notes, which an agent could repeat to a customer.
+            var taskType = request.TaskType == TaskTypes.Default ? null : request.TaskType;
+            var instructions = await AdviseAsync(new Occasion.OfferedTools(tools, taskType, request.Task), cancellationToken);
+            return guidance with { Instructions = instructions };
+        }
+
+        return guidance;
+    }
+
+    private async Task<Dto.AgentGuidance> CheckBudgetAsync(Dto.AgentUsage? usage, CancellationToken cancellationToken)
+    {
+        var allowed = new Dto.AgentGuidance(Instructions: "", Allowed: true, Warnings: []);
+        if (usage is null)
+        {
+            return allowed;
+        }
+
+        var hasLimits = usage.Budget is not null || usage.MaxTokens is not null;
+        if (usage.SessionId is not null && hasLimits)
         {
             throw JsonRpcException.BadParams("A session has its own limits. Pass 'usage.sessionId', or 'usage.budget' and 'usage.maxTokens'.");
         }
 
-        var guidance = new Dto.AgentGuidance("", Allowed: true, []);
         try
         {
-            guidance = request.Usage is { } usage ? await CountAsync(usage, cancellationToken) : guidance;
+            return await CountAsync(usage, cancellationToken);
         }
         catch (JsonRpcException e) when (e.StableCode is ErrorCodes.SessionNotFound or ErrorCodes.SessionEnded)
         {
             // A mistyped or ended session must not mean an unlimited budget.
-            guidance = new("", Allowed: false, [e.Message], MaxCost: 0, MaxTokens: 0);
+            return new Dto.AgentGuidance(Instructions: "", Allowed: false, Warnings: [e.Message], MaxCost: 0, MaxTokens: 0);
         }
         catch (JsonRpcException e)
         {
-            guidance = Warn(guidance, $"The usage was not counted. {e.Message}");
+            return Warn(allowed, $"The usage was not counted. {e.Message}");
         }
-
-        // Every untagged lesson has the default type, including a team's internal notes, which an agent could repeat to a customer.
-        var taskType = request.TaskType == TaskTypes.Default ? null : request.TaskType;
-        return request switch
-        {
-            { Run: { Calls.Count: > 0 } run } => await RecordAsync(request, run, guidance, cancellationToken),
-            { Run: null, Tools: { } tools } when guidance.Allowed => guidance with
-            {
-                Instructions = await AdviseAsync(new(tools, taskType, request.Task), cancellationToken),
-            },
-            _ => guidance,
-        };
     }
 
     private async Task<Dto.AgentGuidance> CountAsync(Dto.AgentUsage usage, CancellationToken cancellationToken)
@@ -103,7 +126,14 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
         decimal? maxCost = hasBudget ? allowance.MaxCost.ToDecimal() : null;
         var isSpent = cost >= maxCost || report.Tokens >= allowance.MaxTokens;
         var isUnlimited = hasBudget && cost is null && allowance.MaxTokens is null;
-        return new("", !isSpent, isUnlimited ? [UnpricedWarning] : [], maxCost, allowance.MaxTokens, session.Value);
+        return new Dto.AgentGuidance(
+            Instructions: "",
+            Allowed: !isSpent,
+            Warnings: isUnlimited ? [UnpricedWarning] : [],
+            MaxCost: maxCost,
+            MaxTokens: allowance.MaxTokens,
+            SessionId: session.Value
+        );
     }
 
     private async Task<MeterAllowance> ReportAsync(SessionCommands.ReportUsage report, Dto.AgentUsage usage, CancellationToken cancellationToken)

@@ -30,10 +30,19 @@ internal sealed class LessonEventsMethod(LessonResults lessons, LessonOutcomes o
             _ => null,
         };
 
-    private static DateOnly ParseDay(string text) =>
-        DateOnly.TryParseExact(text, "O", CultureInfo.InvariantCulture, DateTimeStyles.None, out var day)
-            ? day
-            : throw JsonRpcException.BadParams($"Invalid day '{text}': expected YYYY-MM-DD.");
+    private static DateOnly ParseDay(string text)
+    {
+        if (!DateOnly.TryParseExact(text, "O", CultureInfo.InvariantCulture, DateTimeStyles.None, out var day))
+        {
+            throw JsonRpcException.BadParams($"Invalid day '{text}': expected YYYY-MM-DD.");
+        }
+
+        return day;
+    }
+
+    // An action that the agent then changed or repeated was also stopped.
+    private static bool HasResult(Dto.LessonEvent found, string wanted) =>
+        found.Result == wanted || (wanted == "stopped" && found.Result is "changed" or "repeated");
 
     private async Task<IReadOnlyList<Dto.LessonEvent>> ListAsync(Dto.LessonsEvents request, CancellationToken cancellationToken)
     {
@@ -42,7 +51,7 @@ internal sealed class LessonEventsMethod(LessonResults lessons, LessonOutcomes o
             from found in await FindAsync(request, cancellationToken)
             where day is null || DateOnly.FromDateTime(found.At.UtcDateTime) == day
             where request.Error is null || found.Text == request.Error
-            where request.Result is null || found.Result == request.Result || (request.Result == "stopped" && found.Result is "changed" or "repeated")
+            where request.Result is null || HasResult(found, request.Result)
             orderby found.At descending
             select found;
         return [.. events.Take(request.Limit)];

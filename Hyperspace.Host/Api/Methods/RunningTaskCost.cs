@@ -26,14 +26,7 @@ internal static class RunningTaskCost
 
         try
         {
-            var account = $"session:ses_{task.Id}";
-            var ledger = await actors.AskAsync<ActorKeys.Ledger, LedgerBalances>(
-                new LedgerCommands.GetBalances(account, null, 1),
-                QueryTimeout,
-                cancellationToken
-            );
-            var units = ledger.Balances.FirstOrDefault(entry => entry.Account == account && entry.Balance.Currency == task.Budget.Currency.Code)?.Balance.Units;
-            var spent = new Amount(ulong.TryParse(units, CultureInfo.InvariantCulture, out var micro) ? micro : 0, task.Budget.Currency);
+            var spent = await ReadSessionCostAsync(actors, task, cancellationToken);
 
             // A nested plan pays from its own session.
             foreach (var step in task.Steps.Where(step => step.Subtask is not null))
@@ -53,6 +46,17 @@ internal static class RunningTaskCost
             // The task must stay readable while the ledger is being rebuilt or a subtask is starting.
             return task;
         }
+    }
+
+    private static async Task<Amount> ReadSessionCostAsync(PeerActors actors, TaskView task, CancellationToken cancellationToken)
+    {
+        var account = $"session:ses_{task.Id}";
+        var currency = task.Budget.Currency;
+        var query = new LedgerCommands.GetBalances(account, null, 1);
+        var ledger = await actors.AskAsync<ActorKeys.Ledger, LedgerBalances>(query, QueryTimeout, cancellationToken);
+        var found = ledger.Balances.FirstOrDefault(entry => entry.Account == account && entry.Balance.Currency == currency.Code);
+        var micro = ulong.TryParse(found?.Balance.Units, CultureInfo.InvariantCulture, out var units) ? units : 0;
+        return new Amount(micro, currency);
     }
 
     private static bool IsRunning(TaskStepView step) => step is { Status: WorkStatus.Working } or { Status: WorkStatus.InputRequired, Subtask: not null };

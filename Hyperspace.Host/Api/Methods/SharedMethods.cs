@@ -12,12 +12,20 @@ internal sealed class SharedMethods(SharedLog log, IPeerDirectory directory)
 {
     public IEnumerable<ApiMethod> All() => [ApiMethod.Create((Dto.SharedList request, CancellationToken ct) => Task.Run(() => List(request), ct))];
 
-    private IReadOnlyList<Dto.SharedItem> List(Dto.SharedList r)
+    private IReadOnlyList<Dto.SharedItem> List(Dto.SharedList request)
     {
         try
         {
-            var entries = log.List(new SharedFilter(r.Kind, r.To is null ? null : FindRecipients(r.To), r.Query, r.Since, r.All, r.Limit, r.Offset));
-            return [.. entries.Select(e => new Dto.SharedItem(e.At, e.Kind, e.To.Type, e.To.Name, e.Id == "" ? null : e.Id, e.Summary, e.Count, e.FirstAt))];
+            var recipients = request.To is null ? null : FindRecipients(request.To);
+            var filter = new SharedFilter(request.Kind, recipients, request.Query, request.Since, request.All, request.Limit, request.Offset);
+            var items = new List<Dto.SharedItem>();
+            foreach (var entry in log.List(filter))
+            {
+                var id = entry.Id == "" ? null : entry.Id;
+                items.Add(new Dto.SharedItem(entry.At, entry.Kind, entry.To.Type, entry.To.Name, id, entry.Summary, entry.Count, entry.FirstAt));
+            }
+
+            return items;
         }
         catch (IOException e)
         {
@@ -25,8 +33,14 @@ internal sealed class SharedMethods(SharedLog log, IPeerDirectory directory)
         }
     }
 
-    private List<string> FindRecipients(string to) =>
-        Uri.TryCreate(to, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
-            ? [url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped)]
-            : [to, .. directory.Circles.SelectMany(circle => circle.Members).Where(member => directory.GetDisplayName(member) == to)];
+    private List<string> FindRecipients(string to)
+    {
+        if (Uri.TryCreate(to, UriKind.Absolute, out var url) && url.Scheme is "http" or "https")
+        {
+            return [url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped)];
+        }
+
+        var members = directory.Circles.SelectMany(circle => circle.Members);
+        return [to, .. members.Where(member => directory.GetDisplayName(member) == to)];
+    }
 }

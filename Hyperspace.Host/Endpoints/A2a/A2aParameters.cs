@@ -73,23 +73,46 @@ internal static class A2aParameters
 
     /// <summary>Reads the maximum number of history messages to return, or null if there is no limit.</summary>
     /// <exception cref="A2aException">The value is not a non-negative integer.</exception>
-    public static int? ReadHistoryLength(JsonElement parameters) =>
-        A2aTaskService.ReadInteger(parameters, "historyLength") is var length && length is null or >= 0
-            ? length
-            : throw new A2aException(A2aError.InvalidParams, "'historyLength' must not be negative.");
+    public static int? ReadHistoryLength(JsonElement parameters)
+    {
+        var length = A2aTaskService.ReadInteger(parameters, "historyLength");
+        if (length < 0)
+        {
+            throw new A2aException(A2aError.InvalidParams, "'historyLength' must not be negative.");
+        }
+
+        return length;
+    }
 
     /// <summary>Reads an optional Boolean parameter. Also accepts a string, because URL query values are strings.</summary>
     /// <exception cref="A2aException">The value is not a Boolean.</exception>
-    public static bool ReadBoolean(JsonElement parameters, string name) =>
-        parameters.FindMember(name) is { ValueKind: not JsonValueKind.Null } given
-        && (bool.TryParse(given.ToString(), out var value) ? value : throw new A2aException(A2aError.InvalidParams, $"'{name}' must be true or false."));
+    public static bool ReadBoolean(JsonElement parameters, string name)
+    {
+        var given = parameters.FindMember(name);
+        if (given is null or { ValueKind: JsonValueKind.Null })
+        {
+            return false;
+        }
+
+        if (!bool.TryParse(given.Value.ToString(), out var value))
+        {
+            throw new A2aException(A2aError.InvalidParams, $"'{name}' must be true or false.");
+        }
+
+        return value;
+    }
 
     /// <summary>Reads an optional timestamp.</summary>
     /// <exception cref="A2aException">The value is not a timestamp.</exception>
-    public static DateTimeOffset? ReadTimestamp(JsonElement parameters, string name) =>
-        parameters.FindMember(name)?.ToString() is null or ""
-            ? null
-            : parameters.FindTimestamp(name) ?? throw new A2aException(A2aError.InvalidParams, $"'{name}' must be a time such as 2026-01-31T12:00:00Z.");
+    public static DateTimeOffset? ReadTimestamp(JsonElement parameters, string name)
+    {
+        if (string.IsNullOrEmpty(parameters.FindMember(name)?.ToString()))
+        {
+            return null;
+        }
+
+        return parameters.FindTimestamp(name) ?? throw new A2aException(A2aError.InvalidParams, $"'{name}' must be a time such as 2026-01-31T12:00:00Z.");
+    }
 
     private static void ValidateConfiguration(JsonElement configuration)
     {
@@ -100,7 +123,8 @@ internal static class A2aParameters
 
         _ = ReadHistoryLength(configuration);
         _ = ReadBoolean(configuration, "returnImmediately");
-        if (configuration.FindMember("acceptedOutputModes").EnumerateItems().ToList() is { Count: > 0 } modes && !modes.Exists(IsTextOrJson))
+        var modes = configuration.FindMember("acceptedOutputModes").EnumerateItems().ToList();
+        if (modes.Count > 0 && !modes.Exists(IsTextOrJson))
         {
             throw new A2aException(
                 A2aError.ContentTypeNotSupported,
@@ -125,8 +149,10 @@ internal static class A2aParameters
         var json = new JsonObject();
         foreach (var field in value.EnumerateObject())
         {
-            var name = string.Concat(field.Name.Split('_').Select((word, i) => i == 0 || word.Length == 0 ? word : char.ToUpperInvariant(word[0]) + word[1..]));
-            if (!json.TryAdd(name, name is "data" or "metadata" ? JsonSerializer.SerializeToNode(field.Value) : ToCamelCase(field.Value)))
+            var words = field.Name.Split('_');
+            var name = words[0] + string.Concat(words.Skip(1).Select(Capitalize));
+            var converted = name is "data" or "metadata" ? JsonSerializer.SerializeToNode(field.Value) : ToCamelCase(field.Value);
+            if (!json.TryAdd(name, converted))
             {
                 throw new A2aException(A2aError.InvalidParams, $"The field '{name}' is given twice. Remove one of its spellings.");
             }
@@ -134,6 +160,8 @@ internal static class A2aParameters
 
         return json;
     }
+
+    private static string Capitalize(string word) => word.Length == 0 ? word : char.ToUpperInvariant(word[0]) + word[1..];
 
     private static A2aException Unsupported(string message) => new(A2aError.UnsupportedOperation, message);
 }

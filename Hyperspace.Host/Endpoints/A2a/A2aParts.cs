@@ -28,20 +28,14 @@ internal sealed record A2aParts(string Text, JsonNode? Data, IReadOnlyList<JsonO
             );
         }
 
-        var data = parts.Select(p => p.FindMember("data")).OfType<JsonElement>().Where(d => d.ValueKind != JsonValueKind.Null).ToList();
-        var parsed = new A2aParts(
-            string.Join('\n', parts.Select(p => p.FindString("text")).OfType<string>()),
-            data.Count switch
-            {
-                0 => null,
-                1 => JsonSerializer.SerializeToNode(data[0]),
-                _ => JsonSerializer.SerializeToNode(data),
-            },
-            [.. parts.Select(ReadFile).OfType<JsonObject>()]
-        );
-        return parsed is { Text: "", Data: null, Files: [] }
-            ? throw new A2aException(A2aError.InvalidParams, "The message's 'parts' have no content. Include a part with 'text'.")
-            : parsed;
+        var text = string.Join('\n', parts.Select(part => part.FindString("text")).OfType<string>());
+        var parsed = new A2aParts(text, ReadData(parts), [.. parts.Select(ReadFile).OfType<JsonObject>()]);
+        if (parsed is { Text: "", Data: null, Files: [] })
+        {
+            throw new A2aException(A2aError.InvalidParams, "The message's 'parts' have no content. Include a part with 'text'.");
+        }
+
+        return parsed;
     }
 
     /// <summary>Converts an MCP content block to an A2A part. A block of an unknown type becomes a data part.</summary>
@@ -106,6 +100,18 @@ internal sealed record A2aParts(string Text, JsonNode? Data, IReadOnlyList<JsonO
             _ => false,
         };
 
+    private static JsonNode? ReadData(List<JsonElement> parts)
+    {
+        var members = parts.Select(part => part.FindMember("data")).OfType<JsonElement>();
+        var data = members.Where(member => member.ValueKind != JsonValueKind.Null).ToList();
+        return data.Count switch
+        {
+            0 => null,
+            1 => JsonSerializer.SerializeToNode(data[0]),
+            _ => JsonSerializer.SerializeToNode(data),
+        };
+    }
+
     private static JsonObject? ReadFile(JsonElement part)
     {
         var file = new JsonObject();
@@ -124,15 +130,25 @@ internal sealed record A2aParts(string Text, JsonNode? Data, IReadOnlyList<JsonO
 
         // ProtoJSON also permits the URL-safe alphabet and omitted padding.
         var urlSafe = raw.Replace('+', '-').Replace('/', '_');
-        file["data"] = Base64Url.IsValid(urlSafe)
-            ? Convert.ToBase64String(Base64Url.DecodeFromChars(urlSafe))
-            : throw new A2aException(A2aError.InvalidParams, "Invalid 'raw' in a part: expected the file's bytes in base64.");
+        if (!Base64Url.IsValid(urlSafe))
+        {
+            throw new A2aException(A2aError.InvalidParams, "Invalid 'raw' in a part: expected the file's bytes in base64.");
+        }
+
+        file["data"] = Convert.ToBase64String(Base64Url.DecodeFromChars(urlSafe));
         return file;
     }
 
     // The URI of a file without a name is its hash (RFC 6920).
-    private static string? GetFileName(string? uri) =>
-        Uri.TryCreate(uri, UriKind.Absolute, out var parsed) && parsed.Scheme != "ni" ? Uri.UnescapeDataString(parsed.AbsolutePath.Split('/')[^1]) : null;
+    private static string? GetFileName(string? uri)
+    {
+        if (!Uri.TryCreate(uri, UriKind.Absolute, out var parsed) || parsed.Scheme == "ni")
+        {
+            return null;
+        }
+
+        return Uri.UnescapeDataString(parsed.AbsolutePath.Split('/')[^1]);
+    }
 
     private static void AddIfPresent(JsonObject json, string name, string? value)
     {

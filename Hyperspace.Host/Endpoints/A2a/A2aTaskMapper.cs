@@ -15,18 +15,27 @@ internal static class A2aTaskMapper
     private const string ArtifactId = "output";
 
     /// <summary>Serializes an A2A context id and the message that started a task, so that both can be stored with the task.</summary>
-    public static string SerializeContext(string contextId, JsonElement? message) =>
-        new JsonObject
-        {
-            ["a2a"] = new JsonObject { ["contextId"] = contextId, ["message"] = message is { } original ? JsonSerializer.SerializeToNode(original) : null },
-        }.ToJsonString(JsonText.Plain);
+    public static string SerializeContext(string contextId, JsonElement? message)
+    {
+        var stored = message is { } original ? JsonSerializer.SerializeToNode(original) : null;
+        var context = new JsonObject { ["contextId"] = contextId, ["message"] = stored };
+        return new JsonObject { ["a2a"] = context }.ToJsonString(JsonText.Plain);
+    }
 
     /// <summary>
     /// Returns a task's A2A context id. For a task that was not created through A2A, returns the session id instead. If such a task has no session, returns the
     /// task id.
     /// </summary>
-    public static string? GetContextId(TaskView? task) =>
-        task is null ? null : ParseContext(task)?["contextId"]?.GetValue<string>() ?? task.Request.SessionId?.Value ?? task.Id.Value;
+    public static string? GetContextId(TaskView? task)
+    {
+        if (task is null)
+        {
+            return null;
+        }
+
+        var stored = ParseContext(task)?["contextId"]?.GetValue<string>();
+        return stored ?? task.Request.SessionId?.Value ?? task.Id.Value;
+    }
 
     /// <summary>Returns the A2A message that created a task, or null if the task was not created through A2A or the message was too large to store.</summary>
     public static JsonObject? GetOriginalMessage(TaskView task) => ParseContext(task)?["message"] as JsonObject;
@@ -123,26 +132,39 @@ internal static class A2aTaskMapper
 
     private static JsonArray CreateStatusParts(TaskView task)
     {
-        var (text, data) = task switch
+        if (task is not { Status: WorkStatus.InputRequired, Questions: [var question, ..] })
         {
-            { Status: WorkStatus.InputRequired, Questions: [var question, ..] } => (question.Text, question.Data),
-            { Status: WorkStatus.Working } => (task.Steps.Select(s => s.Progress).FirstOrDefault(p => p is not null), null),
-            _ => (task.Error is null ? null : ErrorText.WithoutApiAdvice(task.Error), (string?)null),
-        };
-        JsonArray parts = string.IsNullOrEmpty(text) ? [] : [new JsonObject { ["text"] = text }];
-        if (task is { Status: WorkStatus.InputRequired, Questions: [var asked, ..] } && task.Steps.FirstOrDefault(s => s.Id == asked.StepId) is { } step)
-        {
-            // The question's text already includes the text blocks.
-            parts = new JsonArray([.. parts.Select(p => p!.DeepClone()), .. step.Blocks.Select(A2aParts.FromBlock).Where(p => !p.ContainsKey("text"))]);
+            return CreateTextParts(GetStatusText(task));
         }
 
-        if (data is not null)
+        var parts = CreateTextParts(question.Text);
+        var blocks = task.Steps.FirstOrDefault(step => step.Id == question.StepId)?.Blocks ?? [];
+
+        // The question's text already includes the text blocks.
+        foreach (var part in blocks.Select(A2aParts.FromBlock).Where(part => !part.ContainsKey("text")))
+        {
+            parts.Add((JsonNode)part);
+        }
+
+        if (question.Data is { } data)
         {
             parts.Add((JsonNode)new JsonObject { ["data"] = StrictJson.ParseNode(data) });
         }
 
         return parts;
     }
+
+    private static string? GetStatusText(TaskView task)
+    {
+        if (task.Status == WorkStatus.Working)
+        {
+            return task.Steps.FirstOrDefault(step => step.Progress is not null)?.Progress;
+        }
+
+        return task.Error is null ? null : ErrorText.WithoutApiAdvice(task.Error);
+    }
+
+    private static JsonArray CreateTextParts(string? text) => string.IsNullOrEmpty(text) ? [] : [new JsonObject { ["text"] = text }];
 
     private static JsonObject? CreateArtifact(TaskView task)
     {
@@ -155,7 +177,8 @@ internal static class A2aTaskMapper
         var parts = new JsonArray([.. task.Blocks.Select(A2aParts.FromBlock)]);
         var output = StrictJson.ParseNode(task.Output ?? "null");
         var isText = output?.GetValueKind() == JsonValueKind.String;
-        if (parts.Count == 0 && (isText ? output!.ToString() : task.Text) is { } text)
+        var text = isText ? output?.ToString() : task.Text;
+        if (parts.Count == 0 && text is not null)
         {
             parts.Add((JsonNode)new JsonObject { ["text"] = text });
         }

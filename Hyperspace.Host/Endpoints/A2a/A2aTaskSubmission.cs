@@ -33,16 +33,7 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
     {
         var message = parameters.FindMember("message") ?? default;
         var parts = A2aParts.Parse(message);
-        var taskType = ReadMetadata(parameters, "taskType") switch
-        {
-            null => null,
-            { ValueKind: JsonValueKind.String } type when agent is null => type.GetString(),
-            { ValueKind: JsonValueKind.String } => throw new A2aException(
-                A2aError.InvalidParams,
-                "'metadata.taskType' selects an agent, but the URL already names an agent. Omit taskType, or send the message to /a2a."
-            ),
-            _ => throw new A2aException(A2aError.InvalidParams, "'metadata.taskType' must be a string, such as \"research\"."),
-        };
+        var taskType = ParseTaskType(parameters, agent);
         var messageId = message.FindString("messageId") is { Length: >= MinUniqueIdLength } clientId ? clientId : null;
         var contextId = message.FindString("contextId") is { Length: > 0 } given ? given : CreateContextId(messageId, agent);
         var input = agent is null ? parts.ToInput() : parts.ToParameters();
@@ -86,19 +77,54 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
             );
         }
 
-        return ReadMetadata(parameters, "budget") is { } budget && ParseBudget(budget) != task.Budget
-            ? throw new A2aException(A2aError.UnsupportedOperation, "An answer cannot change the task's budget. Omit 'metadata.budget'.")
-            : new TaskCommands.Answer(task.Id, question.StepId, A2aParts.Parse(message).ToInput().ToJsonString(JsonText.Plain));
-    }
+        if (ReadMetadata(parameters, "budget") is { } budget && ParseBudget(budget) != task.Budget)
+        {
+            throw new A2aException(A2aError.UnsupportedOperation, "An answer cannot change the task's budget. Omit 'metadata.budget'.");
+        }
 
-    // Resending the same message must not start a new conversation.
-    private static string CreateContextId(string? messageId, ToolId? agent) =>
-        (messageId is null ? Guid.NewGuid() : new Guid(SHA256.HashData(Encoding.UTF8.GetBytes($"{messageId}\n{agent}")).AsSpan(0, 16))).ToString();
+        var answer = A2aParts.Parse(message).ToInput();
+        return new TaskCommands.Answer(task.Id, question.StepId, answer.ToJsonString(JsonText.Plain));
+    }
 
     /// <summary>
     /// Returns the id prefix shared by all tasks in an A2A context. The prefix makes it possible to find those tasks without loading every task.
     /// </summary>
     public static string GetTaskIdPrefix(string contextId) => $"task_{ComputeHash(contextId)}";
+
+    private static string? ParseTaskType(JsonElement parameters, ToolId? agent)
+    {
+        if (ReadMetadata(parameters, "taskType") is not { } taskType)
+        {
+            return null;
+        }
+
+        if (taskType.ValueKind != JsonValueKind.String)
+        {
+            throw new A2aException(A2aError.InvalidParams, "'metadata.taskType' must be a string, such as \"research\".");
+        }
+
+        if (agent is not null)
+        {
+            throw new A2aException(
+                A2aError.InvalidParams,
+                "'metadata.taskType' selects an agent, but the URL already names an agent. Omit taskType, or send the message to /a2a."
+            );
+        }
+
+        return taskType.GetString();
+    }
+
+    // Resending the same message must not start a new conversation.
+    private static string CreateContextId(string? messageId, ToolId? agent)
+    {
+        if (messageId is null)
+        {
+            return Guid.NewGuid().ToString();
+        }
+
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{messageId}\n{agent}"));
+        return new Guid(hash.AsSpan(0, 16)).ToString();
+    }
 
     private static string CreatePlan(ToolId worker) =>
         new JsonObject
@@ -124,11 +150,21 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
             return DefaultBudget.ToAmount(Currency.Usdc);
         }
 
-        var error = "expected a number.";
-        return budget is { ValueKind: JsonValueKind.Number } number && Amount.TryParseJsonNumber(number.GetRawText(), Currency.Usdc, out var amount, out error)
-            ? amount
-            : throw new A2aException(A2aError.InvalidParams, $"Invalid 'metadata.budget' (the task's maximum cost in USDC): {error}");
+        if (budget is not { ValueKind: JsonValueKind.Number } number)
+        {
+            throw InvalidBudget("expected a number.");
+        }
+
+        if (!Amount.TryParseJsonNumber(number.GetRawText(), Currency.Usdc, out var amount, out var error))
+        {
+            throw InvalidBudget(error);
+        }
+
+        return amount;
     }
+
+    private static A2aException InvalidBudget(string error) =>
+        new(A2aError.InvalidParams, $"Invalid 'metadata.budget' (the task's maximum cost in USDC): {error}");
 
     private static string ComputeHash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 8));
 }

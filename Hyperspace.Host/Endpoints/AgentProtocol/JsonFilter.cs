@@ -45,12 +45,17 @@ internal static class JsonFilter
     }
 
     /// <summary>Returns whether a value passes a validated filter. Every value passes a null filter.</summary>
-    public static bool Matches(JsonNode? value, JsonObject? filter) =>
-        filter?.All(field =>
-            Operators.TryGetValue(field.Key, out var known)
-                ? known.Test(value, field.Value)
-                : value is JsonObject parent && MatchesProperty(parent[field.Key], field.Value)
-        ) != false;
+    public static bool Matches(JsonNode? value, JsonObject? filter) => filter is null || filter.All(field => MatchesField(value, field.Key, field.Value));
+
+    private static bool MatchesField(JsonNode? value, string name, JsonNode? operand)
+    {
+        if (Operators.TryGetValue(name, out var known))
+        {
+            return known.Test(value, operand);
+        }
+
+        return value is JsonObject parent && MatchesProperty(parent[name], operand);
+    }
 
     private static bool MatchesProperty(JsonNode? value, JsonNode? wanted) =>
         wanted is JsonObject { Count: > 0 } nested ? Matches(value, nested) : JsonNode.DeepEquals(value, wanted);

@@ -46,8 +46,11 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
     }
 
     /// <summary>Returns an item, or null if it does not exist.</summary>
-    public async Task<JsonNode?> GetAsync(IReadOnlyList<string> space, string? key, CancellationToken cancellationToken) =>
-        ParseItems(await ListAsync(new(GetSessionId(space, RequireKey(key)), Limit: 1), cancellationToken)).FirstOrDefault();
+    public async Task<JsonNode?> GetAsync(IReadOnlyList<string> space, string? key, CancellationToken cancellationToken)
+    {
+        var newest = new MemoryCommands.List(GetSessionId(space, RequireKey(key)), Limit: 1);
+        return ParseItems(await ListAsync(newest, cancellationToken)).FirstOrDefault();
+    }
 
     /// <summary>Deletes an item. Succeeds even if the item does not exist.</summary>
     public async Task<JsonNode?> DeleteAsync(JsonElement body, CancellationToken cancellationToken)
@@ -64,11 +67,18 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
         var tag = GetTag(ParseNamespace(body.FindMember("namespace_prefix")));
         var (offset, limit) = ProtocolThreads.ReadPage(body);
         var filter = body.FindMember("filter") is { ValueKind: JsonValueKind.Object } wanted ? JsonObject.Create(wanted) : null;
-        var query = body.FindString("query") is { Length: > 0 } text ? new MemoryCommands.Recall(text, Tags: [tag], Limit: MaxQueryResults) : null;
-        var notes = query is null ? await ScanAsync(tag, cancellationToken) : (await AskAsync<MemoriesFound>(query, cancellationToken)).Notes;
-        var page = ParseItems(notes, isScored: query is not null).Where(item => JsonFilter.Matches(item["value"], filter)).Skip(offset).Take(limit).ToList();
-        var maxNotes = query?.Limit ?? ThreadLimits.MaxScannedNotes;
-        return page.Count < limit && notes.Count >= maxNotes ? throw CreateScanError(maxNotes) : new JsonObject { ["items"] = new JsonArray([.. page]) };
+        var query = body.FindString("query") ?? "";
+        var isScored = query.Length > 0;
+        var notes = isScored ? await RecallAsync(query, tag, cancellationToken) : await ScanAsync(tag, cancellationToken);
+        var matching = ParseItems(notes, isScored).Where(item => JsonFilter.Matches(item["value"], filter));
+        var page = matching.Skip(offset).Take(limit).ToList();
+        var maxNotes = isScored ? MaxQueryResults : ThreadLimits.MaxScannedNotes;
+        if (page.Count < limit && notes.Count >= maxNotes)
+        {
+            throw CreateScanError(maxNotes);
+        }
+
+        return new JsonObject { ["items"] = new JsonArray([.. page]) };
     }
 
     /// <summary>Lists the namespaces that contain items. In a prefix or suffix, "*" matches any segment.</summary>
@@ -80,7 +90,12 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
         var offset = A2aTaskService.ReadInteger(body, "offset") ?? 0;
         var limit = A2aTaskService.ReadInteger(body, "limit") ?? 100;
         var notes = await ScanAsync(GetTag(prefix.TakeWhile(name => name != "*")), cancellationToken);
-        var all = ParseItems(notes.Count < ThreadLimits.MaxScannedNotes ? notes : throw CreateScanError(notes.Count))
+        if (notes.Count >= ThreadLimits.MaxScannedNotes)
+        {
+            throw CreateScanError(notes.Count);
+        }
+
+        var all = ParseItems(notes)
             .Select(item => item["namespace"]!.AsArray().Select(name => name!.ToString()).ToList())
             .Where(space => Matches(space.Take(prefix.Count), prefix) && Matches(space.TakeLast(suffix.Count), suffix))
             .Select(space => ToJson([.. space.Take(depth)]))
@@ -113,16 +128,18 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
             .Where(note => note.SessionId.Value.StartsWith("item-", StringComparison.Ordinal) && note.Content.StartsWith('{'))
             .GroupBy(note => note.SessionId)
             .Select(versions => isScored ? versions.MaxBy(note => note.At)! : versions.First())
-            .Select(note =>
-            {
-                var item = (JsonObject)StrictJson.ParseNode(note.Content)!;
-                if (isScored)
-                {
-                    item["score"] = note.Score;
-                }
+            .Select(note => ParseItem(note, isScored));
 
-                return item;
-            });
+    private static JsonObject ParseItem(MemoryNote note, bool isScored)
+    {
+        var item = (JsonObject)StrictJson.ParseNode(note.Content)!;
+        if (isScored)
+        {
+            item["score"] = note.Score;
+        }
+
+        return item;
+    }
 
     // Continues if the client disconnects, because the old note must not outlive the new one.
     private async Task<JsonNode?> ReplaceAsync(IReadOnlyList<string> space, string key, JsonElement value, TimeSpan? ttl)
@@ -162,6 +179,12 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
         }
 
         return null;
+    }
+
+    private async Task<IReadOnlyList<MemoryNote>> RecallAsync(string query, string tag, CancellationToken cancellationToken)
+    {
+        var found = await AskAsync<MemoriesFound>(new MemoryCommands.Recall(query, Tags: [tag], Limit: MaxQueryResults), cancellationToken);
+        return found.Notes;
     }
 
     private Task<IReadOnlyList<MemoryNote>> ScanAsync(string tag, CancellationToken cancellationToken) =>

@@ -22,14 +22,13 @@ internal sealed class RequestFields(params (string Name, FieldRule Rule)[] field
     public static FieldRule AnyValue { get; } = (_, _) => { };
 
     /// <summary>Accepts a string.</summary>
-    public static FieldRule AnyString { get; } = Require("a string", value => value.ValueKind == JsonValueKind.String);
+    public static FieldRule AnyString { get; } = Require("a string", IsString);
 
     /// <summary>Accepts an object with arbitrary properties.</summary>
     public static FieldRule AnyObject { get; } = Require("an object", value => value.ValueKind == JsonValueKind.Object);
 
     /// <summary>Accepts an array of strings.</summary>
-    public static FieldRule Strings { get; } =
-        Require("an array of strings", value => value.ValueKind == JsonValueKind.Array && value.EnumerateArray().All(v => v.ValueKind == JsonValueKind.String));
+    public static FieldRule Strings { get; } = Require("an array of strings", IsStringArray);
 
     /// <summary>Accepts a Boolean, also in the forms that clients use in a query string.</summary>
     public static FieldRule Flag { get; } = Require("true or false", value => ParseFlag(value) is not null);
@@ -51,8 +50,11 @@ internal sealed class RequestFields(params (string Name, FieldRule Rule)[] field
         };
 
     /// <summary>Accepts one of the given strings.</summary>
-    public static FieldRule OneOf(params string[] allowed) =>
-        Require(string.Join(" or ", allowed.Select(a => $"\"{a}\"")), value => value.ValueKind == JsonValueKind.String && allowed.Contains(value.GetString()));
+    public static FieldRule OneOf(params string[] allowed)
+    {
+        var expected = string.Join(" or ", allowed.Select(choice => $"\"{choice}\""));
+        return Require(expected, value => IsString(value) && allowed.Contains(value.GetString()));
+    }
 
     /// <summary>Accepts an integer in a range, also as a string.</summary>
     public static FieldRule Between(int min, int max) =>
@@ -104,12 +106,18 @@ internal sealed class RequestFields(params (string Name, FieldRule Rule)[] field
         var prefix = path.Length == 0 ? "" : path + ".";
         foreach (var field in value.EnumerateObject().Where(f => f.Value.ValueKind != JsonValueKind.Null))
         {
-            var rule = _rules.GetValueOrDefault(field.Name)
-                ?? throw AgentProtocolException.Invalid(
-                    $"'{prefix}{field.Name}' is not supported. "
-                        + (NameSuggestions.FindClosest(field.Name, _rules.Keys) is { } near ? $"Remove it, or use '{prefix}{near}'." : "Remove it.")
-                );
+            if (!_rules.TryGetValue(field.Name, out var rule))
+            {
+                var closest = NameSuggestions.FindClosest(field.Name, _rules.Keys);
+                var remedy = closest is null ? "Remove it." : $"Remove it, or use '{prefix}{closest}'.";
+                throw AgentProtocolException.Invalid($"'{prefix}{field.Name}' is not supported. {remedy}");
+            }
+
             rule(field.Value, prefix + field.Name);
         }
     }
+
+    private static bool IsString(JsonElement value) => value.ValueKind == JsonValueKind.String;
+
+    private static bool IsStringArray(JsonElement value) => value.ValueKind == JsonValueKind.Array && value.EnumerateArray().All(IsString);
 }

@@ -11,6 +11,7 @@ internal static class ActionReader
     private static readonly string[] AddedNames = ["new_string", "newString", "new_str", "content", "file_text", "new_source"];
     private static readonly string[] RemovedNames = ["old_string", "oldString", "old_str"];
     private static readonly string[] PatchNames = ["command", "patchText", "patch", "input"];
+    private static readonly string[] Editors = ["edit", "multiedit", "notebookedit", "write", "write_file", "replace", "create", "apply_patch", "patch"];
     private static readonly string[] PeerTools = ["call_tool", "find_tools", "recall", "remember", "report_outcome"];
 
     /// <summary>Returns the action of a call.</summary>
@@ -25,24 +26,28 @@ internal static class ActionReader
         }
 
         // call_tool stands for a network tool. The other tools only quote actions, for example to record a lesson about one.
-        if (tool.Contains("hyperspace", StringComparison.Ordinal) && PeerTools.Any(name => tool.EndsWith(name, StringComparison.Ordinal)))
+        if (IsPeerTool(tool))
         {
             return AgentAction.FromTool(arguments.FindString("tool") ?? tool, arguments.FindMember("arguments") ?? default);
         }
 
-        var isEditor =
-            tool.ToLowerInvariant() is "edit" or "multiedit" or "notebookedit" or "write" or "write_file" or "replace" or "create" or "apply_patch" or "patch";
+        var isEditor = Editors.Contains(tool.ToLowerInvariant());
         return AgentAction.FromTool(tool, arguments) with { Edits = isEditor ? [.. ReadEdits(arguments)] : [] };
     }
+
+    private static bool IsPeerTool(string tool) =>
+        tool.Contains("hyperspace", StringComparison.Ordinal) && PeerTools.Any(name => tool.EndsWith(name, StringComparison.Ordinal));
 
     private static IEnumerable<PlannedEdit> ReadEdits(JsonElement arguments)
     {
         if (Find(arguments, PathNames) is not { Length: > 0 } path)
         {
-            return EditParser.ReadPatch(arguments.ValueKind == JsonValueKind.String ? arguments.GetString()! : Find(arguments, PatchNames));
+            var patch = arguments.ValueKind == JsonValueKind.String ? arguments.GetString()! : Find(arguments, PatchNames);
+            return EditParser.ReadPatch(patch);
         }
 
-        List<JsonElement> changes = arguments.FindMember("edits") is { ValueKind: JsonValueKind.Array } edits ? [.. edits.EnumerateArray()] : [arguments];
+        var edits = arguments.FindMember("edits") ?? default;
+        List<JsonElement> changes = edits.ValueKind == JsonValueKind.Array ? [.. edits.EnumerateArray()] : [arguments];
         return changes.Select(change => new PlannedEdit(path, Find(change, AddedNames), Find(change, RemovedNames)));
     }
 

@@ -6,7 +6,7 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
-/// <summary>Selects the lessons and the alternative tool that accompany the result of a call to a network tool.</summary>
+/// <summary>Records the outcome of a call to a network tool, and selects the lessons and the alternative tool that accompany its result.</summary>
 /// <param name="caller">The calling agent.</param>
 /// <param name="run">The run that the call belongs to.</param>
 /// <param name="toolId">The ID of the called tool.</param>
@@ -19,10 +19,10 @@ internal sealed partial class CallAdvice(AgentCaller caller, AgentRun run, strin
     private const double MinAlternativeScore = 0.5;
 
     /// <summary>
-    /// Returns the warnings about the tool that have not been shown in this run, or an empty string. Skips the lookup if no lesson has changed since the
-    /// last check.
+    /// Records a successful call. Returns the warnings about the tool that have not been shown in this run, or an empty string. Skips the lookup if no
+    /// lesson has changed since the last check.
     /// </summary>
-    public async Task<string> DescribeSuccessAsync(CancellationToken cancellationToken)
+    public async Task<string> ReportSuccessAsync(CancellationToken cancellationToken)
     {
         await RecordAsync(error: null, cancellationToken);
         var version = await caller.Lessons.GetVersionAsync(cancellationToken);
@@ -33,7 +33,10 @@ internal sealed partial class CallAdvice(AgentCaller caller, AgentRun run, strin
 
         var writer = new AdviceWriter(caller, run);
         var added = await writer.LoadAsync([toolId], [], cancellationToken);
-        var warnings = writer.Lessons.Where(lesson => lesson.WarnsAbout(toolId) && !lesson.Item.Lesson!.Generated && !run.WasShown(lesson.Item.Id)).ToList();
+        var warnings = writer
+            .Lessons.Where(lesson => lesson.WarnsAbout(toolId) && lesson.Item.Lesson is { Generated: false })
+            .Where(lesson => !run.WasShown(lesson.Item.Id))
+            .ToList();
         writer.WriteLessons("Check this result against these lessons about the tool:", warnings);
         WriteTool(writer, "Recommended tool:", added.Intersect(warnings.SelectMany(lesson => lesson.Mentions.Substitutes)));
         run.SetCheckedVersion(toolId, version);
@@ -41,22 +44,30 @@ internal sealed partial class CallAdvice(AgentCaller caller, AgentRun run, strin
     }
 
     /// <summary>
-    /// Returns advice for a failed call: the lessons about the tool and the error, and the best alternative tool. Returns an empty string if there is no
-    /// advice.
+    /// Records a failed call. Returns the lessons about the tool and the error, and the best alternative tool, or an empty string if there is no advice.
     /// </summary>
-    public async Task<string> DescribeFailureAsync(string error, CancellationToken cancellationToken)
+    public async Task<string> ReportFailureAsync(string error, CancellationToken cancellationToken)
     {
-        // A short error needs the tool's name to match, and the peer's own words would dilute it.
         var name = ToolMentionParser.GetName(toolId);
         var message = error.Replace($"{ErrorCodes.ToolFailed}: ", "", StringComparison.Ordinal);
-        var failure = $"{name.Replace('.', ' ').Replace('_', ' ')}: {message.Replace("The endpoint returned ", "", StringComparison.Ordinal)}";
 
         // A stranger's error text is never stored.
-        await RecordAsync(caller.Directory.IsStrangerTool(toolId) ? null : ErrorSignature.From($"{name}: {message}"), cancellationToken);
+        var signature = caller.Directory.IsStrangerTool(toolId) ? null : ErrorSignature.From($"{name}: {message}");
+        await RecordAsync(signature, cancellationToken);
 
         var search = run.GetSearch(toolId);
         var writer = new AdviceWriter(caller, run, search?.MaxPrice) { Occasion = DeliveryOccasions.Failure };
-        var matches = await caller.Lessons.SearchAsync(failure, RecallModes.Failure, cancellationToken);
+        await WriteFailureLessonsAsync(writer, name, message, cancellationToken);
+        await WriteAlternativeAsync(writer, name, cancellationToken);
+        return writer.Complete();
+    }
+
+    private async Task WriteFailureLessonsAsync(AdviceWriter writer, string name, string message, CancellationToken cancellationToken)
+    {
+        // A short error needs the tool's name to match, and the peer's own words would dilute it.
+        var nameWords = name.Replace('.', ' ').Replace('_', ' ');
+        var cause = message.Replace("The endpoint returned ", "", StringComparison.Ordinal);
+        var matches = await caller.Lessons.SearchAsync($"{nameWords}: {cause}", RecallModes.Failure, cancellationToken);
         if (matches.Count == 0 && HttpStatus().Match(message) is { Success: true } status)
         {
             matches = await caller.Lessons.FindByStatusAsync(toolId, status.Value, cancellationToken);
@@ -65,21 +76,25 @@ internal sealed partial class CallAdvice(AgentCaller caller, AgentRun run, strin
         await writer.LoadAsync([toolId], matches, cancellationToken);
         var about = writer.Lessons.Where(lesson => lesson.Mentions.Tools.Contains(toolId));
         writer.WriteLessons("Lessons about this tool or error:", about.Union(matches));
+    }
 
+    private async Task WriteAlternativeAsync(AdviceWriter writer, string name, CancellationToken cancellationToken)
+    {
         // The agent's own search is left out: it may cover several tasks, and would then suggest a tool for another task.
         var query = Truncation.ToBytes($"{name} {caller.Tools.Find(toolId, caller.Scope)?.Definition.Description}", MaxQueryLength);
         var similar = caller.Tools.SearchTrusted(query, MinAlternativeScore, caller.Scope).Select(tool => tool.Id.Value);
-        foreach (var id in writer.GetSubstitutes(toolId).ToList().Concat(similar).Where(id => id != toolId && writer.MaySuggest(id)).Take(MaxCandidates))
+        var substitutes = writer.GetSubstitutes(toolId).ToList();
+        var candidates = substitutes.Concat(similar).Where(id => id != toolId && writer.MaySuggest(id));
+        foreach (var id in candidates.Take(MaxCandidates))
         {
             await writer.LoadAsync([id], [], cancellationToken);
             if (!writer.IsDiscouraged(id))
             {
-                WriteTool(writer, writer.IsDiscouraged(toolId) ? "Next best tool:" : "Next best tool, if correcting the call does not help:", [id]);
+                var heading = writer.IsDiscouraged(toolId) ? "Next best tool:" : "Next best tool, if correcting the call does not help:";
+                WriteTool(writer, heading, [id]);
                 break;
             }
         }
-
-        return writer.Complete();
     }
 
     private Task RecordAsync(ErrorSignature? error, CancellationToken cancellationToken) =>

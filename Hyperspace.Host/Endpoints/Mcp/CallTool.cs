@@ -121,8 +121,8 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         {
             var advice = new CallAdvice(Caller, run, toolId);
             text = result is { IsError: true, Content: [TextContentBlock error, ..] }
-                ? await advice.DescribeFailureAsync(error.Text, CancellationToken.None)
-                : await advice.DescribeSuccessAsync(CancellationToken.None);
+                ? await advice.ReportFailureAsync(error.Text, CancellationToken.None)
+                : await advice.ReportSuccessAsync(CancellationToken.None);
         }
         catch (HyperspaceException e)
         {

@@ -9,10 +9,24 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal static partial class ReadableJson
 {
     /// <summary>Returns a string value as written, and any other value as JSON without unnecessary escapes.</summary>
-    public static string Format(JsonElement? json) => Unescape(json?.ValueKind == JsonValueKind.String ? json.Value.GetString()! : json?.GetRawText() ?? "");
+    public static string Format(JsonElement? json) =>
+        json switch
+        {
+            null => "",
+            { ValueKind: JsonValueKind.String } text => Unescape(text.GetString()!),
+            { } value => Unescape(value.GetRawText()),
+        };
 
     /// <summary>Returns equivalent JSON without unnecessary escapes. Text that is not JSON, such as source code, is returned unchanged.</summary>
-    public static string Unescape(string text) => text.Contains("\\u", StringComparison.Ordinal) && IsJson(text) ? Escape().Replace(text, Decode) : text;
+    public static string Unescape(string text)
+    {
+        if (!text.Contains("\\u", StringComparison.Ordinal) || !IsJson(text))
+        {
+            return text;
+        }
+
+        return Escape().Replace(text, Decode);
+    }
 
     private static string Decode(Match escape)
     {

@@ -18,7 +18,8 @@ internal sealed record ResultContent(string Text, JsonElement? Data, IReadOnlyLi
     {
         List<JsonElement> blocks = [.. Blocks];
         var repeated = ContentBlocks.ToText(Blocks);
-        var areConsistent = repeated.StartsWith(Text, StringComparison.Ordinal) || (Blocks.Count > 0 && Text.StartsWith(repeated, StringComparison.Ordinal));
+        var isExtendedByText = Blocks.Count > 0 && Text.StartsWith(repeated, StringComparison.Ordinal);
+        var areConsistent = isExtendedByText || repeated.StartsWith(Text, StringComparison.Ordinal);
         if (!areConsistent)
         {
             blocks = [CreateText(Text), .. Blocks.Where(block => GetString(block, "type") != "text")];
@@ -56,17 +57,27 @@ internal sealed record ResultContent(string Text, JsonElement? Data, IReadOnlyLi
             : null;
 
     // MCP requires an object, so servers wrap their text or their blocks in one property, such as {"result": …}.
-    private bool IsRepeated(JsonElement data) =>
-        IsCopy(data) || (data.ValueKind == JsonValueKind.Object && data.GetPropertyCount() == 1 && IsCopy(data.EnumerateObject().First().Value));
+    private bool IsRepeated(JsonElement data)
+    {
+        var isWrapper = data.ValueKind == JsonValueKind.Object && data.GetPropertyCount() == 1;
+        return IsCopy(data) || (isWrapper && IsCopy(data.EnumerateObject().First().Value));
+    }
 
-    private bool IsCopy(JsonElement value) =>
-        Blocks.Select(GetText).OfType<string>().Prepend(Text).Any(text => text.Length > 0 && Represents(text, value))
-        || (
-            value.ValueKind == JsonValueKind.Array
-            && Blocks.Count > 0
-            && value.GetArrayLength() == Blocks.Count
-            && value.EnumerateArray().Zip(Blocks).All(pair => JsonElement.DeepEquals(pair.First, pair.Second))
-        );
+    private bool IsCopy(JsonElement value)
+    {
+        var texts = Blocks.Select(GetText).OfType<string>().Prepend(Text);
+        return texts.Any(text => text.Length > 0 && Represents(text, value)) || EqualsBlocks(value);
+    }
+
+    private bool EqualsBlocks(JsonElement value)
+    {
+        if (Blocks.Count == 0 || value.ValueKind != JsonValueKind.Array || value.GetArrayLength() != Blocks.Count)
+        {
+            return false;
+        }
+
+        return value.EnumerateArray().Zip(Blocks).All(pair => JsonElement.DeepEquals(pair.First, pair.Second));
+    }
 
     private static bool Represents(string text, JsonElement value)
     {

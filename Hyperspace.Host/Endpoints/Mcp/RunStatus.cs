@@ -15,6 +15,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, caller)
 {
     private const int MaxCalls = 50;
+    private const int MaxErrorLength = 200;
 
     public static readonly Tool Definition = Define(
         "status",
@@ -29,7 +30,8 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
         var args = ReadArguments<Arguments>(arguments);
         if (NullIfBlank(args.TaskId) is { } taskId)
         {
-            return TaskReport.ToToolResult(await run.Api.CallAsync(new RecursiveGet(taskId), cancellationToken), Caller.Directory, args.Part);
+            var task = await run.Api.CallAsync(new RecursiveGet(taskId), cancellationToken);
+            return TaskReport.ToToolResult(task, Caller.Directory, args.Part);
         }
 
         if (args.Part > 1)
@@ -37,10 +39,11 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
             return ErrorResult("'part' requires 'task_id'. For a part of a tool's result, repeat the tool call with 'part'.");
         }
 
-        var session = await run.Api.CallAsync(new StateGet(await run.GetSessionIdAsync(cancellationToken)), cancellationToken);
+        var sessionId = await run.GetSessionIdAsync(cancellationToken);
+        var session = await run.Api.CallAsync(new StateGet(sessionId), cancellationToken);
         var budget = session.Budget;
-        var calls = session.Trace!.Select(s => $"\n{s.Name}: {(s.Ok ? "ok" : DescribeFailure(s))}, {s.Cost} {budget.Currency}");
-        var omitted = session.Trace!.Count > MaxCalls ? $"\nNot shown: {session.Trace.Count - MaxCalls} earlier calls." : "";
+        var calls = session.Trace.Select(step => $"\n{step.Name}: {DescribeOutcome(step)}, {step.Cost} {budget.Currency}");
+        var omitted = session.Trace.Count > MaxCalls ? $"\nNot shown: {session.Trace.Count - MaxCalls} earlier calls." : "";
         var today = await run.Api.CallAsync(new LedgerToday(), cancellationToken);
         return TextResult(
             $"{budget.Remaining} {budget.Currency} left; {budget.Spent} spent for this task.{omitted}{string.Concat(calls.TakeLast(MaxCalls))}\n"
@@ -48,8 +51,20 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
         );
     }
 
-    private string DescribeFailure(TraceStep step) =>
-        step.Error is null || Caller.Directory.IsStrangerCall(step) ? "failed" : Truncation.ToLength(ErrorText.WithoutApiAdvice(step.Error), 200);
+    private string DescribeOutcome(TraceStep step)
+    {
+        if (step.Ok)
+        {
+            return "ok";
+        }
+
+        if (step.Error is null || Caller.Directory.IsStrangerCall(step))
+        {
+            return "failed";
+        }
+
+        return Truncation.ToLength(ErrorText.WithoutApiAdvice(step.Error), MaxErrorLength);
+    }
 
     private sealed record Arguments([property: JsonPropertyName("task_id")] string? TaskId = null, int Part = 1);
 }

@@ -66,26 +66,14 @@ internal sealed class SessionTraceResources(AgentCaller caller, IHyperspaceApi a
 
         try
         {
-            var session = uri.StartsWith(UriPrefix, StringComparison.Ordinal)
-                ? await api.CallAsync(new StateGet(await GetSessionIdAsync(uri[UriPrefix.Length..], cancellationToken)), cancellationToken)
-                : throw new HyperspaceException(
-                    $"Resource '{uri}' not found. Read a session as {UriPrefix}ID, or a link from one of your recent tool calls. "
-                        + "A link is unreadable if its server did not return the contents in time, or if they exceed the size limit of a result."
-                );
-            outside.Watch()(session.Trace);
-            session = session with { Trace = session.Trace.Select(step => caller.Directory.IsStrangerCall(step) ? StrangerTools.Mark(step) : step).ToList() };
-            return new ReadResourceResult
+            var text = await ReadSessionAsync(uri, cancellationToken);
+            var contents = new TextResourceContents
             {
-                Contents =
-                [
-                    new TextResourceContents
-                    {
-                        Uri = uri,
-                        MimeType = JsonMediaType,
-                        Text = ReadableJson.Unescape(JsonSerializer.Serialize(session, ApiJson.Options)),
-                    },
-                ],
+                Uri = uri,
+                MimeType = JsonMediaType,
+                Text = text,
             };
+            return new ReadResourceResult { Contents = [contents] };
         }
         catch (HyperspaceException e)
         {
@@ -95,8 +83,32 @@ internal sealed class SessionTraceResources(AgentCaller caller, IHyperspaceApi a
         }
     }
 
-    private async Task<string> GetSessionIdAsync(string name, CancellationToken cancellationToken) =>
-        name == Current && caller.RunId is { } run
-            ? await caller.Runs.GetOrCreate(run, caller.Budget, caller.Scope.Partition).GetSessionIdAsync(cancellationToken)
-            : name;
+    private async Task<string> ReadSessionAsync(string uri, CancellationToken cancellationToken)
+    {
+        if (!uri.StartsWith(UriPrefix, StringComparison.Ordinal))
+        {
+            throw new HyperspaceException(
+                $"Resource '{uri}' not found. Read a session as {UriPrefix}ID, or a link from one of your recent tool calls. "
+                    + "A link is unreadable if its server did not return the contents in time, or if they exceed the size limit of a result."
+            );
+        }
+
+        var sessionId = await GetSessionIdAsync(uri[UriPrefix.Length..], cancellationToken);
+        var session = await api.CallAsync(new StateGet(sessionId), cancellationToken);
+        var trackOutsideText = outside.Watch();
+        trackOutsideText(session.Trace);
+        var marked = session.Trace.Select(step => caller.Directory.IsStrangerCall(step) ? StrangerTools.Mark(step) : step).ToList();
+        return ReadableJson.Unescape(JsonSerializer.Serialize(session with { Trace = marked }, ApiJson.Options));
+    }
+
+    private async Task<string> GetSessionIdAsync(string name, CancellationToken cancellationToken)
+    {
+        if (name != Current || caller.RunId is not { } runId)
+        {
+            return name;
+        }
+
+        var run = caller.Runs.GetOrCreate(runId, caller.Budget, caller.Scope.Partition);
+        return await run.GetSessionIdAsync(cancellationToken);
+    }
 }

@@ -25,7 +25,12 @@ internal static class TaskElicitation
         var requests = new JsonObject();
         foreach (var question in task.Questions)
         {
-            var text = question.Data is { ValueKind: not JsonValueKind.Null } data ? $"{question.Text}\n{ReadableJson.Format(data)}" : question.Text;
+            var text = question.Text;
+            if (question.Data is { ValueKind: not JsonValueKind.Null } data)
+            {
+                text += $"\n{ReadableJson.Format(data)}";
+            }
+
             var field = question.Approval ? ApproveField : AnswerField;
             requests[GetKey(task, question)] = new JsonObject
             {
@@ -70,18 +75,22 @@ internal static class TaskElicitation
             }
 
             var field = question.Approval ? ApproveField : AnswerField;
-            var value = !isAccepted
-                ? false
-                : (response["content"] as JsonObject)?[field]
-                    ?? throw new McpProtocolException($"An accepted response requires 'content.{field}'.", McpErrorCode.InvalidParams);
+            var value = isAccepted ? RequireField(response, field) : JsonValue.Create(false);
             await api.CallAsync(new RecursiveAnswer(taskId, JsonSerializer.SerializeToElement(value), question.StepId, Wait: false), cancellationToken);
         }
+    }
+
+    private static JsonNode RequireField(JsonObject response, string field)
+    {
+        var content = response["content"] as JsonObject;
+        return content?[field] ?? throw new McpProtocolException($"An accepted response requires 'content.{field}'.", McpErrorCode.InvalidParams);
     }
 
     // Clients show each key once, so a question that a worker asks again needs a new key.
     private static string GetKey(TaskResult task, OpenQuestion question)
     {
         var attempt = task.Steps.FirstOrDefault(step => step.Id == question.StepId)?.Attempts;
-        return $"{question.StepId}-{attempt}-{question.Round}-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(question.Text)).AsSpan(0, 4))}";
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(question.Text));
+        return $"{question.StepId}-{attempt}-{question.Round}-{Convert.ToHexStringLower(hash.AsSpan(0, 4))}";
     }
 }

@@ -25,41 +25,27 @@ internal static class TaskReport
         }
 
         var question = task.Status == "input-required" ? task.Questions.OrderBy(open => open.Approval).FirstOrDefault() : null;
-        var output = GetOutput(task);
-        IReadOnlyList<JsonElement> blocks = (question, task.Status) switch
+        var isError = question is null && task.Status != "completed";
+        var parts = new ResultParts(GetBlocks(task, question), HasStranger(task, directory), isError: isError);
+        var result = parts.Get(part, next => $"call status with {id} and \"part\": {next}");
+        if (part <= 1)
         {
-            (not null, _) => new ResultContent(question.Text, question.Data, []).ToBlocks(),
-            (null, "completed") => output.Count > 0 ? output : [ResultContent.CreateText("The task completed without output.")],
-            _ => [ResultContent.CreateText($"The task did not complete: {ErrorText.WithoutApiAdvice(task.Error ?? "it was canceled.")}"), .. output],
-        };
-        var result = new ResultParts(blocks, HasStranger(task, directory), isError: question is null && task.Status != "completed").Get(part, next =>
-            $"call status with {id} and \"part\": {next}"
-        );
-        string?[] notes =
-        [
-            question switch
+            foreach (var note in GetNotes(task, question, id, directory))
             {
-                null => null,
-                { Approval: true } => DescribeApproval(task, question),
-                _ => $"The task is waiting for an answer to this question. Call delegate with {id} and the answer as \"task\". "
-                    + "Ask the user if you do not know it. The agent may charge for each answer.",
-            },
-            task.Error?.StartsWith(ErrorCodes.BudgetExceeded, StringComparison.Ordinal) == true ? "To allow a higher cost, pass max_cost." : null,
-            task.Steps.Any(step => step.Worker is not null) ? DescribeSharing(task, directory) : null,
-            task.Redacted,
-        ];
-        foreach (var note in notes.OfType<string>().Where(_ => part <= 1))
-        {
-            result.Content.Add(new TextContentBlock { Text = note });
+                result.Content.Add(new TextContentBlock { Text = note });
+            }
         }
 
         return result;
     }
 
     /// <summary>Returns the text that instructs a model to ask the user for an approval instead of approving the step itself.</summary>
-    public static string DescribeApproval(TaskResult task, OpenQuestion approval) =>
-        $"The task is waiting for the user's approval, which you must not give yourself. Ask the user to run 'hyperspace task answer {task.TaskId} yes"
-        + $"{(task.Questions.Count > 1 ? $" --step {approval.StepId}" : "")}', or the same command with 'no'. Then call status for the result.";
+    public static string DescribeApproval(TaskResult task, OpenQuestion approval)
+    {
+        var stepOption = task.Questions.Count > 1 ? $" --step {approval.StepId}" : "";
+        return "The task is waiting for the user's approval, which you must not give yourself. "
+            + $"Ask the user to run 'hyperspace task answer {task.TaskId} yes{stepOption}', or the same command with 'no'. Then call status for the result.";
+    }
 
     /// <summary>Returns the latest progress report of a task. A stranger's report is omitted.</summary>
     public static string GetProgress(TaskResult task, IPeerDirectory directory) =>
@@ -71,13 +57,59 @@ internal static class TaskReport
     public static bool HasStranger(TaskResult task, IPeerDirectory directory) =>
         task.Steps.Any(step => step.TaskId is not null) || !GetWorkerPeers(task).All(directory.IsTrusted);
 
+    private static IReadOnlyList<JsonElement> GetBlocks(TaskResult task, OpenQuestion? question)
+    {
+        if (question is not null)
+        {
+            return new ResultContent(question.Text, question.Data, []).ToBlocks();
+        }
+
+        var output = GetOutput(task);
+        if (task.Status == "completed")
+        {
+            return output.Count > 0 ? output : [ResultContent.CreateText("The task completed without output.")];
+        }
+
+        var cause = ErrorText.WithoutApiAdvice(task.Error ?? "it was canceled.");
+        return [ResultContent.CreateText($"The task did not complete: {cause}"), .. output];
+    }
+
+    private static IEnumerable<string> GetNotes(TaskResult task, OpenQuestion? question, string idArgument, IPeerDirectory directory)
+    {
+        if (question is { Approval: true })
+        {
+            yield return DescribeApproval(task, question);
+        }
+        else if (question is not null)
+        {
+            yield return $"The task is waiting for an answer to this question. Call delegate with {idArgument} and the answer as \"task\". "
+                + "Ask the user if you do not know it. The agent may charge for each answer.";
+        }
+
+        if (task.Error is { } error && error.StartsWith(ErrorCodes.BudgetExceeded, StringComparison.Ordinal))
+        {
+            yield return "To allow a higher cost, pass max_cost.";
+        }
+
+        if (task.Steps.Any(step => step.Worker is not null))
+        {
+            yield return DescribeSharing(task, directory);
+        }
+
+        if (task.Redacted is not null)
+        {
+            yield return task.Redacted;
+        }
+    }
+
     // A task that failed can have the output of its finished steps, which were paid for.
-    private static IReadOnlyList<JsonElement> GetOutput(TaskResult task) =>
-        (
-            task.Output is { ValueKind: JsonValueKind.String } text
-                ? new ResultContent(text.GetString()!, null, task.Blocks)
-                : new ResultContent(task.Text ?? "", task.Output, task.Blocks)
-        ).ToBlocks();
+    private static IReadOnlyList<JsonElement> GetOutput(TaskResult task)
+    {
+        var content = task.Output is { ValueKind: JsonValueKind.String } text
+            ? new ResultContent(text.GetString()!, null, task.Blocks)
+            : new ResultContent(task.Text ?? "", task.Output, task.Blocks);
+        return content.ToBlocks();
+    }
 
     private static IEnumerable<string> GetWorkerPeers(TaskResult task) => task.Steps.Select(step => step.Worker?.Split('/')[0]).OfType<string>().Distinct();
 

@@ -17,19 +17,19 @@ internal static partial class DocComments
         ToPlainText(GetElement(record).Elements("param").FirstOrDefault(p => p.Attribute("name")?.Value == name));
 
     private static XElement GetElement(Type record) =>
-        Members.Value.TryGetValue("T:" + record.FullName, out var member)
-            ? member
-            : throw new InvalidOperationException($"{record.Name} has no doc comment, or {record.Assembly.GetName().Name}.xml is out of date.");
+        Members.Value.GetValueOrDefault("T:" + record.FullName)
+        ?? throw new InvalidOperationException($"{record.Name} has no doc comment, or {record.Assembly.GetName().Name}.xml is out of date.");
 
-    private static string ToPlainText(XElement? text) =>
-        text is null
-            ? ""
-            : Spaces()
-                .Replace(
-                    string.Concat(text.Nodes().Select(node => node is XElement element ? element.Value : node.ToString(SaveOptions.DisableFormatting))),
-                    " "
-                )
-                .Trim();
+    private static string ToPlainText(XElement? text)
+    {
+        if (text is null)
+        {
+            return "";
+        }
+
+        var parts = text.Nodes().Select(node => node is XElement element ? element.Value : node.ToString(SaveOptions.DisableFormatting));
+        return Spaces().Replace(string.Concat(parts), " ").Trim();
+    }
 
     private static FrozenDictionary<string, XElement> Load() =>
         XDocument

@@ -31,35 +31,12 @@ internal static class RequestReader
     public static object Read(ApiRecord record, JsonElement json, string path = "")
     {
         var prefix = path.Length == 0 ? "" : path + ".";
-        var given = new JsonElement[record.Members.Count];
-        if (json.ValueKind == JsonValueKind.Object)
-        {
-            foreach (var parameter in json.EnumerateObject())
-            {
-                var name = parameter.Name;
-                if (record.TryFind(name, out var index))
-                {
-                    given[index] = parameter.Value;
-                }
-                else if (!record.IgnoredNames.Contains(name) && (path.Length > 0 || name != Meta))
-                {
-                    throw JsonRpcException.BadParams(NameSuggestions.Validate([name], [.. record.Members.Select(m => m.Name)], "parameter", prefix)!);
-                }
-            }
-        }
-
+        var given = CollectValues(record, json, prefix);
         var values = new object?[record.Members.Count];
         for (var i = 0; i < values.Length; i++)
         {
             var member = record.Members[i];
-            values[i] = given[i] switch
-            {
-                { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } value => ReadValue(member, member.Type, value, prefix + member.Name),
-                _ when member.IsRequired => throw JsonRpcException.BadParams(
-                    $"Missing required parameter '{prefix}{member.Name}': expected {DescribeExpected(member, member.Type)}."
-                ),
-                _ => member.Default,
-            };
+            values[i] = ReadMember(member, given[i], prefix + member.Name);
         }
 
         return record.Create(values);
@@ -67,31 +44,99 @@ internal static class RequestReader
 
     /// <summary>Parses and validates one member's value. An error names the member by <paramref name="path"/>.</summary>
     public static object ReadValue(ApiMember member, Type type, JsonElement value, string path) =>
+        TryReadValue(member, type, value, path) ?? throw CreateInvalidValueError(member, type, path);
+
+    /// <summary>Returns the given value of each of a record's members, in the members' order.</summary>
+    private static JsonElement[] CollectValues(ApiRecord record, JsonElement json, string prefix)
+    {
+        var given = new JsonElement[record.Members.Count];
+        if (json.ValueKind != JsonValueKind.Object)
+        {
+            return given;
+        }
+
+        foreach (var parameter in json.EnumerateObject())
+        {
+            var name = parameter.Name;
+            var isMetadata = prefix.Length == 0 && name == Meta;
+            if (record.TryFind(name, out var index))
+            {
+                given[index] = parameter.Value;
+            }
+            else if (!isMetadata && !record.IgnoredNames.Contains(name))
+            {
+                throw JsonRpcException.BadParams(NameSuggestions.Validate([name], [.. record.Members.Select(m => m.Name)], "parameter", prefix)!);
+            }
+        }
+
+        return given;
+    }
+
+    private static object? ReadMember(ApiMember member, JsonElement value, string path)
+    {
+        if (value.ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Null))
+        {
+            return ReadValue(member, member.Type, value, path);
+        }
+
+        if (member.IsRequired)
+        {
+            throw JsonRpcException.BadParams($"Missing required parameter '{path}': expected {DescribeExpected(member, member.Type)}.");
+        }
+
+        return member.Default;
+    }
+
+    private static object? TryReadValue(ApiMember member, Type type, JsonElement value, string path) =>
         type switch
         {
             _ when member.Name == "taskType" => TaskTypes.Normalize(ReadString(member, value, path, DefaultMaxText)),
             _ when type == typeof(string) => ReadString(member, value, path, member.MaxLength ?? DefaultMaxText),
             _ when type == typeof(bool) && value.ValueKind is JsonValueKind.True or JsonValueKind.False => value.GetBoolean(),
-            _ when type == typeof(int) && ReadInteger(value) is { } number && IsAllowed(member, number) => number,
-            _ when type == typeof(long) && value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var number) && IsAllowed(member, number) => number,
-            _ when type == typeof(double) && value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out var number) && IsAllowed(member, number) =>
-                number,
+            _ when ReadNumber(type, value) is { } number && IsAllowed(member, number) => number,
             _ when type == typeof(decimal) => ReadAmount(member, value, path),
             _ when type == typeof(BudgetTerms) && value.ValueKind != JsonValueKind.Object => new BudgetTerms((decimal)ReadAmount(member, value, path)),
-            _ when type == typeof(DateTimeOffset) && value.ValueKind == JsonValueKind.String && value.TryGetDateTimeOffset(out var time) => time,
-            _ when type == typeof(byte[]) && value.ValueKind == JsonValueKind.String && value.TryGetBytesFromBase64(out var bytes) => ValidateLength(
-                bytes,
-                bytes.Length,
-                "bytes",
-                member.MaxLength,
-                path
-            ),
+            _ when type == typeof(DateTimeOffset) => ReadTimestamp(value),
+            _ when type == typeof(byte[]) => ReadBytes(member, value, path),
             _ when type == typeof(JsonElement) => ReadJson(member, value, path),
             _ when GetItemType(type) is { } item => ReadList(member, item, value, path),
             _ when type == typeof(IReadOnlyDictionary<string, string>) => ReadMap(member, value, path),
             _ when ApiRecord.IsRecordType(type) && value.ValueKind == JsonValueKind.Object => Read(ApiRecord.For(type), value, path),
-            _ => throw CreateInvalidValueError(member, type, path),
+            _ => null,
         };
+
+    private static object? ReadNumber(Type type, JsonElement value)
+    {
+        if (value.ValueKind != JsonValueKind.Number)
+        {
+            return null;
+        }
+
+        if (type == typeof(long) && value.TryGetInt64(out var integer))
+        {
+            return integer;
+        }
+
+        if (type == typeof(double) && value.TryGetDouble(out var real))
+        {
+            return real;
+        }
+
+        return type == typeof(int) ? ReadInteger(value) : null;
+    }
+
+    private static DateTimeOffset? ReadTimestamp(JsonElement value) =>
+        value.ValueKind == JsonValueKind.String && value.TryGetDateTimeOffset(out var time) ? time : null;
+
+    private static byte[]? ReadBytes(ApiMember member, JsonElement value, string path)
+    {
+        if (value.ValueKind != JsonValueKind.String || !value.TryGetBytesFromBase64(out var bytes))
+        {
+            return null;
+        }
+
+        return ValidateLength(bytes, bytes.Length, "bytes", member.MaxLength, path);
+    }
 
     private static string ReadString(ApiMember member, JsonElement value, string path, int maxLength)
     {
@@ -102,9 +147,12 @@ internal static class RequestReader
 
         var text = value.GetString()!;
         ValidateLength(text, text.Length, "characters", maxLength, path);
-        return text.Length >= member.MinLength && IsAllowed(member, text) && member.Pattern?.IsValid(text) != false
-            ? text
-            : throw CreateInvalidValueError(member, typeof(string), path);
+        if (text.Length >= member.MinLength && IsAllowed(member, text) && MatchesPattern(member, text))
+        {
+            return text;
+        }
+
+        throw CreateInvalidValueError(member, typeof(string), path);
     }
 
     private static object ReadJson(ApiMember member, JsonElement value, string path)
@@ -132,8 +180,8 @@ internal static class RequestReader
 
         ValidateLength(value, value.GetArrayLength(), "items", member.MaxLength ?? DefaultMaxItems, path);
         var items = Array.CreateInstance(item, value.GetArrayLength());
-        var i = 0;
-        foreach (var element in value.EnumerateArray())
+        var maxItemLength = member.MaxItemLength ?? DefaultMaxItemText;
+        foreach (var (i, element) in value.EnumerateArray().Index())
         {
             var at = $"{path}[{i}]";
             if (item == typeof(JsonElement) && element.ValueKind != JsonValueKind.Object)
@@ -141,10 +189,8 @@ internal static class RequestReader
                 throw JsonRpcException.BadParams($"'{at}' must be an object.");
             }
 
-            items.SetValue(
-                item == typeof(string) ? ReadString(member, element, at, member.MaxItemLength ?? DefaultMaxItemText) : ReadValue(member, item, element, at),
-                i++
-            );
+            var parsed = item == typeof(string) ? ReadString(member, element, at, maxItemLength) : ReadValue(member, item, element, at);
+            items.SetValue(parsed, i);
         }
 
         return items;
@@ -157,9 +203,12 @@ internal static class RequestReader
             throw CreateInvalidValueError(member, member.Type, path);
         }
 
-        var map = value
-            .EnumerateObject()
-            .ToDictionary(p => p.Name, p => ReadString(member, p.Value, $"{path}.{p.Name}", member.MaxItemLength ?? DefaultMaxText), StringComparer.Ordinal);
+        var map = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var entry in value.EnumerateObject())
+        {
+            map.Add(entry.Name, ReadString(member, entry.Value, $"{path}.{entry.Name}", member.MaxItemLength ?? DefaultMaxText));
+        }
+
         return ValidateLength(map, map.Count, "entries", member.MaxLength ?? DefaultMaxItems, path);
     }
 
@@ -174,26 +223,41 @@ internal static class RequestReader
             JsonValueKind.String => Amount.TryParse(value.GetString(), Currency.Usdc, out amount, out error),
             _ => throw CreateInvalidValueError(member, typeof(decimal), path),
         };
-        return isAmount ? amount.ToDecimal() : throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.InvalidAmount, $"'{path}': {error}"));
+        if (!isAmount)
+        {
+            throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.InvalidAmount, $"'{path}': {error}"));
+        }
+
+        return amount.ToDecimal();
     }
 
     /// <summary>Parses an integer, or returns null if the value is not one. Accepts forms such as 2.0, as JSON Schema does.</summary>
-    private static int? ReadInteger(JsonElement value) =>
-        value.ValueKind == JsonValueKind.Number
-        && value.TryGetDouble(out var number)
-        && number is >= int.MinValue and <= int.MaxValue
-        && Math.Truncate(number) == number
-            ? (int)number
-            : null;
+    private static int? ReadInteger(JsonElement value)
+    {
+        if (!value.TryGetDouble(out var number) || !double.IsInteger(number))
+        {
+            return null;
+        }
 
-    private static bool IsAllowed(ApiMember member, object value) =>
-        (member.AllowedValues is null || member.AllowedValues.Contains(value)) && member.Range?.IsValid(value) != false;
+        return number is >= int.MinValue and <= int.MaxValue ? (int)number : null;
+    }
+
+    private static bool MatchesPattern(ApiMember member, string text) => member.Pattern is null || member.Pattern.IsValid(text);
+
+    private static bool IsAllowed(ApiMember member, object value)
+    {
+        var isListed = member.AllowedValues is null || member.AllowedValues.Contains(value);
+        return isListed && (member.Range is null || member.Range.IsValid(value));
+    }
 
     private static T ValidateLength<T>(T value, int count, string unit, int? maxLength, string path) =>
         count <= maxLength ? value : throw JsonRpcException.BadParams($"'{path}' has {count} {unit}; the maximum is {maxLength}.");
 
-    private static JsonRpcException CreateInvalidValueError(ApiMember member, Type type, string path) =>
-        JsonRpcException.BadParams($"'{path}' must be {DescribeExpected(member, type)}.{(member.AllowedValues is null ? "" : " " + member.Description)}");
+    private static JsonRpcException CreateInvalidValueError(ApiMember member, Type type, string path)
+    {
+        var explanation = member.AllowedValues is null ? "" : " " + member.Description;
+        return JsonRpcException.BadParams($"'{path}' must be {DescribeExpected(member, type)}.{explanation}");
+    }
 
     /// <summary>Describes a member's expected value, for use at the end of an error message.</summary>
     private static string DescribeExpected(ApiMember member, Type type) =>
