@@ -135,7 +135,12 @@ public static class MessageFraming
         {
             if (await stream.ReadAsync(prefix.AsMemory(i, 1), cancellationToken).ConfigureAwait(false) == 0)
             {
-                return i == 0 ? null : throw TruncatedMessage();
+                if (i != 0)
+                {
+                    throw TruncatedMessage();
+                }
+
+                return null;
             }
 
             switch (Varint.TryRead(prefix.AsSpan(0, i + 1), out var length, out _))

@@ -93,9 +93,12 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
             if (text.StartsWith("bafz", StringComparison.Ordinal))
             {
                 var cid = Base32.Rfc4648.Decode(text.AsSpan(1).ToString().ToUpperInvariant());
-                return cid.Length > 2 && cid[0] == 1 && cid[1] == 0x72
-                    ? FromBytes(cid.AsSpan(2))
-                    : throw new FormatException("Invalid peer id: expected a version 1 CID with the libp2p-key codec.");
+                if (cid.Length > 2 && cid[0] == 1 && cid[1] == 0x72)
+                {
+                    return FromBytes(cid.AsSpan(2));
+                }
+
+                throw new FormatException("Invalid peer id: expected a version 1 CID with the libp2p-key codec.");
             }
 
             var id = FromBytes(Base58.Bitcoin.Decode(text));

@@ -35,7 +35,11 @@ public sealed class TokenBucket(double capacity, TimeSpan refillTime)
 
     private double Refill(DateTimeOffset now)
     {
-        _updatedAt = now < _updatedAt ? now : _updatedAt;
+        if (now < _updatedAt)
+        {
+            _updatedAt = now;
+        }
+
         return Math.Max(0, _spent - ((now - _updatedAt).Ticks * capacity / refillTime.Ticks));
     }
 }

@@ -18,10 +18,15 @@ internal readonly record struct AbiValue(byte[] Encoded, bool IsDynamic)
     }
 
     /// <summary>Encodes a 20-byte address or a 32-byte word.</summary>
-    public static AbiValue Fixed(ReadOnlySpan<byte> value) =>
-        value.Length is 20 or Word
-            ? new([.. new byte[Word - value.Length], .. value], false)
-            : throw new ArgumentException($"Expected 20 or 32 bytes, but got {value.Length}.", nameof(value));
+    public static AbiValue Fixed(ReadOnlySpan<byte> value)
+    {
+        if (value.Length is 20 or Word)
+        {
+            return new([.. new byte[Word - value.Length], .. value], false);
+        }
+
+        throw new ArgumentException($"Expected 20 or 32 bytes, but got {value.Length}.", nameof(value));
+    }
 
     /// <summary>Encodes a <c>bytes</c> value.</summary>
     public static AbiValue Bytes(ReadOnlySpan<byte> value) =>

@@ -57,7 +57,12 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
         object[] arguments = [new { to = Hex.Encode(to.Span), data = Hex.Encode(data.Span) }, RpcValue.Format(block.Number)];
         var result = RpcValue.ReadData(await node.InvokeAsync("eth_call", cancellationToken, arguments));
         var other = second is null ? result : RpcValue.ReadData(await second.InvokeAsync("eth_call", cancellationToken, arguments));
-        return result.AsSpan().SequenceEqual(other) ? result : throw Disagreement(block.Number);
+        if (!result.AsSpan().SequenceEqual(other))
+        {
+            throw Disagreement(block.Number);
+        }
+
+        return result;
     }
 
     // The height expires, because one false response would otherwise block all claims until a restart. By then, a lagging node fails the check of its age.
@@ -82,25 +87,32 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
 
         // A chain without confirmations is a development chain, which mines blocks only on demand.
         var age = time.GetUtcNow().ToUnixTimeSeconds() - (double)head.Time;
-        return chain.Confirmations > 0 && age > ChainLimits.MaxHeadAge.TotalSeconds
-            ? throw new IOException(
+        if (chain.Confirmations > 0 && age > ChainLimits.MaxHeadAge.TotalSeconds)
+        {
+            throw new IOException(
                 $"The {name} for chain {chain.ChainId} ({chain.Name}) is behind: its latest block is {age / 60:F0} minutes old "
                     + $"(maximum {ChainLimits.MaxHeadAge.TotalMinutes}). Check this computer's clock, or change the RPC URL."
-            )
-            : head;
+            );
+        }
+
+        return head;
     }
 
     private async Task<EvmBlock> GetBlockAsync(IEvmNode source, string tag, CancellationToken cancellationToken)
     {
         var block = await source.InvokeAsync("eth_getBlockByNumber", cancellationToken, tag, false);
-        return
+        if (
             block.ValueKind == System.Text.Json.JsonValueKind.Object
             && block.TryGetProperty("number", out var number)
             && block.TryGetProperty("timestamp", out var timestamp)
             && block.TryGetProperty("hash", out var hash)
             && (tag == "latest" || RpcValue.Format(RpcValue.ReadUInt64(number)) == tag)
-            ? new EvmBlock(RpcValue.ReadUInt64(number), RpcValue.ReadUInt64(timestamp), Hex.Encode(RpcValue.ReadData(hash, Keccak256.Size)))
-            : throw new IOException($"The node for chain {chain.ChainId} ({chain.Name}) did not return block {tag}. It may be behind.");
+        )
+        {
+            return new EvmBlock(RpcValue.ReadUInt64(number), RpcValue.ReadUInt64(timestamp), Hex.Encode(RpcValue.ReadData(hash, Keccak256.Size)));
+        }
+
+        throw new IOException($"The node for chain {chain.ChainId} ({chain.Name}) did not return block {tag}. It may be behind.");
     }
 
     private IOException Disagreement(ulong number) =>

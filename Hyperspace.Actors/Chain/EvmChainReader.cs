@@ -59,10 +59,15 @@ internal sealed class EvmChainReader(ChainOptions options, IEvmNode node) : ICha
             + "chain and address. Check the address and the RPC URL.";
     }
 
-    private BigInteger ReadBalance(byte[] returnData) =>
-        returnData.Length > 0
-            ? new AbiWords(returnData).UInt256(0)
-            : throw new FormatException($"There is no token contract at {Hex.Checksummed(options.Token.Address.Span)}. Check the contract address.");
+    private BigInteger ReadBalance(byte[] returnData)
+    {
+        if (returnData.Length > 0)
+        {
+            return new AbiWords(returnData).UInt256(0);
+        }
+
+        throw new FormatException($"There is no token contract at {Hex.Checksummed(options.Token.Address.Span)}. Check the contract address.");
+    }
 
     private bool IsDomain(byte[] returnData, string name, ReadOnlySpan<byte> escrow)
     {

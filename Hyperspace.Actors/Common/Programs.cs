@@ -85,10 +85,15 @@ public static partial class Programs
     }
 
     // .NET escapes a quote with a backslash, which cmd.exe takes for the end of the quoted text.
-    internal static string QuoteForBatch(string argument) =>
-        argument.AsSpan().ContainsAny('\r', '\n')
-            ? throw new Win32Exception("A batch file cannot receive an argument with a line break. Pass the value in an environment variable.")
-            : $"\"{BackslashesAndQuote().Replace(argument, "$1$1$2$2")}\"";
+    internal static string QuoteForBatch(string argument)
+    {
+        if (argument.AsSpan().ContainsAny('\r', '\n'))
+        {
+            throw new Win32Exception("A batch file cannot receive an argument with a line break. Pass the value in an environment variable.");
+        }
+
+        return $"\"{BackslashesAndQuote().Replace(argument, "$1$1$2$2")}\"";
+    }
 
     [GeneratedRegex("""(\\*)("|$)""")]
     private static partial Regex BackslashesAndQuote();

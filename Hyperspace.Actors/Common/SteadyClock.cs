@@ -43,7 +43,11 @@ public sealed class SteadyClock(TimeProvider system) : TimeProvider
 
         lock (_gate)
         {
-            _heldSinceTicks = _isHolding ? _heldSinceTicks : monotonic;
+            if (!_isHolding)
+            {
+                _heldSinceTicks = monotonic;
+            }
+
             _isHolding = Math.Abs(offset - _offsetTicks) >= MinHeldStep.Ticks && monotonic - _heldSinceTicks < HoldTime.Ticks;
             Volatile.Write(ref _offsetTicks, _isHolding ? _offsetTicks : offset);
             return new DateTimeOffset(monotonic + _offsetTicks, TimeSpan.Zero);

@@ -80,7 +80,11 @@ internal sealed class EntityRegion(Func<string, Props> entityProps, Func<object,
         if (!_stopping.TryGetValue(name, out var buffered))
         {
             var entity = Context.Child(name);
-            entity = entity.IsNobody() ? Context.ActorOf(entityProps(id), name) : entity;
+            if (entity.IsNobody())
+            {
+                entity = Context.ActorOf(entityProps(id), name);
+            }
+
             if (message is not null)
             {
                 entity.Tell(message, sender);

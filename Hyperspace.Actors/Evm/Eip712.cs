@@ -34,8 +34,15 @@ internal static class Eip712
 
     /// <summary>Converts an address to the value of an <c>address</c> member.</summary>
     /// <exception cref="ArgumentException">The address is not 20 bytes.</exception>
-    public static string Address(ReadOnlySpan<byte> address) =>
-        address.Length == Secp256k1.AddressSize ? Hex.Encode(address) : throw new ArgumentException("The address must be 20 bytes.");
+    public static string Address(ReadOnlySpan<byte> address)
+    {
+        if (address.Length != Secp256k1.AddressSize)
+        {
+            throw new ArgumentException("The address must be 20 bytes.");
+        }
+
+        return Hex.Encode(address);
+    }
 
     private static IEnumerable<Type> StructTypes(Type type) =>
         type.GetProperties()

@@ -8,8 +8,15 @@ public static class Hex
 
     /// <summary>Parses <c>0x</c> followed by pairs of hex digits, ignoring case.</summary>
     /// <exception cref="FormatException">The string is not valid 0x-prefixed hex.</exception>
-    public static byte[] Parse(string text) =>
-        TryParse(text, out var bytes) ? bytes : throw new FormatException("Invalid hex string: expected 0x followed by two hex digits per byte.");
+    public static byte[] Parse(string text)
+    {
+        if (!TryParse(text, out var bytes))
+        {
+            throw new FormatException("Invalid hex string: expected 0x followed by two hex digits per byte.");
+        }
+
+        return bytes;
+    }
 
     /// <summary>Parses a hex string like <see cref="Parse"/>, but returns false instead of throwing.</summary>
     public static bool TryParse(string? text, out byte[] bytes)

@@ -104,8 +104,15 @@ internal sealed class TypedData
 
     private string Signature(string type) => $"{type}({string.Join(',', GetFields(type).Select(f => $"{f.Type} {f.Name}"))})";
 
-    private IReadOnlyList<TypedDataField> GetFields(string type) =>
-        _types.TryGetValue(type, out var fields) ? fields : throw new FormatException($"Struct type '{type}' is not declared.");
+    private IReadOnlyList<TypedDataField> GetFields(string type)
+    {
+        if (!_types.TryGetValue(type, out var fields))
+        {
+            throw new FormatException($"Struct type '{type}' is not declared.");
+        }
+
+        return fields;
+    }
 
     private void EncodeWord(string type, object value, Span<byte> word, int depth)
     {
@@ -183,9 +190,23 @@ internal sealed class TypedData
         bytes.CopyTo(word[(Word - bytes.Length)..]);
     }
 
-    private static byte[] ExpectBytes(string type, object value, int size) =>
-        Expect<byte[]>(type, value) is { } bytes && bytes.Length == size ? bytes : throw new FormatException($"A {type} value must be {size} bytes.");
+    private static byte[] ExpectBytes(string type, object value, int size)
+    {
+        if (Expect<byte[]>(type, value) is { } bytes && bytes.Length == size)
+        {
+            return bytes;
+        }
 
-    private static T Expect<T>(string type, object value) =>
-        value is T typed ? typed : throw new FormatException($"Cannot encode {value?.GetType().Name ?? "null"} as {type}.");
+        throw new FormatException($"A {type} value must be {size} bytes.");
+    }
+
+    private static T Expect<T>(string type, object value)
+    {
+        if (value is not T typed)
+        {
+            throw new FormatException($"Cannot encode {value?.GetType().Name ?? "null"} as {type}.");
+        }
+
+        return typed;
+    }
 }

@@ -180,7 +180,12 @@ internal static class TypedDataJson
     {
         try
         {
-            return json.ValueKind == JsonValueKind.String ? json.GetString()! : throw new FormatException("Expected a JSON string.");
+            if (json.ValueKind != JsonValueKind.String)
+            {
+                throw new FormatException("Expected a JSON string.");
+            }
+
+            return json.GetString()!;
         }
         catch (InvalidOperationException)
         {

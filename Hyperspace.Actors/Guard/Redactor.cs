@@ -121,7 +121,11 @@ public sealed partial class Redactor(Audience audience)
         var decoded = JsonEscape.Replace(text, escape =>
         {
             var value = Regex.Unescape(escape.Value);
-            value = value is "\"" or "\\" ? '\\' + value : value;
+            if (value is "\"" or "\\")
+            {
+                value = '\\' + value;
+            }
+
             offsets.AddRange(Enumerable.Range(copied, escape.Index - copied));
             offsets.AddRange(Enumerable.Repeat(escape.Index, value.Length));
             copied = escape.Index + escape.Length;

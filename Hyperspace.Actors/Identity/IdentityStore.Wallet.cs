@@ -51,9 +51,12 @@ public static partial class IdentityStore
             digits = digits[2..];
         }
 
-        return Hex.TryParse($"0x{digits}", out var key) && key.Length == 32
-            ? Secp256k1Wallet.FromPrivateKey(key)
-            : throw new FormatException("Expected a JSON keystore, or a private key of 64 hex digits.");
+        if (Hex.TryParse($"0x{digits}", out var key) && key.Length == 32)
+        {
+            return Secp256k1Wallet.FromPrivateKey(key);
+        }
+
+        throw new FormatException("Expected a JSON keystore, or a private key of 64 hex digits.");
     }
 
     /// <summary>
@@ -96,7 +99,8 @@ public static partial class IdentityStore
         PrivateFiles.Write(path, Encoding.UTF8.GetBytes(text));
 
         // An earlier backup of this key could be unencrypted.
-        if (GetBackupPath(dataDirectory, wallet.Address.Span) is var copy && File.Exists(copy))
+        var copy = GetBackupPath(dataDirectory, wallet.Address.Span);
+        if (File.Exists(copy))
         {
             File.Delete(copy);
         }

@@ -104,9 +104,12 @@ public static partial class IdentityStore
         var text = System.Text.Encoding.ASCII.GetString(Read(path)).TrimEnd();
         try
         {
-            return text.StartsWith(prefix, StringComparison.Ordinal)
-                ? read(Convert.FromHexString(text.AsSpan(prefix.Length)))
-                : throw new FormatException($"The file does not start with '{prefix}'.");
+            if (!text.StartsWith(prefix, StringComparison.Ordinal))
+            {
+                throw new FormatException($"The file does not start with '{prefix}'.");
+            }
+
+            return read(Convert.FromHexString(text.AsSpan(prefix.Length)));
         }
         catch (FormatException e)
         {
@@ -167,9 +170,12 @@ public static partial class IdentityStore
             );
         }
 
-        return new FileInfo(path).Length <= MaxFileBytes
-            ? File.ReadAllBytes(path)
-            : throw new IdentityStoreException($"The file {path} is corrupt: it exceeds {MaxFileBytes} bytes. Restore it from a backup.");
+        if (new FileInfo(path).Length <= MaxFileBytes)
+        {
+            return File.ReadAllBytes(path);
+        }
+
+        throw new IdentityStoreException($"The file {path} is corrupt: it exceeds {MaxFileBytes} bytes. Restore it from a backup.");
     }
 
     /// <summary>

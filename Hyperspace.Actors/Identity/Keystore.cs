@@ -53,9 +53,12 @@ public static class Keystore
         CryptographicOperations.ZeroMemory(key);
 
         // The MAC does not cover the IV, so a damaged IV yields another valid key.
-        return root["address"] is null || wallet.Address.Span.SequenceEqual(GetBytes(root, "address", Secp256k1.AddressSize))
-            ? wallet
-            : throw new FormatException("The decrypted key does not match the keystore's address.");
+        if (root["address"] is null || wallet.Address.Span.SequenceEqual(GetBytes(root, "address", Secp256k1.AddressSize)))
+        {
+            return wallet;
+        }
+
+        throw new FormatException("The decrypted key does not match the keystore's address.");
     }
 
     /// <summary>Returns the keystore for a wallet, with the scrypt parameter <paramref name="n"/>.</summary>
@@ -117,8 +120,15 @@ public static class Keystore
         }
     }
 
-    private static T Get<T>(JsonNode? parent, string member) =>
-        (parent as JsonObject)?[member] is JsonValue value && value.TryGetValue<T>(out var result) ? result : throw CreateMemberError(member);
+    private static T Get<T>(JsonNode? parent, string member)
+    {
+        if ((parent as JsonObject)?[member] is JsonValue value && value.TryGetValue<T>(out var result))
+        {
+            return result;
+        }
+
+        throw CreateMemberError(member);
+    }
 
     private static string GetString(JsonNode? parent, string member) => Get<string>(parent, member);
 
@@ -128,7 +138,12 @@ public static class Keystore
     {
         var text = GetString(parent, member);
         var prefixed = text.StartsWith("0x", StringComparison.Ordinal) ? text : "0x" + text;
-        return Hex.TryParse(prefixed, out var bytes) && bytes.Length == (length ?? bytes.Length) ? bytes : throw CreateMemberError(member);
+        if (Hex.TryParse(prefixed, out var bytes) && bytes.Length == (length ?? bytes.Length))
+        {
+            return bytes;
+        }
+
+        throw CreateMemberError(member);
     }
 
     private static FormatException CreateMemberError(string member) => new($"The keystore's member '{member}' is missing or invalid.");

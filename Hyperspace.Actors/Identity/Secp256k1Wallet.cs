@@ -34,10 +34,15 @@ public sealed class Secp256k1Wallet : IWallet
 
     /// <summary>Creates a wallet from a 32-byte private key.</summary>
     /// <exception cref="FormatException">The key is not 32 bytes, is zero, or is not less than the curve order.</exception>
-    public static Secp256k1Wallet FromPrivateKey(ReadOnlySpan<byte> privateKey) =>
-        Secp256k1.Library.IsPrivateKey(privateKey)
-            ? new Secp256k1Wallet(privateKey.ToArray())
-            : throw new FormatException("A secp256k1 private key must be a 32-byte integer from 1 to n − 1.");
+    public static Secp256k1Wallet FromPrivateKey(ReadOnlySpan<byte> privateKey)
+    {
+        if (!Secp256k1.Library.IsPrivateKey(privateKey))
+        {
+            throw new FormatException("A secp256k1 private key must be a 32-byte integer from 1 to n − 1.");
+        }
+
+        return new Secp256k1Wallet(privateKey.ToArray());
+    }
 
     /// <inheritdoc/>
     public byte[] SignDigest(ReadOnlySpan<byte> digest) => Secp256k1.Library.Sign(_privateKey, digest);

@@ -197,9 +197,12 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
         }
 
         var request = IndexRequest.Parser.ParsePayload(call.Payload.Span);
-        return IndexNode.IsValid(request)
-            ? Respond(now => _node.Serve(call.Method, request, call.Caller, source, now))
-            : throw new RpcException(RpcStatus.InvalidArgument, "The index request has no keys, or too many keys, IDs or records.");
+        if (!IndexNode.IsValid(request))
+        {
+            throw new RpcException(RpcStatus.InvalidArgument, "The index request has no keys, or too many keys, IDs or records.");
+        }
+
+        return Respond(now => _node.Serve(call.Method, request, call.Caller, source, now));
 
         byte[] Respond(Func<DateTimeOffset, IMessage> serve) =>
             Locked(now =>

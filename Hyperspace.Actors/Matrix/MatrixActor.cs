@@ -79,7 +79,11 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         Receive<MatrixCommands.SetSkills>(set =>
         {
             _state.Index.Ids.Where(MatrixCommands.SetSkills.Owns).Except(set.Skills.Select(skill => skill.Id)).ToList().ForEach(_state.Index.Remove);
-            set.Skills.ToList().ForEach(skill => _state.Index.Put(skill, long.MaxValue));
+            foreach (var skill in set.Skills)
+            {
+                _state.Index.Put(skill, long.MaxValue);
+            }
+
             _commits.Schedule();
         });
         Receive<MatrixMessages.Fetch>(fetch => Fetch(fetch.Capabilities));

@@ -40,7 +40,11 @@ internal sealed class MatrixState : IDisposable
     /// <param name="directory">The user's trust decisions, or null if no peer is a stranger.</param>
     public MatrixState(MatrixStore store, string self, ITrust? trust, long maxSize = MatrixEviction.MaxSize, IPeerDirectory? directory = null)
     {
-        trust = directory is null ? trust : new SourceTrust(trust, directory);
+        if (directory is not null)
+        {
+            trust = new SourceTrust(trust, directory);
+        }
+
         Store = store;
         _localPeerId = self;
         _trust = trust;

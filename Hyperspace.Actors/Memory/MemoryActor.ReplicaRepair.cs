@@ -107,7 +107,8 @@ internal sealed partial class MemoryActor
 
     private void Repair(DateTimeOffset now)
     {
-        if (_services.Ring.Refresh() is var placement && placement != _placement)
+        var placement = _services.Ring.Refresh();
+        if (placement != _placement)
         {
             _repairs.Request(resetBackoff: placement.Trusted != _placement?.Trusted);
             _placement = placement;

@@ -165,7 +165,11 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         }
 
         // A linked device may have forgotten one of this peer's notes.
-        _nextPurge = changes.Added.Any(record => record.Type == EnvelopeTypes.MemoryForget) ? default : _nextPurge;
+        if (changes.Added.Any(record => record.Type == EnvelopeTypes.MemoryForget))
+        {
+            _nextPurge = default;
+        }
+
         Sender.Tell(Akka.Done.Instance);
     }
 

@@ -104,7 +104,8 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
             Project = command.Project ?? "",
             Origin = GetOrigin(command),
         };
-        if (command.Scope.Limit(audience, content.Origin) is var limited && limited != audience)
+        var limited = command.Scope.Limit(audience, content.Origin);
+        if (limited != audience)
         {
             content.HeldFor = audience.Value;
             content.Replaces = command.Replaces ?? "";

@@ -85,7 +85,11 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
             await Task.Delay(delay, RealTime.Clock, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             Run(() =>
             {
-                Check(isFull: true, cancellationToken).ToList().ForEach(damage => warn(damage.Message));
+                foreach (var damage in Check(isFull: true, cancellationToken).ToList())
+                {
+                    warn(damage.Message);
+                }
+
                 DeleteExpiredCopies();
             });
         }

@@ -56,7 +56,10 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
                     subject.Hold = (network.Now, group.First().Envelope.Time.WallMs >= unsentMs ? TimeSpan.Zero : delay, true);
                 }
 
-                group.ToList().ForEach(entry => subject.Queue(entry, ExchangeLimits.MaxBatchRecords));
+                foreach (var entry in group)
+                {
+                    subject.Queue(entry, ExchangeLimits.MaxBatchRecords);
+                }
             }
         }
 

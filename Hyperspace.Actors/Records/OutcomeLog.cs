@@ -191,7 +191,10 @@ public sealed partial class OutcomeLog : IDisposable
             }
 
             // Removed last, so that a reader never misses a history that is being replaced.
-            removed.OfType<OutcomeHistory>().ToList().ForEach(history => Change(history, all => all.Remove(history)));
+            foreach (var history in removed.OfType<OutcomeHistory>().ToList())
+            {
+                Change(history, all => all.Remove(history));
+            }
         }
 
         return Task.CompletedTask;

@@ -80,7 +80,11 @@ internal sealed class PublicExchange : IDisposable
     public IDisposable Subscribe(IReadOnlyList<string> types, Func<IReadOnlyList<SignedEnvelope>, CancellationToken, Task> handler)
     {
         ImmutableInterlocked.Update(ref _subscribers, list => list.Add((types, handler)));
-        types.ToList().ForEach(type => FindRoute(type)?.Reader?.Invalidate(null));
+        foreach (var type in types)
+        {
+            FindRoute(type)?.Reader?.Invalidate(null);
+        }
+
         return new Releaser(() => ImmutableInterlocked.Update(ref _subscribers, list => list.Remove((types, handler))));
     }
 
@@ -126,7 +130,13 @@ internal sealed class PublicExchange : IDisposable
 
     private Route? FindRoute(string type) => _routes.Values.FirstOrDefault(route => route.Kind.Types.Any(known => known.EnvelopeType == type));
 
-    private void Prune() => _routes.Values.ToList().ForEach(route => route.Topics?.Prune());
+    private void Prune()
+    {
+        foreach (var route in _routes.Values.ToList())
+        {
+            route.Topics?.Prune();
+        }
+    }
 
     private void Send(SignedEnvelope record, Action<Route, IndexEntry>? write, bool toTopic)
     {
@@ -201,7 +211,11 @@ internal static class ExchangeExtensions
     /// <summary>Registers the <see cref="PublicExchange"/> for some kinds, and their rules for the index.</summary>
     public static IServiceCollection AddPublicExchange(this IServiceCollection services, params IReadOnlyList<RecordKind> kinds)
     {
-        kinds.SelectMany(kind => kind.Types).ToList().ForEach(type => services.AddSingleton(type));
+        foreach (var type in kinds.SelectMany(kind => kind.Types))
+        {
+            services.AddSingleton(type);
+        }
+
         return services
             .AddSingleton(s => ActivatorUtilities.CreateInstance<PublicNetwork>(s, s.GetRequiredService<PeerOptions>().Learning))
             .AddSingleton(s => new PublicExchange(

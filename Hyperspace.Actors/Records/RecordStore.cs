@@ -346,7 +346,10 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         }
 
         var control = commit.Added.Concat(commit.Deleted).Where(header => CirclePolicy.ControlTypes.Contains(header.Type));
-        control.Select(header => header.CircleId).Distinct().ToList().ForEach(circleId => Revise(circleId, commit));
+        foreach (var circleId in control.Select(header => header.CircleId).Distinct())
+        {
+            Revise(circleId, commit);
+        }
 
         // A list can arrive together with the lists and records that it names.
         if (!isOwnWrite && commit.Rejected.Exists(row => row.Status == RecordStatus.Withheld && PolicyOf(row.CircleId).Decide(row) <= RecordStatus.Pending))
@@ -355,7 +358,10 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
             Put([.. records.ExceptBy(commit.Added.Select(row => row.Id), record => record.Id)], commit, isOwnWrite);
         }
 
-        records.Where(record => RecordTable.IsHistory(record.Type)).Select(r => r.Audience).Distinct().ToList().ForEach(audience => Evict(audience, commit));
+        foreach (var audience in records.Where(record => RecordTable.IsHistory(record.Type)).Select(r => r.Audience).Distinct())
+        {
+            Evict(audience, commit);
+        }
     }
 
     // Members allow twice the quota, because they can receive new records before the deletions that made room. Admins can use the reserve too.

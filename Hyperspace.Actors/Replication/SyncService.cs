@@ -46,11 +46,14 @@ internal sealed class SyncService<TRequest, TReply>(
     private TRequest Parse(ReadOnlyMemory<byte> payload)
     {
         var request = parser.ParsePayload(payload.Span);
-        return isValid(request)
-            ? request
-            : throw new RpcException(
+        if (!isValid(request))
+        {
+            throw new RpcException(
                 RpcStatus.InvalidArgument,
                 $"Invalid {typeof(TRequest).Name}: the name of the record set is invalid, an id is malformed, or there are too many ids."
             );
+        }
+
+        return request;
     }
 }

@@ -121,7 +121,11 @@ internal sealed record RatingBook
     {
         var known = Raters.GetValueOrDefault(rater) ?? ImmutableSortedDictionary.Create<string, RatingEntry>(StringComparer.Ordinal);
         var entries = With(known, entry);
-        entries = entry.AsMultiCall is { } multiCall ? With(entries, multiCall) : entries;
+        if (entry.AsMultiCall is { } multiCall)
+        {
+            entries = With(entries, multiCall);
+        }
+
         if (ReferenceEquals(entries, known))
         {
             return this;

@@ -170,7 +170,11 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
             cancellationToken.ThrowIfCancellationRequested();
             foreach (var (sequenceNr, evt) in page)
             {
-                snapshot = sequenceNr > included ? rule.Apply!(old.PersistenceId[rule.Prefix.Length..], snapshot, evt) : snapshot;
+                if (sequenceNr > included)
+                {
+                    snapshot = rule.Apply!(old.PersistenceId[rule.Prefix.Length..], snapshot, evt);
+                }
+
                 recentItems += sequenceNr > old.LastOld ? trim?.Count(evt) ?? 0 : 0;
                 read = sequenceNr;
             }

@@ -57,7 +57,12 @@ public static partial class SkillFormat
             Description = fields.GetValueOrDefault("description", ""),
             Files = { files.Select(file => file.Entry) },
         };
-        return Validate(manifest) is { } error ? throw Invalid(error) : manifest;
+        if (Validate(manifest) is { } error)
+        {
+            throw Invalid(error);
+        }
+
+        return manifest;
     }
 
     /// <summary>Returns the reason that a manifest is invalid, or null. Every manifest passes here, whether it comes from a folder or from a peer.</summary>

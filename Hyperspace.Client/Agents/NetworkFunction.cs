@@ -44,7 +44,12 @@ internal sealed class NetworkFunction(Tool tool, IHyperspaceApi api, PeerReporte
         var session = guidance.SessionId ?? throw new HyperspaceException(string.Join(' ', guidance.Warnings), "SESSION_NOT_FOUND");
         var parameters = JsonSerializer.SerializeToElement(arguments, AIJsonUtilities.DefaultOptions);
         var result = await api.CallAsync(new ToolInvoke(tool.Id, session, parameters, tool.Price), cancellationToken).ConfigureAwait(false);
-        return result.Ok ? Label(result.Content) : throw new HyperspaceException(Label($"{result.Error} {result.Content}".Trim()), "TOOL_FAILED");
+        if (!result.Ok)
+        {
+            throw new HyperspaceException(Label($"{result.Error} {result.Content}".Trim()), "TOOL_FAILED");
+        }
+
+        return Label(result.Content);
     }
 
     private string Label(string text) =>

@@ -45,7 +45,12 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
     public static Amount operator +(Amount a, Amount b)
     {
         var sum = checked(a.MicroUnits + b.EnsureSameCurrency(a).MicroUnits);
-        return sum <= MaxMicroUnits ? new Amount(sum, a.Currency) : throw new OverflowException("The sum exceeds the maximum amount.");
+        if (sum <= MaxMicroUnits)
+        {
+            return new Amount(sum, a.Currency);
+        }
+
+        throw new OverflowException("The sum exceeds the maximum amount.");
     }
 
     /// <summary>Subtracts one amount from another.</summary>
@@ -136,8 +141,13 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
         return decimals - (long)exponent > 6;
     }
 
-    private Amount EnsureSameCurrency(Amount other) =>
-        Currency == other.Currency
-            ? this
-            : throw new InvalidOperationException($"Cannot combine amounts in different currencies: {Currency} and {other.Currency}.");
+    private Amount EnsureSameCurrency(Amount other)
+    {
+        if (Currency != other.Currency)
+        {
+            throw new InvalidOperationException($"Cannot combine amounts in different currencies: {Currency} and {other.Currency}.");
+        }
+
+        return this;
+    }
 }

@@ -17,10 +17,15 @@ public readonly record struct Currency
 
     /// <summary>Parses a currency code.</summary>
     /// <exception cref="FormatException">The code does not consist of 2 to 12 uppercase letters or digits.</exception>
-    public static Currency Parse(string code) =>
-        TryParse(code, out var currency)
-            ? currency.Value
-            : throw new FormatException($"Invalid currency code '{code}': expected 2 to 12 uppercase letters or digits, such as USDC.");
+    public static Currency Parse(string code)
+    {
+        if (!TryParse(code, out var currency))
+        {
+            throw new FormatException($"Invalid currency code '{code}': expected 2 to 12 uppercase letters or digits, such as USDC.");
+        }
+
+        return currency.Value;
+    }
 
     /// <summary>Parses a currency code like <see cref="Parse"/>, but returns false instead of throwing.</summary>
     public static bool TryParse(string? code, [NotNullWhen(true)] out Currency? currency)

@@ -169,12 +169,15 @@ internal sealed class ApiClient : IDisposable
     {
         try
         {
-            return PeerLocation.Read(dataDirectory) is { } peer
-                ? new ApiClient(peer.Url, peer.Token, timeout, dataDirectory)
-                : throw new CommandException(
+            if (PeerLocation.Read(dataDirectory) is not { } peer)
+            {
+                throw new CommandException(
                     $"No peer is running on {dataDirectory}. Start one with 'hyperspace start --data {dataDirectory}', or specify another directory "
                         + $"with --data."
                 );
+            }
+
+            return new ApiClient(peer.Url, peer.Token, timeout, dataDirectory);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
@@ -210,13 +213,18 @@ internal sealed class ApiClient : IDisposable
     private string FormatCall(string method, string parameters) =>
         $$"""{"jsonrpc":"2.0","id":{{Interlocked.Increment(ref _lastId)}},"method":"{{method}}","params":{{parameters}}}""";
 
-    private static JsonElement GetResult(JsonElement reply) =>
-        reply.TryGetProperty("error", out var error)
-            ? throw new CommandException(error.FindString("message")!, error.FindMember("data")?.FindString("code"))
+    private static JsonElement GetResult(JsonElement reply)
+    {
+        if (reply.TryGetProperty("error", out var error))
+        {
+            throw new CommandException(error.FindString("message")!, error.FindMember("data")?.FindString("code"))
             {
                 JsonRpcCode = error.FindMember("code")?.GetInt32(),
-            }
-            : reply.GetProperty("result");
+            };
+        }
+
+        return reply.GetProperty("result");
+    }
 
     private async Task<JsonDocument> SendAsync(string method, string parameters, CancellationToken cancellationToken)
     {

@@ -71,7 +71,12 @@ internal static class ChainsFile
         var file = new ConfigNode(ParseJson(text, source), source).RejectUnknownMembers("chains");
         var chains = file.GetArray("chains").Select(ParseChain).ToList();
         var duplicate = chains.GroupBy(chain => chain.ChainId).FirstOrDefault(group => group.Count() > 1);
-        return duplicate is null ? chains : throw CommandException.Usage($"{source}: chain {duplicate.Key} is listed more than once.");
+        if (duplicate is not null)
+        {
+            throw CommandException.Usage($"{source}: chain {duplicate.Key} is listed more than once.");
+        }
+
+        return chains;
     }
 
     private static ChainOptions ParseChain(ConfigNode node)
@@ -157,9 +162,12 @@ internal static class ChainsFile
                 : throw node.CreateError(member, $"refers to the environment variable {variable}, which is not set");
         }
 
-        return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
-            ? url
-            : throw node.CreateError(member, "must be an http or https URL");
+        if (Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https")
+        {
+            return url;
+        }
+
+        throw node.CreateError(member, "must be an http or https URL");
     }
 
     private static TimeSpan? ParseWithdrawDelay(ConfigNode node)
@@ -177,9 +185,12 @@ internal static class ChainsFile
             _ => TimeSpan.Zero,
         };
         var delay = ushort.TryParse(text.AsSpan(..^1), NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? unit * count : TimeSpan.Zero;
-        return delay >= MinWithdrawDelay && delay <= MaxWithdrawDelay
-            ? delay
-            : throw node.CreateError("withdrawDelay", $"is '{text}', but must be from 15m to 30d, in whole minutes (m), hours (h) or days (d)");
+        if (delay >= MinWithdrawDelay && delay <= MaxWithdrawDelay)
+        {
+            return delay;
+        }
+
+        throw node.CreateError("withdrawDelay", $"is '{text}', but must be from 15m to 30d, in whole minutes (m), hours (h) or days (d)");
     }
 
     private static ChainToken ParseToken(ConfigNode node)
@@ -214,8 +225,15 @@ internal static class ChainsFile
     {
         private readonly JsonObject _object = node as JsonObject ?? throw CommandException.Usage($"{path}: expected a JSON object.");
 
-        public ConfigNode RejectUnknownMembers(params string[] members) =>
-            NameSuggestions.Validate(_object.Select(m => m.Key), members, "member") is { } unknown ? throw CommandException.Usage($"{path}: {unknown}") : this;
+        public ConfigNode RejectUnknownMembers(params string[] members)
+        {
+            if (NameSuggestions.Validate(_object.Select(m => m.Key), members, "member") is { } unknown)
+            {
+                throw CommandException.Usage($"{path}: {unknown}");
+            }
+
+            return this;
+        }
 
         public bool Has(string member) => _object[member] is not null;
 
@@ -245,10 +263,15 @@ internal static class ChainsFile
 
         public ConfigNode GetObject(string member) => new(_object[member], $"{path}: {member}");
 
-        public IEnumerable<ConfigNode> GetArray(string member) =>
-            _object[member] is JsonArray items
-                ? items.Select((item, i) => new ConfigNode(item, $"{path}: {member}[{i}]"))
-                : throw CreateError(member, "must be an array");
+        public IEnumerable<ConfigNode> GetArray(string member)
+        {
+            if (_object[member] is not JsonArray items)
+            {
+                throw CreateError(member, "must be an array");
+            }
+
+            return items.Select((item, i) => new ConfigNode(item, $"{path}: {member}[{i}]"));
+        }
 
         public CommandException CreateError(string member, string problem) => CommandException.Usage($"{path}: {member} {problem}.");
     }

@@ -133,7 +133,10 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
             previousGateway = gateway;
             lastProblem = problem;
-            delay = RealTime.Clock.GetElapsedTime(started) > MaxBackoff ? InitialBackoff / 2 : delay;
+            if (RealTime.Clock.GetElapsedTime(started) > MaxBackoff)
+            {
+                delay = InitialBackoff / 2;
+            }
         }
     }
 

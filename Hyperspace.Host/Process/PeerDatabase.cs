@@ -40,14 +40,17 @@ internal sealed class PeerDatabase : IAsyncDisposable
         var markerFile = Path.Combine(options.DataDirectory, DatabaseOptions.MarkerFileName);
         if (options.Database is not { } database)
         {
-            return !File.Exists(markerFile)
-                ? null
-                : throw new CommandException(
+            if (File.Exists(markerFile))
+            {
+                throw new CommandException(
                     $"This peer's journals are stored in {await File.ReadAllTextAsync(markerFile, cancellationToken)}, but no database is "
                         + $"configured. Pass the database with --database or HYPERSPACE_DATABASE, and add --cluster if the peer belongs to a cluster. To "
                         + $"start without the payment records and sessions in that database, delete {markerFile}. "
                         + $"Do that only if the peer is not running anywhere else."
                 );
+            }
+
+            return null;
         }
 
         var stores = PeerStores.All;

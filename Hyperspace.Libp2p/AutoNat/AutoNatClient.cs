@@ -299,7 +299,8 @@ public sealed class AutoNatClient : IAsyncDisposable
     // Even a dial or hole punch that fails opens this peer's router or firewall for that host.
     private void OnConnecting(IPAddress ip)
     {
-        if (IpGroup.From(ip) is var host && PublicAddress.IsPublic(host))
+        var host = IpGroup.From(ip);
+        if (PublicAddress.IsPublic(host))
         {
             lock (_gate)
             {

@@ -74,9 +74,12 @@ public sealed class EchoService
             durations.Add(_time.GetElapsedTime(start));
         }
 
-        return await stream.ReadAsync(new byte[1], cancellationToken).ConfigureAwait(false) == 0
-            ? durations
-            : throw new IOException($"Echo failed: {stream.RemotePeer} returned more bytes than were sent.");
+        if (await stream.ReadAsync(new byte[1], cancellationToken).ConfigureAwait(false) != 0)
+        {
+            throw new IOException($"Echo failed: {stream.RemotePeer} returned more bytes than were sent.");
+        }
+
+        return durations;
     }
 
     private static async Task ReadBackAsync(IPeerStream stream, ReadOnlyMemory<byte> sent, CancellationToken cancellationToken)

@@ -88,7 +88,11 @@ internal sealed class IpColocationTracker(int threshold, IReadOnlyList<IPNetwork
     /// </summary>
     private IPAddress? GetIpGroup(IPAddress address)
     {
-        address = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+        if (address.IsIPv4MappedToIPv6)
+        {
+            address = address.MapToIPv4();
+        }
+
         return whitelist.Any(n => n.Contains(address)) ? null : IpGroup.From(address);
     }
 }

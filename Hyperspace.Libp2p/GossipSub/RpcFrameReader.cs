@@ -37,7 +37,12 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrameSize) : IDi
             var count = await stream.ReadAsync(_buffer.AsMemory(_end), cancellationToken).ConfigureAwait(false);
             if (count == 0)
             {
-                return _start == _end ? null : throw new InvalidDataException("The stream ended in the middle of a GossipSub RPC.");
+                if (_start != _end)
+                {
+                    throw new InvalidDataException("The stream ended in the middle of a GossipSub RPC.");
+                }
+
+                return null;
             }
 
             _end += count;

@@ -43,9 +43,12 @@ internal static class HolePunchMessages
             throw new HolePunchException($"Invalid DCUtR message: {e.Message}", e);
         }
 
-        return message.Type == (uint)expected
-            ? [.. message.Addresses.Select(ParseEndpoint).OfType<IPEndPoint>().Distinct()]
-            : throw new HolePunchException($"Invalid DCUtR message: the type is {message.Type}; expected {(int)expected} ({expected}).");
+        if (message.Type != (uint)expected)
+        {
+            throw new HolePunchException($"Invalid DCUtR message: the type is {message.Type}; expected {(int)expected} ({expected}).");
+        }
+
+        return [.. message.Addresses.Select(ParseEndpoint).OfType<IPEndPoint>().Distinct()];
     }
 
     /// <summary>

@@ -47,7 +47,11 @@ public sealed partial class HolePunchService
             }
             else
             {
-                failures = changed.IsCompleted ? 0 : failures;
+                if (changed.IsCompleted)
+                {
+                    failures = 0;
+                }
+
                 changed = Volatile.Read(ref _addressesChanged).Task;
                 await RunRoundAsync(relayed, closed.Token).ConfigureAwait(false);
 

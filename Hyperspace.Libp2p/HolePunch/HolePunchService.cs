@@ -249,7 +249,12 @@ public sealed partial class HolePunchService : IAsyncDisposable
             await changed.WaitAsync(AddressWait, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        return GetOwnEndpoints() is { Length: > 0 } endpoints ? endpoints : throw new IOException("this peer does not know its external address");
+        if (GetOwnEndpoints() is not { Length: > 0 } endpoints)
+        {
+            throw new IOException("this peer does not know its external address");
+        }
+
+        return endpoints;
     }
 
     private IPEndPoint[] GetOwnEndpoints() =>

@@ -15,7 +15,11 @@ internal readonly record struct AddressBlock(uint Prefix, int Family)
     /// <summary>Returns the IPv4 /16 or IPv6 /32 block that contains an IP address, or null if the address is loopback, private or link-local.</summary>
     public static AddressBlock? From(IPAddress ip)
     {
-        ip = ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip;
+        if (ip.IsIPv4MappedToIPv6)
+        {
+            ip = ip.MapToIPv4();
+        }
+
         if (IPAddress.IsLoopback(ip))
         {
             return null;

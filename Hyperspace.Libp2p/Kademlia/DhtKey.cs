@@ -59,8 +59,16 @@ internal readonly record struct DhtKey(ulong A, ulong B, ulong C, ulong D) : ICo
     public int CompareTo(DhtKey other)
     {
         var c = A.CompareTo(other.A);
-        c = c != 0 ? c : B.CompareTo(other.B);
-        c = c != 0 ? c : C.CompareTo(other.C);
+        if (c == 0)
+        {
+            c = B.CompareTo(other.B);
+        }
+
+        if (c == 0)
+        {
+            c = C.CompareTo(other.C);
+        }
+
         return c != 0 ? c : D.CompareTo(other.D);
     }
 }

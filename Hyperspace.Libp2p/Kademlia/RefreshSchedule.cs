@@ -32,7 +32,11 @@ internal sealed class RefreshSchedule(TimeSpan firstDelay, DateTimeOffset now)
     public void OnRefreshed(DateTimeOffset now)
     {
         _refreshedAt = now;
-        _delay = _delay < KademliaLimits.SettledRefreshInterval ? 2 * _delay : _delay;
+        if (_delay < KademliaLimits.SettledRefreshInterval)
+        {
+            _delay = 2 * _delay;
+        }
+
         IsFirst = false;
     }
 

@@ -24,10 +24,15 @@ public sealed class KeyPair : IDisposable
 
     /// <summary>Creates a key pair from a 32-byte seed (RFC 8032).</summary>
     /// <exception cref="FormatException">The seed is not 32 bytes long.</exception>
-    public static KeyPair FromSeed(ReadOnlySpan<byte> seed) =>
-        Key.TryImport(SignatureAlgorithm.Ed25519, seed, KeyBlobFormat.RawPrivateKey, out var key, Exportable())
-            ? new KeyPair(key!)
-            : throw new FormatException("Invalid Ed25519 seed: expected 32 bytes.");
+    public static KeyPair FromSeed(ReadOnlySpan<byte> seed)
+    {
+        if (!Key.TryImport(SignatureAlgorithm.Ed25519, seed, KeyBlobFormat.RawPrivateKey, out var key, Exportable()))
+        {
+            throw new FormatException("Invalid Ed25519 seed: expected 32 bytes.");
+        }
+
+        return new KeyPair(key!);
+    }
 
     /// <summary>Returns the 32-byte seed for storage in a key file. Never log this value.</summary>
     public byte[] ExportSeed() => _key.Export(KeyBlobFormat.RawPrivateKey);

@@ -60,13 +60,23 @@ public sealed class PublicKey : IEquatable<PublicKey>
     /// <inheritdoc/>
     public override int GetHashCode() => BitConverter.ToInt32(_raw, 0);
 
-    private static ReadOnlySpan<byte> ExtractRawKey(ReadOnlySpan<byte> encoded) =>
-        encoded.Length == 36 && encoded.StartsWith(Ed25519Prefix)
-            ? encoded[4..]
-            : throw new FormatException("Unsupported public key: expected an Ed25519 key in libp2p's 36-byte protobuf encoding.");
+    private static ReadOnlySpan<byte> ExtractRawKey(ReadOnlySpan<byte> encoded)
+    {
+        if (encoded.Length == 36 && encoded.StartsWith(Ed25519Prefix))
+        {
+            return encoded[4..];
+        }
 
-    private static NSec.Cryptography.PublicKey Import(ReadOnlySpan<byte> raw) =>
-        NSec.Cryptography.PublicKey.TryImport(SignatureAlgorithm.Ed25519, raw, KeyBlobFormat.RawPublicKey, out var key)
-            ? key!
-            : throw new FormatException("Invalid Ed25519 public key: expected 32 bytes.");
+        throw new FormatException("Unsupported public key: expected an Ed25519 key in libp2p's 36-byte protobuf encoding.");
+    }
+
+    private static NSec.Cryptography.PublicKey Import(ReadOnlySpan<byte> raw)
+    {
+        if (!NSec.Cryptography.PublicKey.TryImport(SignatureAlgorithm.Ed25519, raw, KeyBlobFormat.RawPublicKey, out var key))
+        {
+            throw new FormatException("Invalid Ed25519 public key: expected 32 bytes.");
+        }
+
+        return key!;
+    }
 }

@@ -150,7 +150,15 @@ internal ref struct DnsReader
         }
     }
 
-    private readonly byte ByteAt(int position) => position < _message.Length ? _message[position] : throw new DnsException("The DNS message is truncated.");
+    private readonly byte ByteAt(int position)
+    {
+        if (position < _message.Length)
+        {
+            return _message[position];
+        }
+
+        throw new DnsException("The DNS message is truncated.");
+    }
 
     private byte ReadByte() => ByteAt(_position++);
 

@@ -27,7 +27,10 @@ public static class AddressScopes
     public static AddressScope GetScope(this IPAddress ip)
     {
         ArgumentNullException.ThrowIfNull(ip);
-        ip = ip.IsIPv4MappedToIPv6 || Nat64.Contains(ip) ? new IPAddress(ip.GetAddressBytes().AsSpan(12)) : ip;
+        if (ip.IsIPv4MappedToIPv6 || Nat64.Contains(ip))
+        {
+            ip = new IPAddress(ip.GetAddressBytes().AsSpan(12));
+        }
 
         // A connection to the unspecified address arrives at this machine.
         if (IPAddress.IsLoopback(ip) || ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any))

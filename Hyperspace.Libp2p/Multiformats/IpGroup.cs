@@ -19,7 +19,11 @@ public static class IpGroup
     /// <summary>Returns the group that an IP address belongs to for per-IP limits: the address itself for IPv4, or its /64 prefix for IPv6.</summary>
     public static IPAddress From(IPAddress ip)
     {
-        ip = ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip;
+        if (ip.IsIPv4MappedToIPv6)
+        {
+            ip = ip.MapToIPv4();
+        }
+
         if (ip.AddressFamily != AddressFamily.InterNetworkV6)
         {
             return ip;

@@ -198,7 +198,12 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
     {
         var size = Varint.Read(rest, out var used);
         rest = rest[used..];
-        return size <= MaxLength ? (int)size : throw new FormatException("Invalid multiaddr: a component is too long.");
+        if (size <= MaxLength)
+        {
+            return (int)size;
+        }
+
+        throw new FormatException("Invalid multiaddr: a component is too long.");
     }
 
     private static Multiaddr FromComponents(IEnumerable<Component> components)
@@ -220,9 +225,12 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
             normalized.Add(new Component(name, Decode(shape, value)));
         }
 
-        return stream.Length is > 0 and <= MaxLength
-            ? new Multiaddr(stream.ToArray(), normalized)
-            : throw new FormatException($"Invalid multiaddr length {stream.Length}: expected 1 to {MaxLength} bytes.");
+        if (stream.Length is > 0 and <= MaxLength)
+        {
+            return new Multiaddr(stream.ToArray(), normalized);
+        }
+
+        throw new FormatException($"Invalid multiaddr length {stream.Length}: expected 1 to {MaxLength} bytes.");
     }
 
     private static byte[] Encode(string name, Shape shape, string? value)
@@ -261,9 +269,12 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
     private static string DecodeText(ReadOnlySpan<byte> value)
     {
         var text = Encoding.UTF8.GetString(value);
-        return text.Length > 0 && !text.Contains('/', StringComparison.Ordinal) && !text.Contains('\ufffd', StringComparison.Ordinal)
-            ? text
-            : throw new FormatException("Invalid name in multiaddr: expected non-empty UTF-8 without slashes.");
+        if (text.Length > 0 && !text.Contains('/', StringComparison.Ordinal) && !text.Contains('\ufffd', StringComparison.Ordinal))
+        {
+            return text;
+        }
+
+        throw new FormatException("Invalid name in multiaddr: expected non-empty UTF-8 without slashes.");
     }
 
     private static (string Name, ulong Code, Shape Shape) ByName(string name) =>

@@ -78,8 +78,13 @@ public static class Varint
 
     /// <summary>Reads a complete value from the start of the span.</summary>
     /// <exception cref="FormatException">The bytes do not start with a complete, minimally encoded varint.</exception>
-    public static ulong Read(ReadOnlySpan<byte> source, out int consumed) =>
-        TryRead(source, out var value, out consumed) == OperationStatus.Done
-            ? value
-            : throw new FormatException("Invalid varint: expected a minimal encoding of at most 9 bytes.");
+    public static ulong Read(ReadOnlySpan<byte> source, out int consumed)
+    {
+        if (TryRead(source, out var value, out consumed) != OperationStatus.Done)
+        {
+            throw new FormatException("Invalid varint: expected a minimal encoding of at most 9 bytes.");
+        }
+
+        return value;
+    }
 }

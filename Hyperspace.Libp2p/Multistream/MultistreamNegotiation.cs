@@ -61,7 +61,12 @@ internal sealed class MultistreamDialer(IReadOnlyList<string> protocols) : Multi
         if (!_headerSeen)
         {
             _headerSeen = token == Header;
-            return _headerSeen ? default : throw new MultistreamException("The remote peer did not respond with the multistream-select 1.0 header.");
+            if (!_headerSeen)
+            {
+                throw new MultistreamException("The remote peer did not respond with the multistream-select 1.0 header.");
+            }
+
+            return default;
         }
 
         if (token == protocols[_proposed])
@@ -74,9 +79,12 @@ internal sealed class MultistreamDialer(IReadOnlyList<string> protocols) : Multi
             throw new MultistreamException("Invalid multistream-select response: expected the proposed protocol or 'na'.");
         }
 
-        return ++_proposed < protocols.Count
-            ? new NegotiationStep(Encode(protocols[_proposed]), null)
-            : throw new MultistreamException($"The remote peer supports none of these protocols: {string.Join(", ", protocols)}.");
+        if (++_proposed < protocols.Count)
+        {
+            return new NegotiationStep(Encode(protocols[_proposed]), null);
+        }
+
+        throw new MultistreamException($"The remote peer supports none of these protocols: {string.Join(", ", protocols)}.");
     }
 }
 
@@ -93,9 +101,12 @@ internal sealed class MultistreamListener(Func<string, bool> supports) : Multist
         if (!_headerSeen)
         {
             _headerSeen = token == Header;
-            return _headerSeen
-                ? new NegotiationStep(Encode(Header), null)
-                : throw new MultistreamException("The remote peer did not start with the multistream-select 1.0 header.");
+            if (!_headerSeen)
+            {
+                throw new MultistreamException("The remote peer did not start with the multistream-select 1.0 header.");
+            }
+
+            return new NegotiationStep(Encode(Header), null);
         }
 
         if (supports(token))
@@ -104,9 +115,12 @@ internal sealed class MultistreamListener(Func<string, bool> supports) : Multist
         }
 
         // `ls` also receives `na`. Peers learn the supported protocols through Identify.
-        return ++_proposals < SwitchLimits.MaxMultistreamProposals
-            ? new NegotiationStep(Encode(NotAvailable), null)
-            : throw new MultistreamException($"The remote peer proposed more than {SwitchLimits.MaxMultistreamProposals} protocols.");
+        if (++_proposals < SwitchLimits.MaxMultistreamProposals)
+        {
+            return new NegotiationStep(Encode(NotAvailable), null);
+        }
+
+        throw new MultistreamException($"The remote peer proposed more than {SwitchLimits.MaxMultistreamProposals} protocols.");
     }
 }
 

@@ -128,10 +128,15 @@ internal sealed class NoiseXx : IDisposable
         CryptographicOperations.ZeroMemory(_chainingKey);
     }
 
-    private static PublicKey ImportKey(ReadOnlySpan<byte> raw) =>
-        PublicKey.TryImport(KeyAgreementAlgorithm.X25519, raw, KeyBlobFormat.RawPublicKey, out var key)
-            ? key!
-            : throw new NoiseException("The remote peer's X25519 key is invalid.");
+    private static PublicKey ImportKey(ReadOnlySpan<byte> raw)
+    {
+        if (!PublicKey.TryImport(KeyAgreementAlgorithm.X25519, raw, KeyBlobFormat.RawPublicKey, out var key))
+        {
+            throw new NoiseException("The remote peer's X25519 key is invalid.");
+        }
+
+        return key!;
+    }
 
     private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> message, int length)
     {

@@ -81,9 +81,12 @@ public sealed class PerfService
                 count = await stream.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
             }
 
-            return received == download
-                ? new PerfResult(_time.GetElapsedTime(start, uploaded), _time.GetElapsedTime(uploaded))
-                : throw new IOException($"Perf download failed: {stream.RemotePeer} sent {received} bytes; expected {download}.");
+            if (received != download)
+            {
+                throw new IOException($"Perf download failed: {stream.RemotePeer} sent {received} bytes; expected {download}.");
+            }
+
+            return new PerfResult(_time.GetElapsedTime(start, uploaded), _time.GetElapsedTime(uploaded));
         }
         finally
         {

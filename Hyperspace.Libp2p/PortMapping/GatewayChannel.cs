@@ -132,9 +132,12 @@ internal sealed class GatewayChannel(GatewayRoute route, TimeProvider time) : IG
         try
         {
             using var response = await client.SendAsync(request, timeout.Token).ConfigureAwait(false);
-            return response.StatusCode is HttpStatusCode.OK or HttpStatusCode.InternalServerError
-                ? await response.Content.ReadAsByteArrayAsync(timeout.Token).ConfigureAwait(false)
-                : throw new PortMappingException(PortMappingFailure.Refused, $"HTTP status {(int)response.StatusCode}");
+            if (response.StatusCode is HttpStatusCode.OK or HttpStatusCode.InternalServerError)
+            {
+                return await response.Content.ReadAsByteArrayAsync(timeout.Token).ConfigureAwait(false);
+            }
+
+            throw new PortMappingException(PortMappingFailure.Refused, $"HTTP status {(int)response.StatusCode}");
         }
         catch (HttpRequestException e)
         {

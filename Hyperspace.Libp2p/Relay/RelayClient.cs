@@ -41,9 +41,12 @@ internal static class RelayClient
             }
 
             var status = (RelayStatus)response.Status;
-            return status == RelayStatus.Ok
-                ? (stream, RelayLimit.FromWire(response.Limit))
-                : throw new RelayRefusedException($"Relay {relay.RemotePeer} refused a circuit to {target}: {status}.", status);
+            if (status != RelayStatus.Ok)
+            {
+                throw new RelayRefusedException($"Relay {relay.RemotePeer} refused a circuit to {target}: {status}.", status);
+            }
+
+            return (stream, RelayLimit.FromWire(response.Limit));
         }
         catch
         {

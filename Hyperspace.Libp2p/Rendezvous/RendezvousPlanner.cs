@@ -107,9 +107,14 @@ internal sealed class RendezvousPlanner(Func<double> random)
                 return false;
             }
 
-            if (schedule.GetWait(now) is var remaining && remaining > TimeSpan.Zero)
+            var remaining = schedule.GetWait(now);
+            if (remaining > TimeSpan.Zero)
             {
-                wait = remaining < wait ? remaining : wait;
+                if (remaining < wait)
+                {
+                    wait = remaining;
+                }
+
                 return false;
             }
 
@@ -179,7 +184,11 @@ internal sealed class RendezvousPlanner(Func<double> random)
         if (accepted == 0)
         {
             // The connected servers may have stopped responding. The next exploration finds out.
-            _serversRespond = _serversRespond == true ? null : _serversRespond;
+            if (_serversRespond == true)
+            {
+                _serversRespond = null;
+            }
+
             state?.Announce.BackOff(now);
         }
         else if (state is not null)

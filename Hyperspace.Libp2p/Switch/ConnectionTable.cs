@@ -80,7 +80,11 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
     {
         lock (_gate)
         {
-            group = connection.Inbound ? group : null;
+            if (!connection.Inbound)
+            {
+                group = null;
+            }
+
             if (_count >= maxConnections || (group is not null && _inboundByIp.GetValueOrDefault(group) >= maxInboundPerIp))
             {
                 return false;
@@ -169,7 +173,10 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
                 if (connection.IsUsable && filter(connection))
                 {
                     anyAwaitingProbe |= connection.HasPendingProbe;
-                    best = best is null || IsBetter(connection, best, anyAwaitingProbe) ? connection : best;
+                    if (best is null || IsBetter(connection, best, anyAwaitingProbe))
+                    {
+                        best = connection;
+                    }
                 }
             }
 

@@ -43,7 +43,12 @@ internal static class DnsAddr
             lookups += names.Count;
         }
 
-        return found.Count == 0 && failure is not null ? throw failure : [.. found.Take(SwitchLimits.MaxDnsAddrAddresses)];
+        if (found.Count == 0 && failure is not null)
+        {
+            throw failure;
+        }
+
+        return [.. found.Take(SwitchLimits.MaxDnsAddrAddresses)];
 
         async Task<IEnumerable<Multiaddr>> ReadAsync(Multiaddr name)
         {

@@ -72,7 +72,11 @@ internal sealed class LivenessMonitor(Libp2pSwitch host, SwitchOptions options)
 
             if (verdict.Dial)
             {
-                host.GetConnections(peer).ToList().ForEach(connection => connection.Chain?.MarkStalled());
+                foreach (var connection in host.GetConnections(peer).ToList())
+                {
+                    connection.Chain?.MarkStalled();
+                }
+
                 host.Tasks.Run(() => host.Dials.RedialAsync(peer));
             }
 

@@ -140,7 +140,11 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
     private bool SendKeepAlives(PeerConnection[] connections)
     {
         HashSet<PeerId> sentinels = [.. host.ListenAddresses.Where(a => a.IsRelayed).Select(RelayedPaths.GetRelay).OfType<PeerId>()];
-        _inCallAt = connections.Any(c => c.IsInCall) ? options.TimeProvider.GetTimestamp() : _inCallAt;
+        if (connections.Any(c => c.IsInCall))
+        {
+            _inCallAt = options.TimeProvider.GetTimestamp();
+        }
+
         var isInCall = _inCallAt is { } at && options.TimeProvider.GetElapsedTime(at) < SwitchLimits.FastKeepAliveFor;
         var idleInterval = sentinels.Count > 0 ? SwitchLimits.RelayKeepAliveInterval : SwitchLimits.KeepAliveInterval;
         var maxSilence = isInCall ? KeepAliveIdleTime : idleInterval;

@@ -80,7 +80,11 @@ internal sealed partial class PeerConnection
             }
 
             _probeGraceTicks = IsLoopback ? 0 : 2 * RoundTrip.Ticks;
-            _probedAt = _pendingProbe is null ? _time.GetTimestamp() : _probedAt;
+            if (_pendingProbe is null)
+            {
+                _probedAt = _time.GetTimestamp();
+            }
+
             response = (_pendingProbe ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             OnResponseExpected();
             _session.Ping(Now);
@@ -118,7 +122,11 @@ internal sealed partial class PeerConnection
         _awaitingResponseSince = 0;
 
         // The read loop also gets here before its first read, when the first streams may already be open.
-        _unansweredSince = _hasReceived ? 0 : _unansweredSince;
+        if (_hasReceived)
+        {
+            _unansweredSince = 0;
+        }
+
         _isMarkedSuspect = false;
         _pendingProbe?.TrySetResult();
         _pendingProbe = null;
@@ -126,7 +134,11 @@ internal sealed partial class PeerConnection
 
     private void OnDataSent()
     {
-        _awaitingResponseSince = _awaitingResponseSince == 0 ? _time.GetTimestamp() : _awaitingResponseSince;
+        if (_awaitingResponseSince == 0)
+        {
+            _awaitingResponseSince = _time.GetTimestamp();
+        }
+
         OnActivity();
     }
 

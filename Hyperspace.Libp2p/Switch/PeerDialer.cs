@@ -111,7 +111,11 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
             ObjectDisposedException.ThrowIf(host.IsDisposed, host);
 
             // Do not reuse a completed dial, because its connection may have closed since.
-            _dials.Where(other => other.Value.IsCompleted).ToList().ForEach(other => _dials.Remove(other.Key));
+            foreach (var other in _dials.Where(other => other.Value.IsCompleted).ToList())
+            {
+                _dials.Remove(other.Key);
+            }
+
             if (!_dials.TryGetValue(key, out shared))
             {
                 Task started = _dials[key] = shared = Task.Run(dial, CancellationToken.None);
@@ -213,9 +217,12 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
             host.Connectivity.Record(ConnectivityStep.Dns, found.Count > 0, found.Count > 0 ? $"resolved {name}" : $"{name} has no dialable address");
         }
 
-        return found.Count > 0
-            ? found
-            : throw new HostNotFoundException($"Cannot resolve {address}: _dnsaddr.{name} has no matching TXT record with a TCP or WebSocket address.");
+        if (found.Count > 0)
+        {
+            return found;
+        }
+
+        throw new HostNotFoundException($"Cannot resolve {address}: _dnsaddr.{name} has no matching TXT record with a TCP or WebSocket address.");
     }
 
     /// <summary>

@@ -123,7 +123,8 @@ internal sealed class StrangerPool(Func<PeerId, bool> isTrusted, PeerTags tags)
         Share? largest = null;
         foreach (var share in _shares.Values)
         {
-            if ((byStreams ? share.Streams : share.Bytes) is var used && used > above && share != except && !IsNeeded(share.Connection))
+            var used = byStreams ? share.Streams : share.Bytes;
+            if (used > above && share != except && !IsNeeded(share.Connection))
             {
                 largest = share;
                 above = used;
@@ -176,7 +177,11 @@ internal sealed class StrangerPool(Func<PeerId, bool> isTrusted, PeerTags tags)
         /// <summary>Replaces the number of bytes that the previous call reserved. Calls must not overlap.</summary>
         public bool TryHold(long bytes, bool isAllocated = false)
         {
-            _held = bytes == _held || TryAdd(0, bytes - _held, isAllocated) ? bytes : _held;
+            if (bytes == _held || TryAdd(0, bytes - _held, isAllocated))
+            {
+                _held = bytes;
+            }
+
             return _held == bytes;
         }
 

@@ -14,9 +14,12 @@ internal sealed class SystemDns
         try
         {
             var response = await _client.Value.QueryAsync(name, QueryType.TXT, QueryClass.IN, cancellationToken).ConfigureAwait(false);
-            return response.Header.ResponseCode is DnsHeaderResponseCode.NoError or DnsHeaderResponseCode.NotExistentDomain
-                ? [.. response.Answers.TxtRecords().Select(record => string.Concat(record.Text))]
-                : throw new IOException($"the DNS server reported '{response.ErrorMessage}'");
+            if (response.Header.ResponseCode is DnsHeaderResponseCode.NoError or DnsHeaderResponseCode.NotExistentDomain)
+            {
+                return [.. response.Answers.TxtRecords().Select(record => string.Concat(record.Text))];
+            }
+
+            throw new IOException($"the DNS server reported '{response.ErrorMessage}'");
         }
         catch (Exception e) when (e is DnsResponseException or DnsResponseParseException or DnsXidMismatchException)
         {

@@ -83,9 +83,12 @@ internal sealed class HostResolver(Func<string, AddressFamily, CancellationToken
                 _trusted[name] = (allowed, found.Max(ip => ip.GetScope()));
             }
 
-            return Array.FindAll(found, ip => ip.GetScope() >= allowed) is { Length: > 0 } usable
-                ? usable
-                : throw new HostNotFoundException($"The name {name} came from a distant peer and has no public address, so it was not dialed.");
+            if (Array.FindAll(found, ip => ip.GetScope() >= allowed) is not { Length: > 0 } usable)
+            {
+                throw new HostNotFoundException($"The name {name} came from a distant peer and has no public address, so it was not dialed.");
+            }
+
+            return usable;
         }
     }
 

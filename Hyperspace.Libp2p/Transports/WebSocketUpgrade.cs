@@ -27,9 +27,12 @@ internal static class WebSocketUpgrade
             $"GET / HTTP/1.1\r\nHost: {host}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: {key}\r\n\r\n";
         await transport.WriteAsync(Encoding.ASCII.GetBytes(request), cancellationToken).ConfigureAwait(false);
         var (head, rest) = await HttpHead.ReadAsync(transport, cancellationToken).ConfigureAwait(false);
-        return Refusal(head, key) is { } reason
-            ? throw new IOException($"WebSocket handshake with {host} failed: {reason}")
-            : Open(transport, rest, isServer: false);
+        if (Refusal(head, key) is { } reason)
+        {
+            throw new IOException($"WebSocket handshake with {host} failed: {reason}");
+        }
+
+        return Open(transport, rest, isServer: false);
     }
 
     /// <summary>Runs the server handshake and returns the WebSocket as a byte stream.</summary>
@@ -39,9 +42,12 @@ internal static class WebSocketUpgrade
         var (head, rest) = await HttpHead.ReadAsync(transport, cancellationToken).ConfigureAwait(false);
         var (status, fields) = CreateResponse(head);
         await transport.WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 {status}\r\n{fields}\r\n"), cancellationToken).ConfigureAwait(false);
-        return status.StartsWith("101", StringComparison.Ordinal)
-            ? Open(transport, rest, isServer: true)
-            : throw new IOException($"Rejected a WebSocket upgrade request: {status}.");
+        if (!status.StartsWith("101", StringComparison.Ordinal))
+        {
+            throw new IOException($"Rejected a WebSocket upgrade request: {status}.");
+        }
+
+        return Open(transport, rest, isServer: true);
     }
 
     /// <summary>Returns the HTTP status and header fields with which to answer a WebSocket handshake request. Each header field ends with CRLF.</summary>

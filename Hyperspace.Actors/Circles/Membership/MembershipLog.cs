@@ -139,12 +139,19 @@ internal sealed class MembershipLog
             if (merged.Append(envelope, content) is { _entries: [.., var entry] } next && IsAcceptable(entry, next))
             {
                 // An admin may relay more than an author's quota, because its removal of that author descends from what it has received.
-                used = ResetsQuota(entry, checkpoint) ? [] : used;
+                if (ResetsQuota(entry, checkpoint))
+                {
+                    used = [];
+                }
+
                 used[entry.Author] = used.GetValueOrDefault(entry.Author) + envelope.Bytes.Length;
                 var hasRoom = used[entry.Author] <= quota || (entry.Author != sender && FindMember(sender)?.Role == CircleRole.Admin);
                 var fits = withinQuota == merged && hasRoom && used.Values.Sum() <= quota * CircleLimits.MaxLogQuotas;
                 merged = next;
-                withinQuota = fits || ResetsQuota(entry, checkpoint) ? next : withinQuota;
+                if (fits || ResetsQuota(entry, checkpoint))
+                {
+                    withinQuota = next;
+                }
             }
         }
 

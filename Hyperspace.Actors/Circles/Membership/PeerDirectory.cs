@@ -111,7 +111,11 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
             ];
 
             // Later assignments take precedence.
-            trusted.ToList().ForEach(peer => Relations[peer] = PeerRelation.Trusted);
+            foreach (var peer in trusted)
+            {
+                Relations[peer] = PeerRelation.Trusted;
+            }
+
             foreach (var circle in circles)
             {
                 foreach (var member in circle.Members)
@@ -125,7 +129,11 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
                 }
             }
 
-            blocked.ToList().ForEach(peer => Relations[peer] = PeerRelation.Blocked);
+            foreach (var peer in blocked)
+            {
+                Relations[peer] = PeerRelation.Blocked;
+            }
+
             var fallback = circles.FirstOrDefault(circle => circle.IsDefault) switch
             {
                 { } chosen => new ProjectScope(Audience.ForCircle(chosen.Id), ScopeKind.Default),

@@ -355,7 +355,11 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
     private void Prune()
     {
         var active = _prunedFor = [.. State.Active.Select(circle => circle.Id)];
-        _publishedProfiles.Keys.Except(active).ToList().ForEach(id => _publishedProfiles.Remove(id));
+        foreach (var id in _publishedProfiles.Keys.Except(active).ToList())
+        {
+            _publishedProfiles.Remove(id);
+        }
+
         try
         {
             _services.Store.Prune();

@@ -64,7 +64,11 @@ internal sealed partial class SyncTimes(CurrentCircles circles, PeerOptions opti
             _nextSave = time.GetUtcNow().AddDays(1);
             var state = circles.State;
             var gone = Times.Keys.Where(key => state.Find(key.CircleId) is not { } circle || !circles.IsMember(circle, key.PeerId));
-            gone.ToList().ForEach(key => Times.Remove(key));
+            foreach (var key in gone.ToList())
+            {
+                Times.Remove(key);
+            }
+
             try
             {
                 PrivateFiles.Touch(_path);

@@ -71,7 +71,8 @@ internal sealed class ClusterAssociation(Address local, Address remote, SslStrea
         while (true)
         {
             await tls.ReadExactlyAsync(prefix, stop).ConfigureAwait(false);
-            if (BinaryPrimitives.ReadUInt32LittleEndian(prefix) is var length && length > 2L * ClusterLimits.MaxMessageBytes)
+            var length = BinaryPrimitives.ReadUInt32LittleEndian(prefix);
+            if (length > 2L * ClusterLimits.MaxMessageBytes)
             {
                 return;
             }

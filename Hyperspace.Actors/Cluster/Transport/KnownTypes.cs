@@ -112,6 +112,13 @@ internal sealed record WireMessage(string Name, byte[] Bytes)
 
     public IMessage ToMessage() => Resolve(Name).Parser.ParseFrom(Bytes);
 
-    private static (string Name, MessageParser Parser) Resolve(string name) =>
-        KnownTypes.Messages.TryGetValue(name, out var parser) ? (name, parser) : throw new InvalidDataException($"Unknown protobuf message type '{name}'.");
+    private static (string Name, MessageParser Parser) Resolve(string name)
+    {
+        if (!KnownTypes.Messages.TryGetValue(name, out var parser))
+        {
+            throw new InvalidDataException($"Unknown protobuf message type '{name}'.");
+        }
+
+        return (name, parser);
+    }
 }

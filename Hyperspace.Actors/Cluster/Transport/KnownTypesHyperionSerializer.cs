@@ -83,9 +83,12 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
             throw new SerializationException("Failed to deserialize a Hyperspace.Contracts message: " + e.Message, e);
         }
 
-        return message is not null && KnownTypes.All.Contains(message.GetType())
-            ? message
-            : throw new SerializationException($"{message?.GetType().ToString() ?? "null"} is not a message of Hyperspace.Contracts.");
+        if (message is not null && KnownTypes.All.Contains(message.GetType()))
+        {
+            return message;
+        }
+
+        throw new SerializationException($"{message?.GetType().ToString() ?? "null"} is not a message of Hyperspace.Contracts.");
     }
 
     /// <summary>Serializes any read-only list as an array, because collection expressions create compiler-generated list types.</summary>

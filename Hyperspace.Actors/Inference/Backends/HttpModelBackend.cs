@@ -173,7 +173,12 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
 
         var remaining = lines.Remaining;
         reader.AdvanceTo(lines.Position, read.Buffer.End);
-        return remaining <= BackendLimits.MaxLineBytes ? !read.IsCompleted : throw new JsonException("A line of the stream is too long.");
+        if (remaining <= BackendLimits.MaxLineBytes)
+        {
+            return !read.IsCompleted;
+        }
+
+        throw new JsonException("A line of the stream is too long.");
     }
 
     // An error page from a proxy is no JSON, and its status is still useful.

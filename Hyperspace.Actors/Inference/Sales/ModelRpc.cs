@@ -94,7 +94,8 @@ internal sealed class ModelRpc(Seller seller, IModelHost host)
     // Half of the estimate is enough, so that a buyer whose version estimates differently is still served.
     private async Task<Refusal?> AdmitAsync(ModelPrice price, ModelJob job, ModelRequest request, PaidStream stream)
     {
-        if (price.GetCost(new TokenUsage(job.EstimatedInputTokens / 2, 0, 0)) is var prompt && prompt > stream.Limit)
+        var prompt = price.GetCost(new TokenUsage(job.EstimatedInputTokens / 2, 0, 0));
+        if (prompt > stream.Limit)
         {
             return new Refusal(
                 ErrorCodes.PaymentInsufficient,

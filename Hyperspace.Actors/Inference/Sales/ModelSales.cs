@@ -165,7 +165,11 @@ public sealed class ModelSales
         try
         {
             var refusal = await permit.ValidateAsync().ConfigureAwait(false) ?? await permit.AcceptAsync(isRetry: false).ConfigureAwait(false);
-            refusal = permit.IsUsed || refusal?.Code == ErrorCodes.AlreadyServed ? Reused : refusal;
+            if (permit.IsUsed || refusal?.Code == ErrorCodes.AlreadyServed)
+            {
+                refusal = Reused;
+            }
+
             return refusal is not null
                 ? await checkout.RefuseAsync(refusal, permit.ToProblem(refusal)).ConfigureAwait(false)
                 : await RespondAsync(shop.Seller, quote!, permit, CreateReceipt).ConfigureAwait(false);
@@ -217,7 +221,12 @@ public sealed class ModelSales
     {
         try
         {
-            return await events.MoveNextAsync().ConfigureAwait(false) ? events.Current : throw new InvalidOperationException("The final event is missing.");
+            if (!await events.MoveNextAsync().ConfigureAwait(false))
+            {
+                throw new InvalidOperationException("The final event is missing.");
+            }
+
+            return events.Current;
         }
         catch (OperationCanceledException) when (deadline.TimedOut)
         {

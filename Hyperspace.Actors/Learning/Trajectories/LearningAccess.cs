@@ -45,7 +45,11 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
         }
 
         var audience = run.Audience ?? GetDefaultAudience(run.Scope);
-        audience = CanWrite(audience) ? audience : Audience.PrivateTo(audience.Owner);
+        if (!CanWrite(audience))
+        {
+            audience = Audience.PrivateTo(audience.Owner);
+        }
+
         var isPrivateWork = run.Scope.IsPrivateProject || run.Scope.UnlistedCheckout is not null;
         var hasOutline = Share != ShareMode.None && !audience.IsPublic && run.Audience is not { IsPrivate: true } && !isPrivateWork;
         return new RunSharing(audience, hasOutline, audience.IsPublic || (hasOutline && run.IsTaskTypePublic))

@@ -233,8 +233,11 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, Tra
     private static string ParseHash(ReadOnlyMemory<byte> payload)
     {
         var hash = TrajectoryBodyRequest.Parser.ParsePayload(payload.Span).Hash;
-        return hash.Length == HashBytes
-            ? Convert.ToHexStringLower(hash.Span)
-            : throw new RpcException(RpcStatus.InvalidArgument, $"Invalid hash: expected {HashBytes} bytes.");
+        if (hash.Length != HashBytes)
+        {
+            throw new RpcException(RpcStatus.InvalidArgument, $"Invalid hash: expected {HashBytes} bytes.");
+        }
+
+        return Convert.ToHexStringLower(hash.Span);
     }
 }

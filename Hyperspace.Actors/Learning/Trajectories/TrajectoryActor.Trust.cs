@@ -53,7 +53,11 @@ internal sealed partial class TrajectoryActor
         Receive<Reloaded>(reloaded =>
         {
             // A run that was removed during the load must not return, so the next check loads again.
-            _trustVersion = reloaded.Removals == _removals ? _trustVersion : -1;
+            if (reloaded.Removals != _removals)
+            {
+                _trustVersion = -1;
+            }
+
             Rerank([.. _state.BestFirst, .. ReadRuns(reloaded.Removals == _removals ? reloaded.Envelopes : [])]);
         });
         Receive<ReloadFailed>(failed =>

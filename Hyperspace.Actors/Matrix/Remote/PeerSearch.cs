@@ -69,9 +69,12 @@ public sealed partial class PeerSearch(IRpc rpc, ISwitch network, IPeerDirectory
         var reply = await matrix
             .AskAsync<object>(new MatrixMessages.SearchForPeer(caller.ToString(), search), System.Threading.Timeout.InfiniteTimeSpan, cancellationToken)
             .ConfigureAwait(false);
-        return reply is MatrixHits found
-            ? new MatrixSearchReply { Hits = { found.Hits.Select(RemoteHits.ToWire) } }
-            : throw new RpcException(RpcStatus.Unavailable, "The peer's capability index is restarting. Try again later.");
+        if (reply is not MatrixHits found)
+        {
+            throw new RpcException(RpcStatus.Unavailable, "The peer's capability index is restarting. Try again later.");
+        }
+
+        return new MatrixSearchReply { Hits = { found.Hits.Select(RemoteHits.ToWire) } };
     }
 
     private async Task<IEnumerable<MatrixSearchHit>> CallAsync(PeerId peer, byte[] request, CancellationToken cancellationToken)

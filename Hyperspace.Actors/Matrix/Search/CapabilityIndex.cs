@@ -168,7 +168,11 @@ internal sealed class CapabilityIndex
             _directoryVersion = _directory.Version;
             _strangerCount = 0;
             _strangerBytes.Clear();
-            Ids.Where(IsFromStranger).ToList().ForEach(id => CountStranger(id, 1));
+            foreach (var id in Ids.Where(IsFromStranger).ToList())
+            {
+                CountStranger(id, 1);
+            }
+
             TryFreeStrangerSpace("", 0);
         }
     }
@@ -241,8 +245,13 @@ internal sealed class CapabilityIndex
     }
 
     // Only words can be misspelled, not numbers and IDs.
-    private void CountWords(string text, int sign) =>
-        SearchTokenizer.GetStems(text).Where(word => word.All(char.IsLetter)).ToList().ForEach(word => Increase(_vocabulary, word, sign));
+    private void CountWords(string text, int sign)
+    {
+        foreach (var word in SearchTokenizer.GetStems(text).Where(word => word.All(char.IsLetter)))
+        {
+            Increase(_vocabulary, word, sign);
+        }
+    }
 
     private void CountStranger(string id, int sign)
     {

@@ -150,7 +150,10 @@ internal sealed class OutcomeRanker
             var weight = IsSelf(author) ? (1, 0) : (Math.Floor(Math.Clamp(_weightOf(author), 0, 1) * 256) / 256, shift);
             if (!_weights.Remove(author, out var before) || before != weight)
             {
-                _model.GetSums(author).Keys.ToList().ForEach(capability => Invalidate(author, capability));
+                foreach (var capability in _model.GetSums(author).Keys.ToList())
+                {
+                    Invalidate(author, capability);
+                }
             }
 
             if (outcomes > 0)

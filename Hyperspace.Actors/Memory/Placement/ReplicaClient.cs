@@ -97,7 +97,11 @@ internal sealed class ReplicaClient(IRpc rpc)
         var bytes = 0L;
         while (bytes < MaxAuthoredBytes && vnodes.FindIndex(vnode => vnode >= request.Vnode) is >= 0 and var next)
         {
-            request = vnodes[next] == request.Vnode ? request : new MemoryOwnRequest { Vnode = (uint)vnodes[next] };
+            if (vnodes[next] != request.Vnode)
+            {
+                request = new MemoryOwnRequest { Vnode = (uint)vnodes[next] };
+            }
+
             var (reply, _) = await CallAsync(peer, RpcMethods.MemoryOwn, request, MemoryOwnReply.Parser, cancellationToken).ConfigureAwait(false);
             if (reply is null)
             {

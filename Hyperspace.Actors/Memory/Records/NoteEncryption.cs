@@ -53,12 +53,15 @@ internal sealed class NoteEncryption : IDisposable
             Write(path, RandomNumberGenerator.GetBytes(KeyBytes));
         }
 
-        return ParseKey(File.ReadAllText(path).Trim()) is { } secret
-            ? new NoteEncryption(secret, path)
-            : throw new InvalidDataException(
+        if (ParseKey(File.ReadAllText(path).Trim()) is not { } secret)
+        {
+            throw new InvalidDataException(
                 $"Invalid memory key in {path}: expected 64 hex digits. "
                     + $"Restore the file from a backup, because private notes cannot be decrypted without it."
             );
+        }
+
+        return new NoteEncryption(secret, path);
     }
 
     /// <summary>Returns an error message if a data directory has private notes but no key, or null otherwise.</summary>

@@ -187,7 +187,10 @@ internal sealed partial class BatchEscrow
             var more = kept?.Calls.Clone() ?? new BatchCalls { Terms = calls.Terms };
             add(more);
             more = _signer.Sign(more);
-            kept = await SimulateAsync(BatchContract.Encode(more)).ConfigureAwait(false) is (var gas, null) ? (more, gas) : kept;
+            if (await SimulateAsync(BatchContract.Encode(more)).ConfigureAwait(false) is (var gas, null))
+            {
+                kept = (more, gas);
+            }
         }
 
         foreach (var claim in calls.Claims)

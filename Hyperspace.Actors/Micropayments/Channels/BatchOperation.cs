@@ -75,7 +75,8 @@ internal abstract record BatchOperation(string Name, IReadOnlyList<EscrowTarget>
             foreach (var (claim, channel) in Claims.Zip(state.Channels))
             {
                 // After a withdrawal the voucher can exceed the deposit. The contract would reject it, so claim the part that is left.
-                if ((ulong)UInt128.Min(claim.TotalMicro, channel.Deposit) is var total && total > channel.Settled)
+                var total = (ulong)UInt128.Min(claim.TotalMicro, channel.Deposit);
+                if (total > channel.Settled)
                 {
                     calls.Claims.Add(
                         new BatchClaim

@@ -99,7 +99,11 @@ internal sealed class PaidStream(PaidStreams streams, PayerId payer, string requ
 
         // Receipts are also issued mid-stream, so that a provider cannot withhold them after the stream goes wrong.
         var isDue = !Charged.IsZero && (_lastReceiptAt is not { } last || streams.Time.GetElapsedTime(last) >= ReceiptInterval);
-        _lastReceiptAt = isDue ? streams.Time.GetTimestamp() : _lastReceiptAt;
+        if (isDue)
+        {
+            _lastReceiptAt = streams.Time.GetTimestamp();
+        }
+
         return new VoucherPaymentReply { Accepted = PaidStreams.ToWire(accepted, payment.Voucher, RequestId, isDue ? CreateReceipt() : ByteString.Empty) };
     }
 
@@ -175,7 +179,11 @@ internal sealed class PaidStream(PaidStreams streams, PayerId payer, string requ
     {
         lock (streams.Gate)
         {
-            _lastCharge = _hasEnded ? _lastCharge : ChargeAfterAsync(_lastCharge, total ?? ToAmount(_owedMicro));
+            if (!_hasEnded)
+            {
+                _lastCharge = ChargeAfterAsync(_lastCharge, total ?? ToAmount(_owedMicro));
+            }
+
             _hasEnded = true;
             _changed?.TrySetResult();
             return _lastCharge;

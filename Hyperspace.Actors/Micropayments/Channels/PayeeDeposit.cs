@@ -41,8 +41,15 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
     /// <summary>Starts the background work that the state calls for.</summary>
     public void Advance()
     {
-        _closing = _closing.IsCompleted && IsCloseDue ? CloseAsync() : _closing;
-        _forwarding = _forwarding.IsCompleted && State.Escrow.PayoutDueMicro > 0 ? ForwardAsync() : _forwarding;
+        if (_closing.IsCompleted && IsCloseDue)
+        {
+            _closing = CloseAsync();
+        }
+
+        if (_forwarding.IsCompleted && State.Escrow.PayoutDueMicro > 0)
+        {
+            _forwarding = ForwardAsync();
+        }
     }
 
     public async Flow<object> OpenAsync(PayeeChannelCommands.Open open)

@@ -31,8 +31,15 @@ internal sealed class PayerClosing(PayerMachine machine)
 
     public void Advance()
     {
-        _retrying = _retrying.IsCompleted && State.IsClosing ? RetryAsync(State.Terms!) : _retrying;
-        _monitoring = _monitoring.IsCompleted && State.HasDeposit ? MonitorAsync() : _monitoring;
+        if (_retrying.IsCompleted && State.IsClosing)
+        {
+            _retrying = RetryAsync(State.Terms!);
+        }
+
+        if (_monitoring.IsCompleted && State.HasDeposit)
+        {
+            _monitoring = MonitorAsync();
+        }
     }
 
     public async Flow<object> CloseAsync(PayerChannelCommands.Close close)
@@ -97,7 +104,11 @@ internal sealed class PayerClosing(PayerMachine machine)
     {
         // The credit channel that a funded channel replaced stayed open, so that its running calls could still be refunded.
         _expectsChange = true;
-        State.ReplacedChannels.Where(_ => State.Funded).ToList().ForEach(replaced => _ = AttemptAsync(replaced.Terms));
+        foreach (var replaced in State.ReplacedChannels.Where(_ => State.Funded).ToList())
+        {
+            _ = AttemptAsync(replaced.Terms);
+        }
+
         for (var retries = 0; IsClosing(terms); retries++)
         {
             var attempt = JoinAsync(terms);
@@ -258,7 +269,10 @@ internal sealed class PayerClosing(PayerMachine machine)
         {
             var ended = State.DecideReclaimed(escrow, hash);
             await machine.CommitAsync(ended);
-            ended.Events.OfType<PayerChannelEvents.Resolved>().ToList().ForEach(resolved => machine.Outcomes.Forget(resolved.RequestId));
+            foreach (var resolved in ended.Events.OfType<PayerChannelEvents.Resolved>())
+            {
+                machine.Outcomes.Forget(resolved.RequestId);
+            }
         }
         else if (escrow is { CloseRequestedAt: > 0 })
         {

@@ -51,7 +51,10 @@ internal sealed class PayerDeposits(PayerMachine machine)
 
     public void Advance()
     {
-        _retrying = _retrying.IsCompleted && IsPending ? RetryAsync() : _retrying;
+        if (_retrying.IsCompleted && IsPending)
+        {
+            _retrying = RetryAsync();
+        }
 
         // A deposit that is being planned has a reservation that the state does not show yet.
         var current = (State.HasDeposit, IsPending && State.UsesEscrow);

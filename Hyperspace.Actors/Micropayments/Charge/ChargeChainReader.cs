@@ -47,7 +47,12 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
             ? (Hex.Parse(authorization.Token), TokenCalls.AuthorizationState(owner, nonce), 0)
             : (Permit2Authorization.Permit2.ToArray(), Permit2Calls.NonceBitmap(owner, nonce), nonce[^1]);
         var word = await (confirmed is null ? node.CallAsync(contract, data, default) : node.Confirmed.CallAsync(confirmed, contract, data, default));
-        return word.Length == 32 ? !(new AbiWords(word).UInt256(0) >> bit).IsEven : throw new IOException("The node returned an invalid nonce state.");
+        if (word.Length != 32)
+        {
+            throw new IOException("The node returned an invalid nonce state.");
+        }
+
+        return !(new AbiWords(word).UInt256(0) >> bit).IsEven;
     }
 
     /// <summary>Returns the hash of the transaction that made the payment, or null if there is none.</summary>
@@ -124,11 +129,23 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
 
     private static string GetHex(JsonElement json, string name) => Hex.Encode(RpcValue.ReadData(GetMember(json, name)));
 
-    private static JsonElement GetMember(JsonElement json, string name) =>
-        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var member)
-            ? member
-            : throw new IOException($"The node's response has no '{name}'. The node may be behind.");
+    private static JsonElement GetMember(JsonElement json, string name)
+    {
+        if (json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var member))
+        {
+            return member;
+        }
 
-    private static List<JsonElement> GetItems(JsonElement json) =>
-        json.ValueKind == JsonValueKind.Array ? [.. json.EnumerateArray()] : throw new IOException("The node returned invalid logs.");
+        throw new IOException($"The node's response has no '{name}'. The node may be behind.");
+    }
+
+    private static List<JsonElement> GetItems(JsonElement json)
+    {
+        if (json.ValueKind != JsonValueKind.Array)
+        {
+            throw new IOException("The node returned invalid logs.");
+        }
+
+        return [.. json.EnumerateArray()];
+    }
 }

@@ -132,7 +132,10 @@ internal sealed partial class FetchCall
         {
             // Stripe reports the outcome immediately, whereas a chain is conclusive only at expiry. If this query fails, a later check retries it.
             var (outcomeEvent, _) = await SendAsync((_, token) => stripe.GetOutcomeAsync(known, hasExpired: false, token)).ConfigureAwait(false);
-            known = outcomeEvent is null ? known : (await RecordAsync(outcomeEvent).ConfigureAwait(false)).Value ?? known;
+            if (outcomeEvent is not null)
+            {
+                known = (await RecordAsync(outcomeEvent).ConfigureAwait(false)).Value ?? known;
+            }
         }
 
         if (!known.IsOpen)

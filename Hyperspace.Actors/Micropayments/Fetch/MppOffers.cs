@@ -101,7 +101,8 @@ internal static class MppOffers
 
     private static StripeOffer ReadStripe(MppChallenge challenge, JsonObject request, DateTimeOffset end, DateTimeOffset now)
     {
-        if (PaymentOffer.ReadString(request, "currency").ToUpperInvariant() is var currency && currency != "USD")
+        var currency = PaymentOffer.ReadString(request, "currency").ToUpperInvariant();
+        if (currency != "USD")
         {
             throw new FormatException($"The server charges cards in '{PaymentOffer.Truncate(currency)}', but this peer supports card payments only in USD.");
         }
@@ -146,20 +147,33 @@ internal static class MppOffers
     private static string GetCredentialHeader(MppChallenge challenge)
     {
         var header = challenge.Header ?? "Authorization";
-        return header.Equals("Authorization", StringComparison.OrdinalIgnoreCase) || !RequestHeaders.IsReserved(header)
-            ? header
-            : throw new FormatException($"A credential cannot be sent in the '{PaymentOffer.Truncate(header)}' header.");
+        if (header.Equals("Authorization", StringComparison.OrdinalIgnoreCase) || !RequestHeaders.IsReserved(header))
+        {
+            return header;
+        }
+
+        throw new FormatException($"A credential cannot be sent in the '{PaymentOffer.Truncate(header)}' header.");
     }
 
     private static bool Contains(JsonNode? list, string value) => list is JsonArray items && items.Any(item => JsonNode.DeepEquals(item, value));
 
-    private static DateTimeOffset ParseExpiry(string text) =>
-        DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var time)
-            ? time
-            : throw new FormatException("The challenge's expiry is not a valid timestamp.");
+    private static DateTimeOffset ParseExpiry(string text)
+    {
+        if (!DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var time))
+        {
+            throw new FormatException("The challenge's expiry is not a valid timestamp.");
+        }
 
-    private static IReadOnlyList<IReadOnlyDictionary<string, string>> Parse(string header) =>
-        header.Length <= MaxHeaderLength
-            ? AuthParams.Read(header, MppChallenge.Scheme)
-            : throw new FormatException($"The WWW-Authenticate header exceeds {MaxHeaderLength} characters.");
+        return time;
+    }
+
+    private static IReadOnlyList<IReadOnlyDictionary<string, string>> Parse(string header)
+    {
+        if (header.Length <= MaxHeaderLength)
+        {
+            return AuthParams.Read(header, MppChallenge.Scheme);
+        }
+
+        throw new FormatException($"The WWW-Authenticate header exceeds {MaxHeaderLength} characters.");
+    }
 }

@@ -32,10 +32,15 @@ internal abstract record PaymentOffer(string Wire, ulong ChainId, byte[] Token, 
 
     /// <summary>Parses an amount in token units, from 1 to 2^53 − 1. The string must contain only decimal digits, without leading zeros.</summary>
     /// <exception cref="FormatException">The string is not a valid amount.</exception>
-    public static ulong ReadUnits(string text) =>
-        EvmText.TryParseUnits(text, out var units) && units > 0 && units <= Amount.MaxMicroUnits
-            ? (ulong)units
-            : throw new FormatException($"'{Truncate(text)}' is not a valid amount in token units.");
+    public static ulong ReadUnits(string text)
+    {
+        if (EvmText.TryParseUnits(text, out var units) && units > 0 && units <= Amount.MaxMicroUnits)
+        {
+            return (ulong)units;
+        }
+
+        throw new FormatException($"'{Truncate(text)}' is not a valid amount in token units.");
+    }
 
     /// <exception cref="FormatException">The member is missing or is not a string.</exception>
     public static string ReadString(JsonObject json, string name) =>
@@ -43,10 +48,15 @@ internal abstract record PaymentOffer(string Wire, ulong ChainId, byte[] Token, 
 
     /// <summary>Parses a nonzero address.</summary>
     /// <exception cref="FormatException">The string is not a valid address or is the zero address.</exception>
-    public static byte[] ReadAddress(string text) =>
-        Hex.TryParseAddress(text, out var address) && address.AsSpan().ContainsAnyExcept((byte)0)
-            ? address
-            : throw new FormatException($"'{Truncate(text)}' is not a valid nonzero address.");
+    public static byte[] ReadAddress(string text)
+    {
+        if (Hex.TryParseAddress(text, out var address) && address.AsSpan().ContainsAnyExcept((byte)0))
+        {
+            return address;
+        }
+
+        throw new FormatException($"'{Truncate(text)}' is not a valid nonzero address.");
+    }
 
     /// <summary>Validates an authorization's expiry time and returns it in Unix seconds.</summary>
     /// <exception cref="FormatException">The time is in the past or is more than <see cref="MaxValidity"/> in the future.</exception>

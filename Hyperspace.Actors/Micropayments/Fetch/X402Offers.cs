@@ -16,16 +16,22 @@ internal static class X402Offers
 
     /// <summary>Decodes a header, whose <c>accepts</c> member is then an array.</summary>
     /// <exception cref="FormatException">The header is not a valid x402 version 2 header.</exception>
-    public static JsonObject Parse(string header) =>
-        header.Length <= MaxHeaderLength && X402Headers.Read(header) is { } required && required["accepts"] is JsonArray { Count: <= MaxOffers }
-            ? required
-            : throw new FormatException($"{X402Headers.Required} is not a valid x402 version 2 header.");
+    public static JsonObject Parse(string header)
+    {
+        if (header.Length <= MaxHeaderLength && X402Headers.Read(header) is { } required && required["accepts"] is JsonArray { Count: <= MaxOffers })
+        {
+            return required;
+        }
+
+        throw new FormatException($"{X402Headers.Required} is not a valid x402 version 2 header.");
+    }
 
     /// <summary>Converts an entry of <c>accepts</c> to a payment offer.</summary>
     /// <exception cref="FormatException">The entry is invalid or is not supported.</exception>
     public static PaymentOffer Read(JsonObject required, JsonObject accepted, DateTimeOffset now)
     {
-        if (PaymentOffer.ReadString(accepted, "scheme") is var scheme && scheme != "exact")
+        var scheme = PaymentOffer.ReadString(accepted, "scheme");
+        if (scheme != "exact")
         {
             throw new FormatException(
                 scheme == BatchContract.Scheme

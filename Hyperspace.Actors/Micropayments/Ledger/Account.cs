@@ -87,13 +87,18 @@ internal readonly record struct Account
     /// <inheritdoc/>
     public override string ToString() => Name;
 
-    private static Account Create(string prefix, string rest) =>
-        rest.Length is > 0 and <= MaxLength - 16
-            ? new Account(prefix + rest)
-            : throw new ArgumentException(
-                $"A ledger account name must not be empty after its prefix, and must be at most {MaxLength} characters long.",
-                nameof(rest)
-            );
+    private static Account Create(string prefix, string rest)
+    {
+        if (rest.Length is > 0 and <= MaxLength - 16)
+        {
+            return new Account(prefix + rest);
+        }
+
+        throw new ArgumentException(
+            $"A ledger account name must not be empty after its prefix, and must be at most {MaxLength} characters long.",
+            nameof(rest)
+        );
+    }
 
     private static string FormatAddress(ulong chainId, ReadOnlySpan<byte> address) =>
         string.Create(CultureInfo.InvariantCulture, $"{chainId}:{Hex.Encode(address)}");

@@ -22,7 +22,12 @@ internal sealed partial class LedgerActor
     public static async Task<long> CompactAsync(IReadOnlyActorRegistry registry, long limit, CancellationToken cancellationToken)
     {
         var reply = await registry.Get<ActorKeys.Ledger>().AskAsync<object>(new Compact(limit), CompactionTimeout, cancellationToken).ConfigureAwait(false);
-        return reply is Compacted compacted ? compacted.Position : throw new IOException(((Refusal)reply).Message);
+        if (reply is not Compacted compacted)
+        {
+            throw new IOException(((Refusal)reply).Message);
+        }
+
+        return compacted.Position;
     }
 
     private void RegisterCompactionHandlers()

@@ -29,7 +29,11 @@ internal sealed partial class LedgerActor
         Command<SettlementsFetched>(fetched => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Settlements, fetched.Query, _fromCircles.Values)));
         Command<RecordChanges>(changes =>
         {
-            changes.Removed.ToList().ForEach(id => _fromCircles.Remove(id));
+            foreach (var id in changes.Removed)
+            {
+                _fromCircles.Remove(id);
+            }
+
             ReadOthers(changes.Added).ForEach(settlement => _fromCircles[settlement.Envelope.Id] = settlement);
             Sender.Tell(Akka.Done.Instance);
         });

@@ -143,8 +143,15 @@ internal sealed class LedgerAuditor(PeerOptions options)
                 AddDifference($"{table}: the ledger has row ({FormatRow(left.Current)}), but the journal produces ({FormatRow(right.Current)}).");
             }
 
-            hasLeft = order <= 0 ? left.MoveNext() : hasLeft;
-            hasRight = order >= 0 ? right.MoveNext() : hasRight;
+            if (order <= 0)
+            {
+                hasLeft = left.MoveNext();
+            }
+
+            if (order >= 0)
+            {
+                hasRight = right.MoveNext();
+            }
         }
     }
 

@@ -72,9 +72,12 @@ internal sealed class LedgerCompaction : IDisposable
             }
 
             compaction._totals.Execute("UPDATE position SET ordering = $position", ("$position", position));
-            return compaction._totals.QueryInt64("SELECT count(*) FROM skipped") == 0
-                ? compaction
-                : throw new InvalidDataException("The journal contains payments that this version cannot interpret, so they are kept. Run 'ledger audit'.");
+            if (compaction._totals.QueryInt64("SELECT count(*) FROM skipped") != 0)
+            {
+                throw new InvalidDataException("The journal contains payments that this version cannot interpret, so they are kept. Run 'ledger audit'.");
+            }
+
+            return compaction;
         }
         catch
         {

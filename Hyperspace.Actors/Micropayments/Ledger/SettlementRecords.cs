@@ -161,7 +161,11 @@ public static class SettlementRecords
         }
 
         // A circle's records are judged by their author's clock.
-        now = envelope.Audience.IsPublic ? now : DateTimeOffset.FromUnixTimeMilliseconds((long)envelope.Time.WallMs);
+        if (!envelope.Audience.IsPublic)
+        {
+            now = DateTimeOffset.FromUnixTimeMilliseconds((long)envelope.Time.WallMs);
+        }
+
         var author = envelope.Author.ToString();
         reason = ValidateContent(author, settlement, now) ?? "";
         return reason.Length == 0 ? new ReceivedSettlement(author, envelope.Time, settlement, envelope) : null;

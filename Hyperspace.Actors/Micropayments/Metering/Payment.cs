@@ -51,8 +51,15 @@ internal class Payment(PayerId payer, string requestId, Amount price)
     /// Asks the payer to authorize <paramref name="wanted"/>, and waits until it has authorized <paramref name="needed"/>. Returns the events for the payer,
     /// which end with <see cref="ChatEvent.Failed"/> if it does not pay.
     /// </summary>
-    public virtual IAsyncEnumerable<ChatEvent> RaiseAsync(Amount needed, Amount wanted, CancellationToken cancellationToken) =>
-        needed <= Authorized ? AsyncEnumerable.Empty<ChatEvent>() : throw new InvalidOperationException($"{needed} exceeds the fixed payment of {Authorized}.");
+    public virtual IAsyncEnumerable<ChatEvent> RaiseAsync(Amount needed, Amount wanted, CancellationToken cancellationToken)
+    {
+        if (needed <= Authorized)
+        {
+            return AsyncEnumerable.Empty<ChatEvent>();
+        }
+
+        throw new InvalidOperationException($"{needed} exceeds the fixed payment of {Authorized}.");
+    }
 
     /// <summary>Sets the amount to charge if the payer ends the payment now. Returns a refusal if it has already done so, or null.</summary>
     public virtual Refusal? Owe(Amount total) => null;

@@ -27,11 +27,14 @@ internal sealed class ChallengeKey(ReadOnlyMemory<byte> secret)
         }
 
         var secret = File.ReadAllBytes(path);
-        return secret.Length == Size
-            ? new ChallengeKey(secret)
-            : throw new InvalidDataException(
+        if (secret.Length != Size)
+        {
+            throw new InvalidDataException(
                 $"{path} does not contain a valid key for signing payment challenges. Delete the file and restart to generate a new key."
             );
+        }
+
+        return new ChallengeKey(secret);
     }
 
     /// <summary>Returns a copy of the challenge whose ID is an HMAC of its fields.</summary>

@@ -65,15 +65,20 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
             .Where(parameter => parameter.Value is not null);
 
     /// <exception cref="FormatException">A required parameter is missing.</exception>
-    public static MppChallenge FromParameters(IReadOnlyDictionary<string, string> parameters) =>
-        Array.Find(RequiredParameters, name => !parameters.ContainsKey(name)) is { } missing
-            ? throw new FormatException($"The payment challenge is missing '{missing}'.")
-            : new MppChallenge(parameters["id"], parameters["realm"], parameters["method"], parameters["intent"], parameters["request"])
-            {
-                Description = parameters.GetValueOrDefault("description"),
-                Digest = parameters.GetValueOrDefault("digest"),
-                Expires = parameters.GetValueOrDefault("expires"),
-                Header = parameters.GetValueOrDefault("header"),
-                Opaque = parameters.GetValueOrDefault("opaque"),
-            };
+    public static MppChallenge FromParameters(IReadOnlyDictionary<string, string> parameters)
+    {
+        if (Array.Find(RequiredParameters, name => !parameters.ContainsKey(name)) is { } missing)
+        {
+            throw new FormatException($"The payment challenge is missing '{missing}'.");
+        }
+
+        return new MppChallenge(parameters["id"], parameters["realm"], parameters["method"], parameters["intent"], parameters["request"])
+        {
+            Description = parameters.GetValueOrDefault("description"),
+            Digest = parameters.GetValueOrDefault("digest"),
+            Expires = parameters.GetValueOrDefault("expires"),
+            Header = parameters.GetValueOrDefault("header"),
+            Opaque = parameters.GetValueOrDefault("opaque"),
+        };
+    }
 }

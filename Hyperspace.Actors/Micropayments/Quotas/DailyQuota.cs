@@ -218,7 +218,8 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
 
     private ulong GetSpare()
     {
-        if (QuotaState.GetDay(time.GetUtcNow()) is var today && today != _localDay)
+        var today = QuotaState.GetDay(time.GetUtcNow());
+        if (today != _localDay)
         {
             _localDay = today;
             _spare = 0;

@@ -35,6 +35,11 @@ internal sealed class CreditAccounts(IReadOnlyActorRegistry registry)
         var reply = await registry
             .Get<ActorKeys.Channels>()
             .AskEntityAsync<PeerCredits>(command, 3 * ChannelLimits.AskTimeout, (_, _) => new(ErrorCodes.Timeout, "The channel list did not respond."));
-        return reply.IsRefused ? throw new IOException(reply.Refusal.Message) : reply.Value;
+        if (reply.IsRefused)
+        {
+            throw new IOException(reply.Refusal.Message);
+        }
+
+        return reply.Value;
     }
 }

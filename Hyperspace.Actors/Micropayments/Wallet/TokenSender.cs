@@ -63,7 +63,8 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
             block.Number,
             validBefore
         );
-        if (await reader.GetTokenBalanceAsync(Address, cancellationToken) is var balance && balance < order.AmountMicro)
+        var balance = await reader.GetTokenBalanceAsync(Address, cancellationToken);
+        if (balance < order.AmountMicro)
         {
             return new Refusal(
                 ErrorCodes.PaymentInsufficient,

@@ -20,10 +20,18 @@ internal sealed class TransferLogs(IEvmNode node, ReadOnlyMemory<byte> token)
     private static readonly byte[] TransferTopic = Keccak256.Hash("Transfer(address,address,uint256)"u8);
 
     /// <summary>Returns whether a nonce was used or canceled as of a confirmed block.</summary>
-    public async Task<bool> IsUsedAsync(EvmBlock block, ReadOnlyMemory<byte> from, byte[] nonce, CancellationToken cancellationToken) =>
-        await node.Confirmed.CallAsync(block, token, TokenCalls.AuthorizationState(from.Span, nonce), cancellationToken) is { Length: Keccak256.Size } word
-            ? word[^1] != 0
-            : throw new IOException($"The node shows no EIP-3009 token at {Hex.Checksummed(token.Span)}. Check chains.json.");
+    public async Task<bool> IsUsedAsync(EvmBlock block, ReadOnlyMemory<byte> from, byte[] nonce, CancellationToken cancellationToken)
+    {
+        if (
+            await node.Confirmed.CallAsync(block, token, TokenCalls.AuthorizationState(from.Span, nonce), cancellationToken)
+            is not { Length: Keccak256.Size } word
+        )
+        {
+            throw new IOException($"The node shows no EIP-3009 token at {Hex.Checksummed(token.Span)}. Check chains.json.");
+        }
+
+        return word[^1] != 0;
+    }
 
     /// <summary>Returns the hash of the transaction that used or canceled a nonce within a range of blocks.</summary>
     public async Task<byte[]> FindTransactionAsync(ReadOnlyMemory<byte> from, byte[] nonce, ulong first, ulong last, CancellationToken cancellationToken)

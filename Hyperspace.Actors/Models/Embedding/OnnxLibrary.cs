@@ -29,7 +29,11 @@ internal static partial class OnnxLibrary
     {
         var (system, file) = GetNativeLibrary();
         var platform = $"{system}-{RuntimeInformation.ProcessArchitecture}".ToLowerInvariant();
-        path = string.IsNullOrEmpty(path) ? Path.Combine(AppContext.BaseDirectory, "runtimes", platform, "native", file) : path;
+        if (string.IsNullOrEmpty(path))
+        {
+            path = Path.Combine(AppContext.BaseDirectory, "runtimes", platform, "native", file);
+        }
+
         try
         {
             // The library reports to its vendor as soon as it starts. On Unix, it does not see variables that .NET sets.

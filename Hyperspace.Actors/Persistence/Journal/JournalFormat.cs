@@ -49,22 +49,32 @@ internal sealed class JournalFormat(RecordMapper? mapper = null)
     /// <summary>Deserializes a record from its manifest and bytes.</summary>
     /// <exception cref="ArgumentException">The manifest is unknown because a newer version wrote the record.</exception>
     /// <exception cref="InvalidProtocolBufferException">The bytes are corrupt.</exception>
-    public object FromBytes(string manifest, byte[] bytes) =>
-        _readers.TryGetValue(manifest, out var read)
-            ? read(bytes)
-            : throw new ArgumentException(
+    public object FromBytes(string manifest, byte[] bytes)
+    {
+        if (!_readers.TryGetValue(manifest, out var read))
+        {
+            throw new ArgumentException(
                 $"The journal contains a record of type '{manifest}', which this version cannot read. "
                     + $"Run the version that wrote the journal, or a later one.",
                 nameof(manifest)
             );
+        }
 
-    private (string Manifest, Func<object, byte[]> Write) GetWriter(object record) =>
-        _writers.TryGetValue(record.GetType(), out var writer)
-            ? writer
-            : throw new ArgumentException(
+        return read(bytes);
+    }
+
+    private (string Manifest, Func<object, byte[]> Write) GetWriter(object record)
+    {
+        if (!_writers.TryGetValue(record.GetType(), out var writer))
+        {
+            throw new ArgumentException(
                 $"{record.GetType()} is not mapped in this journal format. Add a mapping to the JournalFormat of the component that persists it.",
                 nameof(record)
             );
+        }
+
+        return writer;
+    }
 }
 
 /// <summary>Adapts a <see cref="JournalFormat"/> to Akka's serializer interface.</summary>

@@ -148,12 +148,15 @@ internal sealed class RecordMapper
         var item = list.GenericTypeArguments[0];
         var converter = GetConverter(item, field.PropertyType.GenericTypeArguments[0], "");
         var create = typeof(RecordMapper).GetMethod(nameof(CreateList), BindingFlags.Static | BindingFlags.NonPublic)!.MakeGenericMethod(item);
-        return !list.IsAssignableFrom(create.ReturnType)
-            ? throw new MissingFieldException($"{field.Name} cannot hold a {list}. Use an ImmutableList or one of its interfaces, or call {nameof(Except)}.")
-            : new(
-                (values, target) => Items(values).ForEach(value => ((IList)field.GetValue(target)!).Add(converter.ToField(value))),
-                source => create.Invoke(null, [Items(field.GetValue(source)!).ConvertAll(converter.FromField.Invoke)])
-            );
+        if (!list.IsAssignableFrom(create.ReturnType))
+        {
+            throw new MissingFieldException($"{field.Name} cannot hold a {list}. Use an ImmutableList or one of its interfaces, or call {nameof(Except)}.");
+        }
+
+        return new(
+            (values, target) => Items(values).ForEach(value => ((IList)field.GetValue(target)!).Add(converter.ToField(value))),
+            source => create.Invoke(null, [Items(field.GetValue(source)!).ConvertAll(converter.FromField.Invoke)])
+        );
 
         static List<object> Items(object values) => [.. ((IEnumerable)values).Cast<object>()];
     }

@@ -80,7 +80,11 @@ public sealed class StoreMirrorSet
     internal void CatchUp(DatabaseOptions database, CancellationToken cancellationToken)
     {
         var latest = StoreRowTable.GetLatestPositions(database.Url);
-        _positions.Keys.Except(latest.Keys).ToList().ForEach(gone => _positions.Remove(gone));
+        foreach (var gone in _positions.Keys.Except(latest.Keys).ToList())
+        {
+            _positions.Remove(gone);
+        }
+
         foreach (var store in _stores.Where(store => latest.TryGetValue(store.FileName, out var at) && at != _positions.GetValueOrDefault(store.FileName)))
         {
             var table = new StoreRowTable(database, store.FileName);

@@ -245,7 +245,10 @@ internal sealed class StoreOutboxWriter : IDatabaseMirror
         {
             var due = _purgedAt;
             _purgedAt = RealTime.Clock.GetTimestamp();
-            _purgedAt = _table.Purge(at.Writer, StoreLimits.TombstoneRetention) ? due : _purgedAt;
+            if (_table.Purge(at.Writer, StoreLimits.TombstoneRetention))
+            {
+                _purgedAt = due;
+            }
         }
     }
 

@@ -277,9 +277,12 @@ internal sealed record TaskState
     private static ImmutableList<StepState> CreateSteps(TaskEvents.Begun begun)
     {
         var (plan, refusal) = ParsePlan(begun.Request, begun.Budget.Currency);
-        return plan is null
-            ? throw new InvalidOperationException($"A persisted plan could not be parsed: {refusal!.Message}")
-            : [.. plan.Steps.Select(step => new StepState(step, WorkStatus.Waiting, 0, 0, null, null, null, null, Amount.Zero(begun.Budget.Currency)))];
+        if (plan is null)
+        {
+            throw new InvalidOperationException($"A persisted plan could not be parsed: {refusal!.Message}");
+        }
+
+        return [.. plan.Steps.Select(step => new StepState(step, WorkStatus.Waiting, 0, 0, null, null, null, null, Amount.Zero(begun.Budget.Currency)))];
     }
 
     // A busy worker can decline for days, so the history keeps only each worker's latest refusal.

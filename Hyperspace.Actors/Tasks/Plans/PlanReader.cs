@@ -112,9 +112,12 @@ internal static class PlanReader
 
         if (approval is not null)
         {
-            return step.FirstOrDefault(field => field is { Key: not ("id" or "approval" or "input" or "after"), Value: not null }).Key is { } unused
-                ? throw new JsonException($"{path}.{unused} does not apply to an approval. Remove it.")
-                : (StepKind.Approval, approval);
+            if (step.FirstOrDefault(field => field is { Key: not ("id" or "approval" or "input" or "after"), Value: not null }).Key is { } unused)
+            {
+                throw new JsonException($"{path}.{unused} does not apply to an approval. Remove it.");
+            }
+
+            return (StepKind.Approval, approval);
         }
 
         if (plan is null)
@@ -215,7 +218,12 @@ internal static class PlanReader
             JsonValueKind.String => Amount.TryParse(max.GetValue<string>(), currency, out amount, out error),
             _ => false,
         };
-        return isAmount ? amount : throw new JsonException($"{path}.budget: {error}");
+        if (!isAmount)
+        {
+            throw new JsonException($"{path}.budget: {error}");
+        }
+
+        return amount;
     }
 
     private static string? ReadOutputSchema(JsonObject step, string path)
@@ -226,7 +234,12 @@ internal static class PlanReader
         }
 
         var text = schema.ToJsonString();
-        return JsonSchema.TryCompile(text, out _, out var error) ? text : throw new JsonException($"{path}.output is not a valid JSON Schema: {error}");
+        if (!JsonSchema.TryCompile(text, out _, out var error))
+        {
+            throw new JsonException($"{path}.output is not a valid JSON Schema: {error}");
+        }
+
+        return text;
     }
 
     private static JsonException InvalidAfterError(string path) => new($"{path}.after must be a list of the ids of the steps that must complete first.");

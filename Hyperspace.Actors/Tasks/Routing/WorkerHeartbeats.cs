@@ -83,7 +83,10 @@ internal sealed class WorkerHeartbeats(IRpc rpc, Func<PeerId, TimeSpan> getRound
                 }
 
                 await slice.ConfigureAwait(false);
-                heartbeat = heartbeat.IsCompleted && !await heartbeat.ConfigureAwait(false) ? SendAsync(worker, stop.Token) : heartbeat;
+                if (heartbeat.IsCompleted && !await heartbeat.ConfigureAwait(false))
+                {
+                    heartbeat = SendAsync(worker, stop.Token);
+                }
             }
 
             return heartbeat.IsCompleted && await heartbeat.ConfigureAwait(false);

@@ -140,7 +140,10 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
         {
             // The description selects the kind of worker, and the outcomes select among the workers of that kind.
             var matches = new DiscoveredToolRanker(input, []).Rank(free);
-            free = matches is [var best, ..] ? free.FindAll(t => t.Definition.Name == best.Definition.Name) : free;
+            if (matches is [var best, ..])
+            {
+                free = free.FindAll(t => t.Definition.Name == best.Definition.Name);
+            }
         }
 
         await services.Outcomes.WaitAsync().ConfigureAwait(false);

@@ -129,7 +129,11 @@ internal sealed partial record AgentProfile(
 
         (AgentInterface?, string) CreateInterface(string? url, string? binding, string version, string tenant)
         {
-            url = source is null ? url : CompleteUrl(url, source);
+            if (source is not null)
+            {
+                url = CompleteUrl(url, source);
+            }
+
             var isRest = binding?.ToUpperInvariant() == "HTTP+JSON";
             var isLegacy = version.StartsWith("0.", StringComparison.Ordinal);
             var isSupported = isRest ? !isLegacy : binding is null || binding.Equals("JSONRPC", StringComparison.OrdinalIgnoreCase);

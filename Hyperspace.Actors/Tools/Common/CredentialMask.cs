@@ -49,7 +49,8 @@ internal sealed partial class CredentialMask
         while (reader.Read())
         {
             var text = reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName ? reader.GetString()! : "";
-            if (Apply(text) is var clean && clean != text)
+            var clean = Apply(text);
+            if (clean != text)
             {
                 var start = (int)reader.TokenStartIndex;
                 masked.Append(Encoding.UTF8.GetString(bytes, copied, start - copied));

@@ -39,7 +39,11 @@ internal sealed record CapabilityCache(int Capacity, Func<PeerId, bool> IsTruste
             return this;
         }
 
-        record = known?.Record.Id == record.Id && known.Record.LiveUntil > record.LiveUntil ? known.Record : record;
+        if (known?.Record.Id == record.Id && known.Record.LiveUntil > record.LiveUntil)
+        {
+            record = known.Record;
+        }
+
         var cache = MarkUsed(new CachedCapabilities(record, now, _clock + 1), known);
         return cache.Count <= Capacity ? cache : cache.Remove(cache._byLastUse.Values.FirstOrDefault(peer => !IsTrusted(peer)) ?? _byLastUse.First().Value);
     }

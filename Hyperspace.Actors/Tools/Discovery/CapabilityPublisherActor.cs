@@ -101,7 +101,11 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
         _waiters.Clear();
         if (!Timers.IsTimerActive(nameof(DiscoveryLimits.MinIndexInterval)) && _own.TakeIndexUpdates() is { Count: > 0 } updates)
         {
-            updates.ToList().ForEach(record => _exchange.Announce(record, toTopic: false));
+            foreach (var record in updates)
+            {
+                _exchange.Announce(record, toTopic: false);
+            }
+
             Timers.StartSingleTimer(nameof(DiscoveryLimits.MinIndexInterval), Due.Instance, DiscoveryLimits.MinIndexInterval);
         }
     }

@@ -60,7 +60,11 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
             var known = _cache.Find(record.Peer)?.Record;
 
             // Reuse the cached peer id, which has already computed its base58 string.
-            record = known is null ? record : record with { Peer = known.Peer };
+            if (known is not null)
+            {
+                record = record with { Peer = known.Peer };
+            }
+
             _cache = _cache.AddOrUpdate(record, time.GetUtcNow());
             if (known is null || record.Sequence > known.Sequence || (record.Sequence == known.Sequence && record.LiveUntil > known.LiveUntil))
             {
@@ -119,7 +123,10 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
     {
         lock (_gate)
         {
-            _cache = _cache.Find(peer)?.Record.Sequence < sequence ? _cache.Remove(peer) : _cache;
+            if (_cache.Find(peer)?.Record.Sequence < sequence)
+            {
+                _cache = _cache.Remove(peer);
+            }
         }
     }
 
@@ -157,7 +164,11 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
         {
             var entries = _circles.GetValueOrDefault(peer, []);
             var entry = change(entries.Find(old => old.Circle == circle) ?? new CircleEntry(circle, null, null));
-            entry = entry is { Record: { } record, Digest: { } digest } ? entry with { Record = digest.Renew(record) } : entry;
+            if (entry is { Record: { } record, Digest: { } digest })
+            {
+                entry = entry with { Record = digest.Renew(record) };
+            }
+
             _circles = _circles.SetItem(peer, entries.RemoveAll(old => old.Circle == circle).Add(entry));
             if (entry.Record is not null)
             {

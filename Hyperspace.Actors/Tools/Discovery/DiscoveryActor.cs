@@ -108,8 +108,16 @@ internal sealed class DiscoveryActor : HandlerActor, IWithTimers
 
     private void SetRecentProviders(IReadOnlyList<PeerId> providers)
     {
-        _protected.Except(providers).ToList().ForEach(provider => _peer.Switch.Protect(provider, ProtectionTag, false));
-        providers.Except(_protected).ToList().ForEach(provider => _peer.Switch.Protect(provider, ProtectionTag, true));
+        foreach (var provider in _protected.Except(providers).ToList())
+        {
+            _peer.Switch.Protect(provider, ProtectionTag, false);
+        }
+
+        foreach (var provider in providers.Except(_protected).ToList())
+        {
+            _peer.Switch.Protect(provider, ProtectionTag, true);
+        }
+
         _protected = providers;
     }
 

@@ -41,7 +41,11 @@ internal sealed class FollowerTable
     {
         lock (_gate)
         {
-            _followers.Where(follower => follower.Value.Expires <= now).ToList().ForEach(expired => _followers.Remove(expired.Key));
+            foreach (var expired in _followers.Where(follower => follower.Value.Expires <= now).ToList())
+            {
+                _followers.Remove(expired.Key);
+            }
+
             var due = _followers.Where(f => f.Value.Sequence != sequence && (f.Value is { IsUser: true, HasFailed: false } || isConnected(f.Key))).ToList();
             due.ForEach(follower => _followers[follower.Key] = follower.Value with { Sequence = sequence });
             return [.. due.Select(follower => follower.Key)];

@@ -23,10 +23,15 @@ internal sealed class InitializeFirstTransport(IClientTransport inner) : IClient
 
         public ChannelReader<JsonRpcMessage> MessageReader => inner.MessageReader;
 
-        public Task SendMessageAsync(JsonRpcMessage message, CancellationToken cancellationToken = default) =>
-            message is JsonRpcRequest { Method: RequestMethods.ServerDiscover }
-                ? throw new McpProtocolException("server/discover is disabled on this transport. Use initialize.", McpErrorCode.MethodNotFound)
-                : inner.SendMessageAsync(message, cancellationToken);
+        public Task SendMessageAsync(JsonRpcMessage message, CancellationToken cancellationToken = default)
+        {
+            if (message is JsonRpcRequest { Method: RequestMethods.ServerDiscover })
+            {
+                throw new McpProtocolException("server/discover is disabled on this transport. Use initialize.", McpErrorCode.MethodNotFound);
+            }
+
+            return inner.SendMessageAsync(message, cancellationToken);
+        }
 
         public ValueTask DisposeAsync() => inner.DisposeAsync();
     }

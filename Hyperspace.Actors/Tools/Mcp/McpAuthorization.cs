@@ -60,9 +60,12 @@ public static class McpAuthorization
             }
         }
 
-        return cache.Tokens is { } tokens
-            ? JsonSerializer.Serialize(tokens, JsonSerializerOptions.Web)
-            : throw new IOException(failure?.Message ?? "The server did not request a login.", failure);
+        if (cache.Tokens is not { } tokens)
+        {
+            throw new IOException(failure?.Message ?? "The server did not request a login.", failure);
+        }
+
+        return JsonSerializer.Serialize(tokens, JsonSerializerOptions.Web);
     }
 
     // The connection exists only to obtain the tokens, so it ends as soon as they arrive.

@@ -142,7 +142,11 @@ internal sealed class McpBuyerInstances : IAsyncDisposable
     {
         lock (_gate)
         {
-            _stopping.Where(entry => entry.Value.IsCompleted).ToList().ForEach(entry => _stopping.Remove(entry.Key));
+            foreach (var entry in _stopping.Where(entry => entry.Value.IsCompleted).ToList())
+            {
+                _stopping.Remove(entry.Key);
+            }
+
             foreach (var (key, instance) in _instances.Where(entry => matches(entry.Value)).ToList())
             {
                 _instances.Remove(key);

@@ -52,10 +52,15 @@ internal sealed record McpTool(string Name, string Description, string InputSche
 
     /// <summary>Parses the tools in a <c>tools/list</c> response. A tool without a name is skipped, because it cannot be called.</summary>
     /// <exception cref="FormatException">The response does not contain a tool list.</exception>
-    public static IEnumerable<McpTool> ParseList(JsonElement response) =>
-        response.ValueKind == JsonValueKind.Object && response.TryGetProperty("tools", out var tools) && tools.ValueKind == JsonValueKind.Array
-            ? tools.EnumerateArray().Where(t => t.GetStringOrNull("name") is { Length: > 0 }).Select(Parse)
-            : throw new FormatException("The server's tools/list response does not contain a tool list.");
+    public static IEnumerable<McpTool> ParseList(JsonElement response)
+    {
+        if (response.ValueKind == JsonValueKind.Object && response.TryGetProperty("tools", out var tools) && tools.ValueKind == JsonValueKind.Array)
+        {
+            return tools.EnumerateArray().Where(t => t.GetStringOrNull("name") is { Length: > 0 }).Select(Parse);
+        }
+
+        throw new FormatException("The server's tools/list response does not contain a tool list.");
+    }
 
     private static McpTool Parse(JsonElement tool)
     {

@@ -198,7 +198,11 @@ internal sealed partial record ToolRegistryState
         var wanted = ToolDefinitionValidation.SanitizeName(
             serverName.Contains('/', StringComparison.Ordinal) ? serverName[(serverName.LastIndexOf('/') + 1)..] : serverName
         );
-        wanted = wanted.Length > 48 ? wanted[..48] : wanted;
+        if (wanted.Length > 48)
+        {
+            wanted = wanted[..48];
+        }
+
         var candidates = Enumerable.Range(1, int.MaxValue).Select(i => i == 1 ? wanted : $"{wanted}-{i}");
         return candidates.First(p => Servers.Values.All(s => s.Prefix != p) && !Tools.Keys.Any(t => t.StartsWith(p + ".", StringComparison.Ordinal)));
     }

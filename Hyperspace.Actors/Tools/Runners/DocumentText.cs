@@ -46,7 +46,11 @@ internal static class DocumentText
             {
                 Flush();
                 heading = found;
-                title = title.Length == 0 ? found : title;
+                if (title.Length == 0)
+                {
+                    title = found;
+                }
+
                 start = number;
                 continue;
             }

@@ -99,7 +99,12 @@ internal sealed class TokenReader(Stream body, bool isEventStream)
                 _bytesRead += line.Length + 1;
                 var text = Encoding.UTF8.GetString(line.Length > MaxTokenBytes ? throw TooLong() : line).TrimEnd('\r');
                 _pipe.AdvanceTo(buffer.GetPosition(1, end));
-                return _bytesRead <= MaxBodyBytes ? text : throw new InvalidDataException($"the body exceeds {MaxBodyBytes} bytes.");
+                if (_bytesRead <= MaxBodyBytes)
+                {
+                    return text;
+                }
+
+                throw new InvalidDataException($"the body exceeds {MaxBodyBytes} bytes.");
             }
 
             if (buffer.Length > MaxTokenBytes)

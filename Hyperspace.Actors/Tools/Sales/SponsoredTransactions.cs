@@ -48,7 +48,8 @@ internal sealed class SponsoredTransactions(TimeProvider time)
 
     private void ResetIfNewDay()
     {
-        if (time.GetUtcNow().UtcDateTime.Date is var today && today != _day)
+        var today = time.GetUtcNow().UtcDateTime.Date;
+        if (today != _day)
         {
             _day = today;
             _total = 0;

@@ -40,26 +40,36 @@ internal sealed class ToolRpc(Seller seller)
         var request = parser.ParsePayload(payload.Span);
 
         // The id is part of the key of stored outcomes, and PostgreSQL cannot store text that contains NUL.
-        return requestIdOf(request) is { Length: >= 1 and <= MaxRequestIdLength } id && !id.Any(char.IsControl)
-            ? request
-            : throw new RpcException(
-                RpcStatus.InvalidArgument,
-                $"Invalid request id: expected 1 to {MaxRequestIdLength} characters and no control characters."
-            );
+        if (requestIdOf(request) is { Length: >= 1 and <= MaxRequestIdLength } id && !id.Any(char.IsControl))
+        {
+            return request;
+        }
+
+        throw new RpcException(RpcStatus.InvalidArgument, $"Invalid request id: expected 1 to {MaxRequestIdLength} characters and no control characters.");
     }
 
     /// <summary>Encodes a refusal as a frame of <c>tool.invoke</c>.</summary>
-    public static byte[] Refuse(Refusal refusal, ChannelStanding? standing = null) =>
-        refusal.Code == ErrorCodes.PaymentPending
-            ? throw new RpcException(RpcStatus.Unavailable, refusal.Message)
-            : new ToolInvocationFrame { Refused = ToWire(refusal, standing) }.ToByteArray();
+    public static byte[] Refuse(Refusal refusal, ChannelStanding? standing = null)
+    {
+        if (refusal.Code == ErrorCodes.PaymentPending)
+        {
+            throw new RpcException(RpcStatus.Unavailable, refusal.Message);
+        }
+
+        return new ToolInvocationFrame { Refused = ToWire(refusal, standing) }.ToByteArray();
+    }
 
     /// <summary>Returns the cost to send in a stream's last frame, in micro-units.</summary>
     /// <exception cref="RpcException">The cost is unknown. The buyer would record any cost that it receives, so it must query the channel.</exception>
-    public static ulong GetFinalCost(PaidStream stream) =>
-        stream.IsCostUnknown
-            ? throw new RpcException(RpcStatus.Unavailable, "The stream's last charge could not be confirmed. Call channel.status to get its cost.")
-            : stream.Charged.MicroUnits;
+    public static ulong GetFinalCost(PaidStream stream)
+    {
+        if (stream.IsCostUnknown)
+        {
+            throw new RpcException(RpcStatus.Unavailable, "The stream's last charge could not be confirmed. Call channel.status to get its cost.");
+        }
+
+        return stream.Charged.MicroUnits;
+    }
 
     /// <summary>Serves <c>tool.invoke</c>.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> InvokeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken stop)

@@ -38,7 +38,11 @@ internal sealed class UnsentResponseLimiter(long maxBytes = 256 * 1024 * 1024, l
             return null;
         }
 
-        caller = IsStranger(caller) ? Strangers : caller;
+        if (IsStranger(caller))
+        {
+            caller = Strangers;
+        }
+
         Add(caller, bytes);
         return new TrackedResponse(this, caller, bytes);
     }

@@ -279,9 +279,23 @@ public sealed class JsonSchema
         }
     }
 
-    private static string RequireString(JsonElement value, string path) =>
-        value.ValueKind == JsonValueKind.String ? value.GetString()! : throw new FormatException($"'{path}' must be a string.");
+    private static string RequireString(JsonElement value, string path)
+    {
+        if (value.ValueKind != JsonValueKind.String)
+        {
+            throw new FormatException($"'{path}' must be a string.");
+        }
 
-    private static JsonElement.ObjectEnumerator RequireObject(JsonElement value, string path) =>
-        value.ValueKind == JsonValueKind.Object ? value.EnumerateObject() : throw new FormatException($"'{path}' must be an object.");
+        return value.GetString()!;
+    }
+
+    private static JsonElement.ObjectEnumerator RequireObject(JsonElement value, string path)
+    {
+        if (value.ValueKind != JsonValueKind.Object)
+        {
+            throw new FormatException($"'{path}' must be an object.");
+        }
+
+        return value.EnumerateObject();
+    }
 }

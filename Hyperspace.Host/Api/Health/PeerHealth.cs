@@ -93,7 +93,8 @@ internal sealed class PeerHealth(IServiceProvider services, TimeProvider time)
 
     private async Task<HealthReport> RunChecksAsync()
     {
-        if (time.GetElapsedTime(_startedAt) is var age && age < StartupDelay)
+        var age = time.GetElapsedTime(_startedAt);
+        if (age < StartupDelay)
         {
             await Task.Delay(StartupDelay - age, time);
         }

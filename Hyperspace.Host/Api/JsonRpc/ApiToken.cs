@@ -28,9 +28,12 @@ internal sealed class ApiToken
         }
 
         var token = File.ReadAllText(path).Trim();
-        return token.Length >= 32
-            ? new ApiToken(token)
-            : throw new InvalidDataException($"{path} does not contain a valid token. Delete the file and restart the peer to generate a new token.");
+        if (token.Length >= 32)
+        {
+            return new ApiToken(token);
+        }
+
+        throw new InvalidDataException($"{path} does not contain a valid token. Delete the file and restart the peer to generate a new token.");
     }
 
     /// <summary>Compares a string with the token in constant time.</summary>

@@ -151,10 +151,15 @@ internal static class LedgerMethods
         ApiResults.MapAll((await actors.AskAsync<ActorKeys.Channels, PeerCredits>(command, cancellationToken: cancellationToken)).Credits, ToApi);
 
     /// <summary>Parses a counterparty's peer id. Rejects this peer's own id, because a peer cannot owe itself.</summary>
-    private static string ParseCounterparty(string text, PeerId self) =>
-        PeerIdParameter.Normalize(text, "peer") is var peer && peer != self.ToString()
-            ? peer
-            : throw JsonRpcException.BadParams("The 'peer' parameter is this peer's own id. Pass the id of the counterparty instead.");
+    private static string ParseCounterparty(string text, PeerId self)
+    {
+        if (PeerIdParameter.Normalize(text, "peer") is var peer && peer != self.ToString())
+        {
+            return peer;
+        }
+
+        throw JsonRpcException.BadParams("The 'peer' parameter is this peer's own id. Pass the id of the counterparty instead.");
+    }
 
     private static string? FormatCursor(long next) => next == 0 ? null : next.ToString(CultureInfo.InvariantCulture);
 

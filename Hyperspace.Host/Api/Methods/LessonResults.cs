@@ -181,7 +181,11 @@ internal sealed class LessonResults(
             .Where(entry => request.Status is null || ToApi(entry.Lesson.Status) == request.Status)
             .Where(entry => HasEvidence(entry, request.Evidence))
             .ToList();
-        matches = request.Evidence == "conflicting" ? conflicts.Select(matches, directory.GetRequestScope()) : matches;
+        if (request.Evidence == "conflicting")
+        {
+            matches = conflicts.Select(matches, directory.GetRequestScope());
+        }
+
         var page = matches
             .OrderBy(entry => GetSortKey(entry, request.Sort))
             .ThenByDescending(entry => entry.CreatedAt)

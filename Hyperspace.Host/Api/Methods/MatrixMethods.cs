@@ -45,7 +45,11 @@ internal static class MatrixMethods
 
                     var mode = request.LocalOnly || found.Hits.Any(hit => hit.Fits) ? MatrixSource.Local : options.Matrix.Mode;
                     var remote = mode >= MatrixSource.Peers ? await peers.SearchAsync(search, ct) : [];
-                    remote = remote.Count == 0 && mode == MatrixSource.Api ? await api.SearchAsync(search, ct) : remote;
+                    if (remote.Count == 0 && mode == MatrixSource.Api)
+                    {
+                        remote = await api.SearchAsync(search, ct);
+                    }
+
                     return ApiResults.MapAll((remote.Count > 0 ? remote : found.Hits).Where(isVisible), hit => ToApi(hit, request.Query));
                 }
             ),
@@ -105,10 +109,15 @@ internal static class MatrixMethods
             PublishesCounts: share != ShareMode.None && request.Audience != PeerDirectoryExtensions.PrivateName
         );
 
-    private static string GetCapabilityId(Dto.MatrixFeedback request) =>
-        request.Id is not null && request.Result is not null
-            ? throw JsonRpcException.BadParams("Pass either 'id' or 'result', not both.")
-            : request.Id ?? request.Result?.Id ?? throw CreateMissingParameterError("id");
+    private static string GetCapabilityId(Dto.MatrixFeedback request)
+    {
+        if (request.Id is not null && request.Result is not null)
+        {
+            throw JsonRpcException.BadParams("Pass either 'id' or 'result', not both.");
+        }
+
+        return request.Id ?? request.Result?.Id ?? throw CreateMissingParameterError("id");
+    }
 
     private static JsonRpcException CreateMissingParameterError(string name) =>
         JsonRpcException.BadParams($"Missing parameter '{name}'. Pass it, or pass a complete matrix.search result as 'result'.");

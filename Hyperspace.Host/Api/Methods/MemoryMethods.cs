@@ -110,7 +110,11 @@ internal static class MemoryMethods
     private static async Task<Dto.StoredMemory> StoreAsync(PeerActors actors, IPeerDirectory directory, Dto.MemoryStore request, CancellationToken ct)
     {
         var audience = request.Shared || request.Audience is not null ? directory.ResolveAudience(request.Audience) : actors.Scope.Private;
-        audience = audience.IsPrivate && request.Owner is { } owner && RequestScope.Caller.IsOwner ? Audience.PrivateTo(owner) : audience;
+        if (audience.IsPrivate && request.Owner is { } owner && RequestScope.Caller.IsOwner)
+        {
+            audience = Audience.PrivateTo(owner);
+        }
+
         var name = directory.GetAudienceName(audience);
         var notice =
             request.Shared && request.Audience is null && audience.IsPrivate ? $"The note is private. {RequestScope.ExplainPrivate(actors.Scope)}" : null;
@@ -127,7 +131,8 @@ internal static class MemoryMethods
             request.At
         );
         var scope = actors.GetWritingScope(request.Audience);
-        if (scope.Limit(audience, scope.Origin) is var limited && limited != audience)
+        var limited = scope.Limit(audience, scope.Origin);
+        if (limited != audience)
         {
             audience = limited;
             name = PeerDirectoryExtensions.PrivateName;

@@ -10,8 +10,13 @@ internal static class PeerIdParameter
     /// <param name="text">The value from the request.</param>
     /// <param name="parameter">The parameter's name, for the error message.</param>
     /// <exception cref="JsonRpcException">The value is not a peer id.</exception>
-    public static string Normalize(string text, string parameter) =>
-        PeerId.TryParse(text, out var peer)
-            ? peer.ToString()
-            : throw JsonRpcException.BadParams($"'{parameter}' must be a peer id, such as 12D3KooW…. Call node.peers to list the connected peers.");
+    public static string Normalize(string text, string parameter)
+    {
+        if (!PeerId.TryParse(text, out var peer))
+        {
+            throw JsonRpcException.BadParams($"'{parameter}' must be a peer id, such as 12D3KooW…. Call node.peers to list the connected peers.");
+        }
+
+        return peer.ToString();
+    }
 }

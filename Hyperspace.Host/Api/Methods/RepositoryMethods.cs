@@ -53,7 +53,12 @@ internal sealed class RepositoryMethods(RepositoryLists repositories, IPeerDirec
     private async Task<IReadOnlyList<Dto.CircleRepository>> RemoveAsync(string name)
     {
         var removed = await repositories.RemoveAsync(GetCircle().Audience, name);
-        return removed.IsRefused ? throw JsonRpcException.FromRefusal(removed.Refusal) : List();
+        if (removed.IsRefused)
+        {
+            throw JsonRpcException.FromRefusal(removed.Refusal);
+        }
+
+        return List();
     }
 
     private Dto.CircleRepository ToApi(RepositoryListing listing) =>

@@ -107,7 +107,11 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
         // A record's ID selects only that record, because any member can claim the slot of another member's lesson.
         var records = known.Where(target => target.Id is not null).Select(target => target with { Slot = target.Id! });
         var matches = known.Union(records).Where(target => target.Slot.StartsWith(prefix, StringComparison.Ordinal)).ToList();
-        matches = prefix.Length >= LessonIdLength && matches.FindAll(target => target.Slot == prefix) is { Count: > 0 } exact ? exact : matches;
+        if (prefix.Length >= LessonIdLength && matches.FindAll(target => target.Slot == prefix) is { Count: > 0 } exact)
+        {
+            matches = exact;
+        }
+
         if (prefix.Length < MinPrefixLength || !prefix.All(char.IsAsciiHexDigit) || matches.DistinctBy(target => target.Slot).Count() > 1)
         {
             throw JsonRpcException.BadParams($"The ID '{prefix}' is invalid or ambiguous, so nothing was changed. Pass the whole ID.");

@@ -266,14 +266,17 @@ internal sealed class SkillMethods(
             );
         }
 
-        return (requested ?? known?.Parents ?? options.SkillFolders.Installed) is [_, ..] parents
-            ?
-            [
-                .. parents
-                    .Select(parent => ProjectFolders.Normalize(parent) ?? throw JsonRpcException.BadParams($"'{parent}' is not an absolute path."))
-                    .Distinct(),
-            ]
-            : throw JsonRpcException.BadParams("This peer has no home directory for skills. Pass --into with a folder.");
+        if ((requested ?? known?.Parents ?? options.SkillFolders.Installed) is not [_, ..] parents)
+        {
+            throw JsonRpcException.BadParams("This peer has no home directory for skills. Pass --into with a folder.");
+        }
+
+        return
+        [
+            .. parents
+                .Select(parent => ProjectFolders.Normalize(parent) ?? throw JsonRpcException.BadParams($"'{parent}' is not an absolute path."))
+                .Distinct(),
+        ];
     }
 
     private async Task<Skill> ResolveAsync(string name, SkillSnapshot all, CancellationToken cancellationToken)

@@ -38,7 +38,12 @@ internal sealed class WalletMethods(PeerActors actors, IChainSettings chains, Pe
         var chain = chains.All.FirstOrDefault(c => c.ChainId == (ulong)request.ChainId)
             ?? throw JsonRpcException.BadParams($"Chain {request.ChainId} is not configured. Add it to {ChainsFile.Name} and restart the peer.");
         var (hash, refusal) = await EscrowDeployment.DeployAsync(chain, identity.Wallet.Address, ActorRegistry.For(system), cancellationToken);
-        return refusal is null ? new(EvmAddress.Checksummed(EscrowDeployment.Address.Span), hash) : throw JsonRpcException.FromRefusal(refusal);
+        if (refusal is not null)
+        {
+            throw JsonRpcException.FromRefusal(refusal);
+        }
+
+        return new(EvmAddress.Checksummed(EscrowDeployment.Address.Span), hash);
     }
 
     private Dto.ReloadedChains Reload()

@@ -12,7 +12,11 @@ internal sealed class WorkerLessons(LessonSelector selector, IPeerDirectory dire
     public async Task<List<string>> FindAsync(TaskAssigned task, Audience callers)
     {
         // Workers of one type share a queue, so a task can come from the audience of another registration.
-        callers = directory.IsInAudience(task.Caller, callers) ? callers : Audience.Public;
+        if (!directory.IsInAudience(task.Caller, callers))
+        {
+            callers = Audience.Public;
+        }
+
         var reader = new LessonReader(new(callers.IsPublic ? Audience.Private : callers)) { AnswersTo = callers };
         var lessons = await selector.SelectAsync(reader, new Occasion.WorkerTask(task.TaskType, task.Message));
         return [.. lessons.Select(lesson => lesson.Text)];

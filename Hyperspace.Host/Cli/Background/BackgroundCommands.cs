@@ -17,7 +17,8 @@ internal static class BackgroundCommands
     /// <summary>Stops the peer and waits for its shutdown.</summary>
     public static async Task StopAsync(string data, CancellationToken cancellationToken)
     {
-        if (Path.Combine(data, ApiPort.StandbyFileName) is var standby && File.Exists(standby))
+        var standby = Path.Combine(data, ApiPort.StandbyFileName);
+        if (File.Exists(standby))
         {
             // After a crash, the process id may belong to another program, and the API port to the leader.
             if (!DataDirectoryLock.IsHeld(data))

@@ -109,7 +109,8 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
         {
             foreach (var (name, text) in Limits ?? new Dictionary<string, string> { [PeerSettings.Network.Name] = SettingTypes.Off })
             {
-                if (PeerSettings.Get(name) is var setting && setting.IsStricter(new(text, name), file.Get(setting)))
+                var setting = PeerSettings.Get(name);
+                if (setting.IsStricter(new(text, name), file.Get(setting)))
                 {
                     file.Set(setting, text);
                 }

@@ -114,12 +114,17 @@ internal static class ClusterCommand
             .Label("SINCE", process => process.Since)
             .Optional("LISTEN", process => process.Listen);
 
-    private static Task<IReadOnlyList<ClusterProcess>> AskPeerAsync(CommandContext cli) =>
-        PeerLocation.Read(cli.Data) is null
-            ? throw CommandException.Usage(
+    private static Task<IReadOnlyList<ClusterProcess>> AskPeerAsync(CommandContext cli)
+    {
+        if (PeerLocation.Read(cli.Data) is null)
+        {
+            throw CommandException.Usage(
                 "No database is configured, and no peer is running. Specify a database with --database, HYPERSPACE_DATABASE or 'database' in config.json."
-            )
-            : cli.CallAsync(new NodeProcesses());
+            );
+        }
+
+        return cli.CallAsync(new NodeProcesses());
+    }
 
     private static async Task<IReadOnlyList<ClusterProcess>> ReadDatabaseAsync(DatabaseOptions database, CancellationToken cancellationToken)
     {

@@ -108,9 +108,12 @@ internal static class ConfigCommand
         return new Command("set", "Save a setting. It applies from the next start.") { name, value }.Runs(cli =>
         {
             var text = cli.Get(value) is "-" ? Terminal.In.ReadLine() : cli.Get(value);
-            return string.IsNullOrWhiteSpace(text)
-                ? throw CommandException.Usage("The value is empty. To restore the default, run 'hyperspace config unset NAME'.")
-                : ChangeAndPrintAsync(cli, PeerSettings.Get(cli.Get(name)!), text);
+            if (string.IsNullOrWhiteSpace(text))
+            {
+                throw CommandException.Usage("The value is empty. To restore the default, run 'hyperspace config unset NAME'.");
+            }
+
+            return ChangeAndPrintAsync(cli, PeerSettings.Get(cli.Get(name)!), text);
         });
     }
 

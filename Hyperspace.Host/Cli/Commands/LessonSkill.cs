@@ -32,13 +32,18 @@ internal static partial class LessonSkill
 
     /// <summary>Returns a skill's name. The specification requires it to equal the name of the skill's folder.</summary>
     /// <exception cref="CommandException">The folder's name is not a valid skill name.</exception>
-    public static string GetName(DirectoryInfo folder) =>
-        folder.Name is { Length: > 0 } name && name == ToSlug(name, MaxNameLength)
-            ? name
-            : throw CommandException.Usage(
-                $"Invalid skill name '{folder.Name}'. The folder's name becomes the skill's name: 1 to {MaxNameLength} lowercase letters, digits and single "
-                    + "hyphens. Pass a folder such as .claude/skills/team-lessons."
-            );
+    public static string GetName(DirectoryInfo folder)
+    {
+        if (folder.Name is { Length: > 0 } name && name == ToSlug(name, MaxNameLength))
+        {
+            return name;
+        }
+
+        throw CommandException.Usage(
+            $"Invalid skill name '{folder.Name}'. The folder's name becomes the skill's name: 1 to {MaxNameLength} lowercase letters, digits and single "
+                + "hyphens. Pass a folder such as .claude/skills/team-lessons."
+        );
+    }
 
     /// <summary>Orders lessons by their fraction of helpful ratings, then newest first.</summary>
     public static IEnumerable<Lesson> Rank(IEnumerable<Lesson> lessons) =>

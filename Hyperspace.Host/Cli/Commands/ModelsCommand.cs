@@ -87,8 +87,13 @@ internal static class ModelsCommand
     }
 
     // The error omits the name, because a user may have passed the key itself.
-    private static string ReadKey(string variable) =>
-        Terminal.GetVariable(variable) is { Length: > 0 } key
-            ? key
-            : throw CommandException.Usage("The environment variable is not set. Export the key, and pass the variable's name without '$'.");
+    private static string ReadKey(string variable)
+    {
+        if (Terminal.GetVariable(variable) is not { Length: > 0 } key)
+        {
+            throw CommandException.Usage("The environment variable is not set. Export the key, and pass the variable's name without '$'.");
+        }
+
+        return key;
+    }
 }

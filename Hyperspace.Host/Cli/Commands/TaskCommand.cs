@@ -63,7 +63,11 @@ internal static class TaskCommand
         async Task FollowAsync(CommandContext cli, IRequest<TaskResult> request, bool waits)
         {
             var task = await cli.CallAsync(request);
-            task = waits ? await WaitForCompletionAsync(cli.Api, task.TaskId, cli.Token) : task;
+            if (waits)
+            {
+                task = await WaitForCompletionAsync(cli.Api, task.TaskId, cli.Token);
+            }
+
             cli.ExitCode = task.Status switch
             {
                 "failed" => 1,
@@ -74,8 +78,15 @@ internal static class TaskCommand
         }
     }
 
-    private static JsonNode ToMilliseconds(string text) =>
-        int.TryParse(text, out var seconds) && seconds is >= 1 and <= 604_800 ? seconds * 1000 : throw CommandException.Usage("Specify 1 to 604800 seconds.");
+    private static JsonNode ToMilliseconds(string text)
+    {
+        if (int.TryParse(text, out var seconds) && seconds is >= 1 and <= 604_800)
+        {
+            return seconds * 1000;
+        }
+
+        throw CommandException.Usage("Specify 1 to 604800 seconds.");
+    }
 
     /// <summary>Long-polls until a task finishes or asks a question, because a task can outlast the timeout of a single API call.</summary>
     private static async Task<TaskResult> WaitForCompletionAsync(ApiClient client, string taskId, CancellationToken cancellationToken)

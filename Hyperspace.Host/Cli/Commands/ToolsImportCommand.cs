@@ -117,9 +117,12 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
 
         List<ConfiguredServer> selected = [.. configured.Where(server => names.Length == 0 || names.Contains(server.Name))];
         string[] specific = ["--tool", "--name", "--env", "--header", "--allow-read", "--allow-write"];
-        return selected.Count > 1 && Array.Find(specific, name => cli.Parsed.GetResult(name) is { Tokens.Count: > 0 }) is { } option
-            ? throw CommandException.Usage($"{option} applies to one server. Add the server's name, as in: --from claude NAME {option} ….")
-            : selected;
+        if (selected.Count > 1 && Array.Find(specific, name => cli.Parsed.GetResult(name) is { Tokens.Count: > 0 }) is { } option)
+        {
+            throw CommandException.Usage($"{option} applies to one server. Add the server's name, as in: --from claude NAME {option} ….");
+        }
+
+        return selected;
     }
 
     private async Task<Outcome> ImportAsync(ConfiguredServer server)

@@ -28,7 +28,12 @@ internal sealed class TriggerOptions
         var exceptions = cli.Get(Unless) ?? [];
         if (cli.Get(Before) is not [_, ..] triggers)
         {
-            return exceptions is [] ? null : throw CommandException.Usage("--unless needs a trigger, as in: --before 'helm upgrade' --unless=--atomic");
+            if (exceptions is not [])
+            {
+                throw CommandException.Usage("--unless needs a trigger, as in: --before 'helm upgrade' --unless=--atomic");
+            }
+
+            return null;
         }
 
         return [.. triggers.SelectMany(Parse).Select(trigger => trigger with { Unless = [.. trigger.Unless ?? [], .. exceptions] })];

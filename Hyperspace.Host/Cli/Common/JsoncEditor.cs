@@ -25,7 +25,12 @@ internal sealed class JsoncEditor(string file, string text) : ConfigurationEdito
 
         try
         {
-            return ParseValue() is { HasProperties: true } root ? root : throw Invalid("the file is not a JSON object");
+            if (ParseValue() is not { HasProperties: true } root)
+            {
+                throw Invalid("the file is not a JSON object");
+            }
+
+            return root;
         }
         catch (JsonException e)
         {

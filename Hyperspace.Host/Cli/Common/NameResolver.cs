@@ -85,7 +85,12 @@ internal sealed class NameResolver(ApiClient api, CancellationToken cancellation
         {
             var id = await ExpandProviderAsync(name);
             var provider = id.Split('/')[0];
-            return PeerId.TryParse(provider, out _) ? id : throw await DescribeUnknownProviderAsync(provider);
+            if (!PeerId.TryParse(provider, out _))
+            {
+                throw await DescribeUnknownProviderAsync(provider);
+            }
+
+            return id;
         }
 
         // A search would ask the network, and would approve prices that the user has not seen.

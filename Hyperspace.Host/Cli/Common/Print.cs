@@ -61,8 +61,13 @@ internal static class Print
     public static void Wrapped(TextWriter writer, string text) => writer.WriteLine(TextLayout.Wrap(text, GetWidth(writer)));
 
     /// <summary>Prints each message that is not null to stderr, as one escaped paragraph.</summary>
-    public static void Notices(params IEnumerable<string?> messages) =>
-        messages.OfType<string>().ToList().ForEach(message => Wrapped(Terminal.Error, EscapeLine(message)));
+    public static void Notices(params IEnumerable<string?> messages)
+    {
+        foreach (var message in messages.OfType<string>())
+        {
+            Wrapped(Terminal.Error, EscapeLine(message));
+        }
+    }
 
     /// <summary>Formats a value of a result as one escaped line. Times are relative on a terminal.</summary>
     public static string Format(object? value) =>

@@ -10,6 +10,11 @@ internal static class SmallFile
         using var reader = new StreamReader(Path.Combine(".", path));
         var text = new char[maxLength + 1];
         var length = reader.ReadBlock(text);
-        return length <= maxLength ? new string(text, 0, length) : throw new IOException($"{path} exceeds {maxLength} characters.");
+        if (length <= maxLength)
+        {
+            return new string(text, 0, length);
+        }
+
+        throw new IOException($"{path} exceeds {maxLength} characters.");
     }
 }

@@ -50,8 +50,15 @@ internal static class Values
     }
 
     /// <summary>Makes a path absolute, because the peer has another working directory.</summary>
-    public static JsonNode FullPath(string path) =>
-        path.Length > 0 ? Path.GetFullPath(path) : throw CommandException.Usage("The path is empty. Check for an unset shell variable.");
+    public static JsonNode FullPath(string path)
+    {
+        if (path.Length > 0)
+        {
+            return Path.GetFullPath(path);
+        }
+
+        throw CommandException.Usage("The path is empty. Check for an unset shell variable.");
+    }
 
     /// <summary>Converts a date to the time at which it starts.</summary>
     public static JsonNode Date(string text, DateTimeKind zone)

@@ -165,7 +165,8 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         var started = RealTime.Clock.GetTimestamp();
         while (RealTime.Clock.GetElapsedTime(started) < Timeout)
         {
-            if (await CallAsync(peer, request) is var result && isDone(result))
+            var result = await CallAsync(peer, request);
+            if (isDone(result))
             {
                 return result;
             }

@@ -76,20 +76,35 @@ internal static class NetCommand
         );
     }
 
-    private static Multiaddr ParseAddress(string text) =>
-        Multiaddr.TryParse(text, out var address)
-            ? address
-            : throw CommandException.Usage($"--listen: invalid multiaddr '{text}'. Use an address such as /ip4/127.0.0.1/tcp/7421.");
+    private static Multiaddr ParseAddress(string text)
+    {
+        if (!Multiaddr.TryParse(text, out var address))
+        {
+            throw CommandException.Usage($"--listen: invalid multiaddr '{text}'. Use an address such as /ip4/127.0.0.1/tcp/7421.");
+        }
 
-    private static ulong ParseSeed(string text) =>
-        ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var seed)
-            ? seed
-            : throw CommandException.Usage($"--seed: invalid value '{text}'. Use an integer from 0 to {ulong.MaxValue}.");
+        return address;
+    }
 
-    private static string ParseProtocolId(string text) =>
-        text.Length > 1 && text[0] == '/'
-            ? text
-            : throw CommandException.Usage($"--dht-protocol: invalid protocol id '{text}'. Use an id such as /ipfs/kad/1.0.0.");
+    private static ulong ParseSeed(string text)
+    {
+        if (!ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var seed))
+        {
+            throw CommandException.Usage($"--seed: invalid value '{text}'. Use an integer from 0 to {ulong.MaxValue}.");
+        }
+
+        return seed;
+    }
+
+    private static string ParseProtocolId(string text)
+    {
+        if (text.Length > 1 && text[0] == '/')
+        {
+            return text;
+        }
+
+        throw CommandException.Usage($"--dht-protocol: invalid protocol id '{text}'. Use an id such as /ipfs/kad/1.0.0.");
+    }
 
     private static T ParseChoice<T>(string option, string text, params (string Name, T Value)[] choices)
     {

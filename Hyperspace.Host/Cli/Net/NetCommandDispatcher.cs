@@ -58,8 +58,15 @@ internal sealed class NetCommandDispatcher : IDisposable
     public void Dispose() => _gossip.Dispose();
 
     /// <summary>Returns the value of a required field, or throws if it is missing or empty.</summary>
-    public static string Require(string? value, string name) =>
-        value is { Length: > 0 } ? value : throw new NetRequestException($"{name}: this field is required.");
+    public static string Require(string? value, string name)
+    {
+        if (value is not { Length: > 0 })
+        {
+            throw new NetRequestException($"{name}: this field is required.");
+        }
+
+        return value;
+    }
 
     /// <summary>Parses the request's required peer id.</summary>
     public static PeerId RequirePeerId(NetRequest request)

@@ -79,8 +79,11 @@ internal sealed class NetDhtCommands(IContentRouting routing)
             return [.. Sha256Prefix, .. SHA256.HashData(GetKey(request))];
         }
 
-        return multihash.Length == MultihashLength && multihash.AsSpan().StartsWith(Sha256Prefix)
-            ? multihash
-            : throw new NetRequestException("keyBase64: expected a SHA-256 multihash (34 bytes starting with 0x12 0x20). To use text, pass it as key.");
+        if (multihash.Length == MultihashLength && multihash.AsSpan().StartsWith(Sha256Prefix))
+        {
+            return multihash;
+        }
+
+        throw new NetRequestException("keyBase64: expected a SHA-256 multihash (34 bytes starting with 0x12 0x20). To use text, pass it as key.");
     }
 }

@@ -49,7 +49,10 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
         var folder = new DirectoryInfo(Path.Combine(data, HostFiles.Practice));
         var now = RealTime.Clock.GetUtcNow();
         PrivateFiles.CreateDirectory(folder.FullName);
-        folder.GetFiles().Where(file => now - file.LastWriteTimeUtc > MaxIdleTime).ToList().ForEach(file => file.Delete());
+        foreach (var file in folder.GetFiles().Where(file => now - file.LastWriteTimeUtc > MaxIdleTime))
+        {
+            file.Delete();
+        }
 
         // The file holds the start time, and then one byte for each run. Its lock keeps a second process out of the session.
         var path = Path.Combine(folder.FullName, Hash(subject, agent.Folder, agent.Agent, agent.Check));
@@ -143,9 +146,12 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
         var timeout = (int)(agent.Timeout + CopyTimeout).TotalMilliseconds;
         var run = new RecursiveRun(JsonSerializer.SerializeToElement(key), Plan: plan, Budget: 0m, TimeoutMs: timeout, Share: false, IdempotencyKey: key);
         var task = await api.CallAsync(run with { Audience = Private }, cancellationToken);
-        return task.Status == "completed"
-            ? task
-            : throw new CommandException($"A run did not finish. To resume, repeat the command. {task.Steps[0].Error ?? task.Error}");
+        if (task.Status != "completed")
+        {
+            throw new CommandException($"A run did not finish. To resume, repeat the command. {task.Steps[0].Error ?? task.Error}");
+        }
+
+        return task;
     }
 
     private async Task<(JsonNode? Output, string? Error)> ExecuteAsync(AssignedTask task, CancellationToken cancellationToken)

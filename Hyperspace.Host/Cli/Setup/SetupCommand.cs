@@ -158,7 +158,12 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
 
         // The later steps of a CI job, including its agent, can read the environment that the peer inherits.
         Environment.SetEnvironmentVariable(Variable, null);
-        return ticket is not null && Tickets.Parse(ticket) is null ? throw CommandException.Usage($"{Tickets.Damaged} Nothing was changed.") : ticket;
+        if (ticket is not null && Tickets.Parse(ticket) is null)
+        {
+            throw CommandException.Usage($"{Tickets.Damaged} Nothing was changed.");
+        }
+
+        return ticket;
     }
 
     private static void CheckUnsavedVariables(Settings settings)

@@ -77,7 +77,12 @@ internal static class SettingTypes
                 return null;
             }
 
-            return DatabaseUrl.TryParse(v.Text, out var url, out var error) ? url : throw v.Error(error);
+            if (!DatabaseUrl.TryParse(v.Text, out var url, out var error))
+            {
+                throw v.Error(error);
+            }
+
+            return url;
         });
 
     public static SettingType<string> ClusterName { get; } = new(ParseClusterName);
@@ -324,7 +329,12 @@ internal static class SettingTypes
             [.., 'd'] => TimeSpan.FromDays(count),
             _ => TimeSpan.Zero,
         };
-        return duration.TotalDays is > 0 and <= 30 ? duration : throw value.Invalid("duration", "1s to 30d, such as 90s, 10m, 12h or 7d");
+        if (duration.TotalDays is > 0 and <= 30)
+        {
+            return duration;
+        }
+
+        throw value.Invalid("duration", "1s to 30d, such as 90s, 10m, 12h or 7d");
     }
 
     private static TimeSpan ParseDays(SettingValue value)

@@ -20,10 +20,15 @@ internal sealed record LogSettings(LogLevel Level, bool IsJson = false)
 
     /// <summary>Parses the name of a log level.</summary>
     /// <exception cref="CommandException">The name is not a log level.</exception>
-    public static LogLevel ParseLevel((string Text, string Source) given) =>
-        Enum.TryParse<LogLevel>(given.Text, ignoreCase: true, out var level) && Enum.IsDefined(level)
-            ? level
-            : throw CommandException.Usage($"{given.Source}: invalid log level '{given.Text}'. Use one of: {string.Join(", ", Enum.GetNames<LogLevel>())}.");
+    public static LogLevel ParseLevel((string Text, string Source) given)
+    {
+        if (Enum.TryParse<LogLevel>(given.Text, ignoreCase: true, out var level) && Enum.IsDefined(level))
+        {
+            return level;
+        }
+
+        throw CommandException.Usage($"{given.Source}: invalid log level '{given.Text}'. Use one of: {string.Join(", ", Enum.GetNames<LogLevel>())}.");
+    }
 
     /// <summary>Replaces a host's logging providers with a console logger that uses these settings.</summary>
     public void AddTo(ILoggingBuilder logging)

@@ -107,14 +107,24 @@ internal sealed class A2aMethodHandler(A2aTaskService tasks, TaskStateWatcher wa
         };
     }
 
-    private static string GetRequiredId(JsonElement parameters, string name = "id") =>
-        parameters.FindString(name) is { Length: > 0 } id ? id : throw new A2aException(A2aError.InvalidParams, $"Missing required parameter '{name}'.");
+    private static string GetRequiredId(JsonElement parameters, string name = "id")
+    {
+        if (parameters.FindString(name) is not { Length: > 0 } id)
+        {
+            throw new A2aException(A2aError.InvalidParams, $"Missing required parameter '{name}'.");
+        }
+
+        return id;
+    }
 
     private async Task<TaskView> GetActiveTaskAsync(string id, CancellationToken cancellationToken)
     {
         var task = await tasks.GetAsync(id, cancellationToken);
-        return task.EndedAt is null
-            ? task
-            : throw new A2aException(A2aError.UnsupportedOperation, $"Task '{id}' has already ended and produces no further updates.");
+        if (task.EndedAt is not null)
+        {
+            throw new A2aException(A2aError.UnsupportedOperation, $"Task '{id}' has already ended and produces no further updates.");
+        }
+
+        return task;
     }
 }

@@ -82,11 +82,18 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
         AskAsync<TaskView>(new TaskCommands.Cancel(id), RequestTimeout, cancellationToken);
 
     /// <summary>Cancels a running task. Throws if the task has already ended.</summary>
-    public async Task<TaskView> CancelAsync(string id, CancellationToken cancellationToken) =>
-        (await GetAsync(id, cancellationToken)).EndedAt is null
-        && await CancelIfRunningAsync(new TaskId(id), cancellationToken) is { Status: WorkStatus.Canceled } canceled
-            ? canceled
-            : throw new A2aException(A2aError.TaskNotCancelable, $"Task '{id}' cannot be canceled because it has already ended.");
+    public async Task<TaskView> CancelAsync(string id, CancellationToken cancellationToken)
+    {
+        if (
+            (await GetAsync(id, cancellationToken)).EndedAt is null
+            && await CancelIfRunningAsync(new TaskId(id), cancellationToken) is { Status: WorkStatus.Canceled } canceled
+        )
+        {
+            return canceled;
+        }
+
+        throw new A2aException(A2aError.TaskNotCancelable, $"Task '{id}' cannot be canceled because it has already ended.");
+    }
 
     /// <summary>Returns a page of tasks, most recently updated first.</summary>
     public async Task<JsonObject> ListAsync(JsonElement parameters, CancellationToken cancellationToken)

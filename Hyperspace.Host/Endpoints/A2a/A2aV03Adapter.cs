@@ -33,7 +33,8 @@ internal static class A2aV03Adapter
     /// <summary>Converts an A2A 1.0 response or stream event to the 0.3 format.</summary>
     public static JsonNode? ConvertResponse(JsonObject response)
     {
-        if (A2aV03WebhookAdapter.ConvertResponse(response, out var isWebhook) is var webhook && isWebhook)
+        var webhook = A2aV03WebhookAdapter.ConvertResponse(response, out var isWebhook);
+        if (isWebhook)
         {
             return webhook;
         }

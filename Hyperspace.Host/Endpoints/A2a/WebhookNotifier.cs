@@ -114,9 +114,12 @@ internal sealed partial class WebhookNotifier : IDisposable
         try
         {
             var hooks = files.Read(FileName) is { } json ? JsonSerializer.Deserialize<List<Webhook?>>(json) ?? [] : [];
-            return hooks.TrueForAll(h => h is { TaskId: not null, Id: not null } && Uri.TryCreate(h.Url, UriKind.Absolute, out _))
-                ? [.. hooks.OfType<Webhook>()]
-                : throw new JsonException("A webhook has no task, id or URL.");
+            if (!hooks.TrueForAll(h => h is { TaskId: not null, Id: not null } && Uri.TryCreate(h.Url, UriKind.Absolute, out _)))
+            {
+                throw new JsonException("A webhook has no task, id or URL.");
+            }
+
+            return [.. hooks.OfType<Webhook>()];
         }
         catch (Exception e) when (e is JsonException or IOException or UnauthorizedAccessException)
         {

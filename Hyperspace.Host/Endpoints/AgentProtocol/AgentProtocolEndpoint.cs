@@ -165,7 +165,12 @@ internal static partial class AgentProtocolEndpoint
             var given = call.Context.Request.Query["namespace"];
             IReadOnlyList<string> space = given.Count == 1 ? given[0]!.Split('.', StringSplitOptions.RemoveEmptyEntries) : [.. given.Select(n => n!)];
             var item = await call.Get<ProtocolItemStore>().GetAsync(space, call.Query.FindString("key"), call.Aborted);
-            return item is null && call.AcceptsOnlyJson ? throw AgentProtocolException.NotFound("Item not found.") : item ?? ProtocolCall.Null;
+            if (item is null && call.AcceptsOnlyJson)
+            {
+                throw AgentProtocolException.NotFound("Item not found.");
+            }
+
+            return item ?? ProtocolCall.Null;
         });
         api.MapRoute("POST", "/store/items/search", ProtocolFields.SearchItems, call => call.Get<ProtocolItemStore>().SearchAsync(call.Body, call.Aborted));
         api.MapRoute("POST", "/store/namespaces", ProtocolFields.ListNamespaces, async call =>

@@ -73,11 +73,14 @@ internal sealed class ProtocolAgents(PeerActors actors, IPeerDirectory directory
             return CreateDefaultAgent();
         }
 
-        return await FindByIdAsync(id, cancellationToken) is [var agent, ..]
-            ? ToJson(agent)
-            : throw AgentProtocolException.NotFound(
+        if (await FindByIdAsync(id, cancellationToken) is not [var agent, ..])
+        {
+            throw AgentProtocolException.NotFound(
                 $"Agent '{id}' not found. List agents with POST /agents/search, or use '{RunRequest.DefaultAgentId}' to select the best match automatically."
             );
+        }
+
+        return ToJson(agent);
     }
 
     /// <summary>Returns an agent's input, output, state and config schemas, which are the same for all agents.</summary>

@@ -109,7 +109,15 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
 
     private static IReadOnlyList<string> ParseNamespace(JsonElement? given) => [.. given.EnumerateItems().Select(name => name.GetString()!)];
 
-    private static string RequireKey(string? key) => key is { Length: > 0 } ? key : throw AgentProtocolException.Invalid("The item's 'key' is required.");
+    private static string RequireKey(string? key)
+    {
+        if (key is not { Length: > 0 })
+        {
+            throw AgentProtocolException.Invalid("The item's 'key' is required.");
+        }
+
+        return key;
+    }
 
     private static JsonArray ToJson(IReadOnlyList<string> names) => [.. names.Select(n => JsonValue.Create(n))];
 

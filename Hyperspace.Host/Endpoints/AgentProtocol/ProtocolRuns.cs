@@ -68,7 +68,11 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
         var status = body.FindString("status");
         var agent = body.FindString("agent_id");
         var metadata = ProtocolThreads.ReadMetadata(body);
-        status = status == "running" ? "pending" : status;
+        if (status == "running")
+        {
+            status = "pending";
+        }
+
         var prefix = threadId is null ? "" : A2aTaskSubmission.GetTaskIdPrefix(threadId);
         var found = new JsonArray();
         foreach (var entry in (await tasks.ListEntriesAsync(cancellationToken)).Where(t => t.Id.Value.StartsWith(prefix, StringComparison.Ordinal)))

@@ -162,9 +162,12 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
         }
 
         var newest = newestId is null ? all.Count - 1 : all.FindIndex(c => c.Id == newestId);
-        return newest < 0
-            ? throw AgentProtocolException.NotFound($"Checkpoint '{newestId}' not found in thread '{id}'. Read the thread's history to list its checkpoints.")
-            : Enumerable.Range(0, newest + 1).Reverse().Select(step => CreateCheckpoint(thread, all[step], step, step > 0 ? all[step - 1].Id : null));
+        if (newest < 0)
+        {
+            throw AgentProtocolException.NotFound($"Checkpoint '{newestId}' not found in thread '{id}'. Read the thread's history to list its checkpoints.");
+        }
+
+        return Enumerable.Range(0, newest + 1).Reverse().Select(step => CreateCheckpoint(thread, all[step], step, step > 0 ? all[step - 1].Id : null));
     }
 
     private async Task<JsonNode?> ToJsonAsync(StoredThread thread, CancellationToken cancellationToken) =>

@@ -63,7 +63,12 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
             _ => null,
         };
         var agent = (body.FindString("agent_id") ?? body.FindString("assistant_id")) is { Length: > 0 } id ? id : DefaultAgentId;
-        return error is null ? new RunRequest(agent, messages, data, ReadMetadata(body), resume) : throw AgentProtocolException.Invalid(error);
+        if (error is not null)
+        {
+            throw AgentProtocolException.Invalid(error);
+        }
+
+        return new RunRequest(agent, messages, data, ReadMetadata(body), resume);
     }
 
     private static (IReadOnlyList<ChatMessage> Messages, JsonNode? Data) ReadInput(JsonElement body, JsonElement? input)
@@ -82,7 +87,10 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
         {
             data = JsonSerializer.SerializeToNode(input);
             (data as JsonObject)?.Remove("messages");
-            data = data is JsonObject { Count: 0 } ? null : data;
+            if (data is JsonObject { Count: 0 })
+            {
+                data = null;
+            }
         }
 
         return (messages, data);
@@ -203,10 +211,15 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
         return metadata;
     }
 
-    private static string JoinTexts(IReadOnlyList<ChatMessage> messages) =>
-        messages.Any(m => m.Role != "assistant" && m.GetBlocks() is not null)
-            ? throw AgentProtocolException.Invalid("A message to a named agent, or an answer, can contain only text. Put the file's URL in the text.")
-            : string.Join('\n', messages.Select(m => m.Text));
+    private static string JoinTexts(IReadOnlyList<ChatMessage> messages)
+    {
+        if (messages.Any(m => m.Role != "assistant" && m.GetBlocks() is not null))
+        {
+            throw AgentProtocolException.Invalid("A message to a named agent, or an answer, can contain only text. Put the file's URL in the text.");
+        }
+
+        return string.Join('\n', messages.Select(m => m.Text));
+    }
 
     private static JsonObject ToWorkerJson(ChatMessage message, bool includesBlocks)
     {

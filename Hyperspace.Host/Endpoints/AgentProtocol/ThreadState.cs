@@ -67,7 +67,10 @@ internal sealed record ThreadState(ImmutableList<ChatMessage> Messages, Immutabl
 
         foreach (var (name, value) in values ?? [])
         {
-            data = name == MessagesName ? data : data.SetItem(name, value?.ToJsonString(JsonText.Plain) ?? "null");
+            if (name != MessagesName)
+            {
+                data = data.SetItem(name, value?.ToJsonString(JsonText.Plain) ?? "null");
+            }
         }
 
         return this with

@@ -110,9 +110,12 @@ internal sealed partial class ThreadStore
         lock (_gate)
         {
             id = (id ?? Guid.CreateVersion7().ToString()).ToLowerInvariant();
-            return _threads.ContainsKey(id)
-                ? throw AgentProtocolException.Conflict($"Thread '{id}' already exists. Pass \"if_exists\":\"do_nothing\" to get the existing thread.")
-                : Save(new StoredThread(id, now, now, metadata, now, state.Messages, state.Values) { Owner = _directory.GetRequestScope().Audience.Value });
+            if (_threads.ContainsKey(id))
+            {
+                throw AgentProtocolException.Conflict($"Thread '{id}' already exists. Pass \"if_exists\":\"do_nothing\" to get the existing thread.");
+            }
+
+            return Save(new StoredThread(id, now, now, metadata, now, state.Messages, state.Values) { Owner = _directory.GetRequestScope().Audience.Value });
         }
     }
 
@@ -123,7 +126,12 @@ internal sealed partial class ThreadStore
         lock (_gate)
         {
             var now = _time.GetUtcNow();
-            return Find(id) is { } thread ? Save(change(thread, now) with { UpdatedAt = now }) : throw CreateNotFoundError(id);
+            if (Find(id) is not { } thread)
+            {
+                throw CreateNotFoundError(id);
+            }
+
+            return Save(change(thread, now) with { UpdatedAt = now });
         }
     }
 

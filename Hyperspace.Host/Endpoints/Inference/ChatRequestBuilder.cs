@@ -67,8 +67,15 @@ internal sealed class ChatRequestBuilder(JsonElement source)
 
     /// <summary>Validates a chat completions request.</summary>
     /// <exception cref="ModelRequestException">The request is invalid.</exception>
-    public static ChatRequest Validate(JsonObject json) =>
-        ChatRequest.TryCreate(json, out var request, out var error) ? request : throw new ModelRequestException(error);
+    public static ChatRequest Validate(JsonObject json)
+    {
+        if (!ChatRequest.TryCreate(json, out var request, out var error))
+        {
+            throw new ModelRequestException(error);
+        }
+
+        return request;
+    }
 
     /// <summary>Returns an entry of a message's <c>tool_calls</c>.</summary>
     public static JsonObject CreateCall(string? id, string? name, string arguments) =>
@@ -136,7 +143,11 @@ internal sealed class ChatRequestBuilder(JsonElement source)
         _turns[^1].Parts.AddRange(byIsImage[false]);
 
         // A user message continues past a result, because ChatRequest moves the result up to its call.
-        _current = _current?.Role == "user" ? _current : null;
+        if (_current?.Role != "user")
+        {
+            _current = null;
+        }
+
         AddContent("user", byIsImage[true]);
     }
 

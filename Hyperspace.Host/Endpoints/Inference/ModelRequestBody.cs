@@ -27,9 +27,12 @@ internal static class ModelRequestBody
     {
         try
         {
-            return body.Span.TrimStart(" \t\r\n"u8).StartsWith("{"u8)
-                ? StrictJson.Parse(body, new JsonDocumentOptions { AllowDuplicateProperties = false })
-                : throw ModelRequestException.Invalid("Invalid request body: expected a JSON object.");
+            if (!body.Span.TrimStart(" \t\r\n"u8).StartsWith("{"u8))
+            {
+                throw ModelRequestException.Invalid("Invalid request body: expected a JSON object.");
+            }
+
+            return StrictJson.Parse(body, new JsonDocumentOptions { AllowDuplicateProperties = false });
         }
         catch (JsonException e)
         {

@@ -134,10 +134,15 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
     /// <summary>The session, channel and idempotency key of a started payment. Retrying with the same values never pays twice.</summary>
     private sealed record Payment(SessionId SessionId, ChannelId ChannelId, string Key)
     {
-        public static Payment Parse(string text) =>
-            text.Split(' ') is [var session, var channel, var key]
-                ? new Payment(new(session), new(channel), key)
-                : throw new HyperspaceException("Invalid 'unfinished' value. Pass the exact value that pay returned, or omit it to make a new payment.");
+        public static Payment Parse(string text)
+        {
+            if (text.Split(' ') is not [var session, var channel, var key])
+            {
+                throw new HyperspaceException("Invalid 'unfinished' value. Pass the exact value that pay returned, or omit it to make a new payment.");
+            }
+
+            return new Payment(new(session), new(channel), key);
+        }
 
         public override string ToString() => $"{SessionId} {ChannelId} {Key}";
     }

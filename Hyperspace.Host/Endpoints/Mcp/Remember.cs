@@ -114,9 +114,12 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         {
             var note = await GetNoteAsync(run, id, cancellationToken);
             ValidateAudience($"Note {id}", note.Audience, "Save the correction without 'replaces'");
-            return args.Before is [_, ..]
-                ? throw new HyperspaceException($"Note {id} cannot have triggers. Nothing was changed. Save the text without 'replaces', then forget the note.")
-                : await StoreAsync(run, text, args.Shared == true || note.Shared, note, cancellationToken);
+            if (args.Before is [_, ..])
+            {
+                throw new HyperspaceException($"Note {id} cannot have triggers. Nothing was changed. Save the text without 'replaces', then forget the note.");
+            }
+
+            return await StoreAsync(run, text, args.Shared == true || note.Shared, note, cancellationToken);
         }
 
         ValidateAudience($"Lesson {id}", old.Audience, "Call report_outcome with this ID in 'wrong' and the correction in 'lessons'");

@@ -181,7 +181,11 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         var audience = (await run.Api.CallAsync(record with { Preview = true }, cancellationToken)).Audience;
         var hasResults =
             audience == PeerDirectoryExtensions.PrivateName || Caller.Directory.Circles.Any(circle => circle.Name == audience && circle.SharesResults);
-        record = hasResults ? record with { Steps = [.. steps.Select(step => ToRunStep(step, hasResult: true))] } : record;
+        if (hasResults)
+        {
+            record = record with { Steps = [.. steps.Select(step => ToRunStep(step, hasResult: true))] };
+        }
+
         return (await run.Api.CallAsync(record, cancellationToken), hasResults);
     }
 

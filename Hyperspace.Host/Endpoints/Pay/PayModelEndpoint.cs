@@ -81,7 +81,12 @@ internal sealed class PayModelEndpoint(ModelSales sales, TimeProvider time, Canc
         var order = chat is null ? null : new ChatOrder(chat, isStream, isStream && headers.Accept == EventStream, RespondAsync, context.RequestAborted);
         var request = new SaleRequest(context.Request.Path + context.Request.QueryString, body, name => PayServer.Values(headers[name]));
         var (response, error) = await sales.ServeAsync(request, order);
-        return error is null ? response : throw new ModelRequestException(error);
+        if (error is not null)
+        {
+            throw new ModelRequestException(error);
+        }
+
+        return response;
 
         async Task RespondAsync(IAsyncEnumerable<ChatEvent> events, CancellationToken overdue)
         {

@@ -125,7 +125,10 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
         AddPackageCaches(start, mounts, key, isOwner: buyer is null, isInstaller);
         if (privateHome is not null)
         {
-            mounts.Select(mount => mount.Path).Append(current).ToList().ForEach(path => RemoveLinks(privateHome, home, path));
+            foreach (var path in mounts.Select(mount => mount.Path).Append(current))
+            {
+                RemoveLinks(privateHome, home, path);
+            }
         }
 
         start.Environment["HOME"] = Home;

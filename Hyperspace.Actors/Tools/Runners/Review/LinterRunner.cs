@@ -107,9 +107,12 @@ internal static class LinterRunner
                     BoundedReader.ReadUpToAsync(process.StandardError.BaseStream, MaxOutputBytes, cancellationToken)
                 )
                 .ConfigureAwait(false);
-            return read.Any(stream => stream.IsCut)
-                ? throw new InvalidDataException("the output is too large; review fewer files at a time.")
-                : (Encoding.UTF8.GetString(read[0].Bytes), Encoding.UTF8.GetString(read[1].Bytes));
+            if (read.Any(stream => stream.IsCut))
+            {
+                throw new InvalidDataException("the output is too large; review fewer files at a time.");
+            }
+
+            return (Encoding.UTF8.GetString(read[0].Bytes), Encoding.UTF8.GetString(read[1].Bytes));
         }
         finally
         {

@@ -32,7 +32,11 @@ internal sealed partial record ClientVariables(string Home, string Workspace, Fu
                     ("" or "env", _) => GetEnvironment(name),
                     _ => null,
                 };
-                value = string.IsNullOrEmpty(value) && fallback.Success ? fallback.Value : value;
+                if (string.IsNullOrEmpty(value) && fallback.Success)
+                {
+                    value = fallback.Value;
+                }
+
                 if (value is null)
                 {
                     missing.Add(

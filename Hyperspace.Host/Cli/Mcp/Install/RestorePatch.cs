@@ -49,7 +49,8 @@ internal sealed record RestorePatch(string Hash, int Prefix, int Suffix, byte[] 
     /// <summary>Deletes a file's patch, if there is one.</summary>
     public static void Delete(string dataDirectory, string file)
     {
-        if (GetPath(dataDirectory, file) is var path && File.Exists(path))
+        var path = GetPath(dataDirectory, file);
+        if (File.Exists(path))
         {
             File.Delete(path);
         }
