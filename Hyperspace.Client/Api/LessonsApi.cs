@@ -73,6 +73,23 @@ public sealed record LessonsList(
 [Method("lessons.get", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record LessonsGet([MaxLength(64)] string Id) : IRequest<Lesson>;
 
+/// <summary>Returns up to 100 new lessons, oldest first, and can wait for the next lesson. Held, withheld and replaced lessons are left out.</summary>
+/// <param name="Since">The earliest creation time, by the author's clock. Defaults to no limit.</param>
+/// <param name="Known">The IDs of the lessons that the caller already has. Lessons can arrive out of order, so a later time alone would skip some.</param>
+/// <param name="TaskType">The task type. Defaults to all task types.</param>
+/// <param name="WaitMs">How long to wait if there is no new lesson, in milliseconds.</param>
+[Method("lessons.poll", Allow.Agent, ResultText.HasOrigin), Repeatable]
+public sealed record LessonsPoll(
+    DateTimeOffset? Since = null,
+    [MaxLength(LessonsPoll.MaxKnown), MaxItemLength(64)] IReadOnlyList<string>? Known = null,
+    [MaxLength(256)] string? TaskType = null,
+    [Range(0, 60_000)] int WaitMs = 0
+) : IRequest<IReadOnlyList<Lesson>>
+{
+    /// <summary>The maximum number of known IDs.</summary>
+    public const int MaxKnown = 4096;
+}
+
 /// <summary>Records a lesson and sends it to its audience.</summary>
 /// <param name="Text">The lesson, in one or two sentences.</param>
 /// <param name="TaskType">An optional tag. The default is "general". A correction always has the tag of the replaced lesson.</param>

@@ -18,6 +18,10 @@ internal sealed class LessonCatalog
     private volatile Func<Task> _updateLessons = () => Task.CompletedTask;
     private volatile Func<Task> _updateRuns = () => Task.CompletedTask;
     private Action<CatalogChange>? _observers;
+    private volatile TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>A task that completes at the next change.</summary>
+    public Task NextChange => _changed.Task;
 
     /// <summary>Waits until the catalog reflects all earlier writes and trust changes. Call this method before every read.</summary>
     public Task WaitUntilCurrentAsync(CancellationToken cancellationToken = default) =>
@@ -88,6 +92,7 @@ internal sealed class LessonCatalog
             if (upserted.Count > 0 || removed.Count > 0)
             {
                 _observers?.Invoke(new CatalogChange(upserted, removed));
+                Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
             }
         }
     }

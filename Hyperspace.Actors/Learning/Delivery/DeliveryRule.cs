@@ -51,7 +51,7 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
             Occasion.Opening => new(Web | Unreviewed | Overridden, MaxTokens: DeliveryLimits.OpeningTokens),
             Occasion.Prompt or Occasion.Failure => new(AnyAdvice, RecallLimits.MaxHookLessons, DeliveryLimits.MatchTokens),
             Occasion.OfferedTools => new(AnyAdvice & ~Disputed, MaxTokens: DeliveryLimits.OfferedToolTokens),
-            Occasion.NetworkTool or Occasion.Context => new(AnyAdvice),
+            Occasion.NetworkTool or Occasion.Context or Occasion.Feed => new(AnyAdvice),
             Occasion.Reflection => new(AnyAdvice & ~Web),
             Occasion.Recall => new(AnyAdvice | Held),
 

@@ -38,6 +38,9 @@ public sealed class LessonSelector
         _index = new LessonIndex(catalog);
     }
 
+    /// <summary>A task that completes at the next change of any lesson. Read it before a selection, so that no change is missed.</summary>
+    public Task NextChange => _catalog.NextChange;
+
     /// <summary>Returns the lessons for an occasion, best first and within the occasion's budget.</summary>
     public async Task<IReadOnlyList<SelectedLesson>> SelectAsync(LessonReader reader, Occasion occasion, CancellationToken cancellationToken = default)
     {
@@ -61,6 +64,7 @@ public sealed class LessonSelector
             ),
             Occasion.Context context => Admit(BestFirst(GetAll(context.TaskType)), reader, rule),
             Occasion.Reflection reflection => FindForReflection(reflection, reader, rule),
+            Occasion.Feed feed => FindNew(feed, reader, rule),
             Occasion.Export export => Admit(BestFirst(GetAll(export.TaskType)), reader, rule),
             _ => throw new ArgumentOutOfRangeException(nameof(occasion)),
         };
@@ -155,6 +159,15 @@ public sealed class LessonSelector
     {
         var matches = await FindAsync(Truncation.ToLength(task.Message, MaxTaskLength), new(task.TaskType), reader, rule).ConfigureAwait(false);
         return matches.Concat(Admit(BestFirst(GetAll(task.TaskType)), reader, rule));
+    }
+
+    private IEnumerable<LessonEntry> FindNew(Occasion.Feed feed, LessonReader reader, DeliveryRule rule)
+    {
+        // A text that several audiences share has its own creation time in each scope.
+        var candidates = GetAll(feed.TaskType).Where(entry => entry.CreatedAt >= feed.Since || entry.Lesson.Origins.Count > 0);
+        return Admit(candidates, reader, rule)
+            .Where(entry => entry.CreatedAt >= feed.Since && !feed.KnownIds.Contains(entry.Id))
+            .OrderBy(entry => entry.CreatedAt);
     }
 
     private IEnumerable<LessonEntry> FindForReflection(Occasion.Reflection reflection, LessonReader reader, DeliveryRule rule) =>

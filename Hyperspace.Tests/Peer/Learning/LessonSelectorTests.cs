@@ -14,7 +14,7 @@ public sealed class LessonSelectorTests
 {
     private const string Self = "ada";
     private const string Error = "undefined reference to zstd_compress";
-    private const string Advice = "Opening Prompt Failure Triggered OfferedTools NetworkTool WorkerTask Context Reflection Recall Export";
+    private const string Advice = "Opening Prompt Failure Triggered OfferedTools NetworkTool WorkerTask Context Feed Reflection Recall Export";
 
     private static readonly Occasion[] Occasions =
     [
@@ -27,6 +27,7 @@ public sealed class LessonSelectorTests
         new Occasion.NetworkTool("peer/link", _ => false),
         new Occasion.WorkerTask("build", "Build it."),
         new Occasion.Context("build"),
+        new Occasion.Feed(null, DateTimeOffset.MinValue, new HashSet<string>()),
         new Occasion.Reflection("build", ["link"]),
         new Occasion.Recall(Error),
         new Occasion.Export(null),
@@ -56,7 +57,7 @@ public sealed class LessonSelectorTests
     [Theory]
     [InlineData(TextOrigin.Person, $"Denial {Advice}")]
     [InlineData(TextOrigin.Agent, $"Denial {Advice}")]
-    [InlineData(TextOrigin.Web, "Opening Prompt Failure Triggered OfferedTools NetworkTool WorkerTask Context Recall Export")]
+    [InlineData(TextOrigin.Web, "Opening Prompt Failure Triggered OfferedTools NetworkTool WorkerTask Context Feed Recall Export")]
     [InlineData(TextOrigin.Stranger, "Recall")]
     [InlineData((TextOrigin)9, "Recall")]
     public async Task Delivery_depends_on_occasion_origin_status_and_audience(TextOrigin origin, string occasions)
@@ -88,13 +89,13 @@ public sealed class LessonSelectorTests
         Assert.Equal($"Denial {Advice}", await DeliverAsync(overridden with { IsConfirmedByPerson = true }));
         Assert.Equal("Recall", await DeliverAsync(_lesson with { Audience = _reader.Scope.Private, HeldFor = _team }));
         Assert.Equal("", await DeliverAsync(_lesson with { Audience = Audience.Public, Author = "stranger" }));
-        Assert.Equal("Prompt Failure NetworkTool Context Reflection Recall Export", await DeliverAsync(_lesson with { IsDisputed = true }));
+        Assert.Equal("Prompt Failure NetworkTool Context Feed Reflection Recall Export", await DeliverAsync(_lesson with { IsDisputed = true }));
         Assert.Equal(
-            "Prompt Failure Triggered OfferedTools NetworkTool WorkerTask Context Reflection Recall",
+            "Prompt Failure Triggered OfferedTools NetworkTool WorkerTask Context Feed Reflection Recall",
             await DeliverAsync(_lesson with { IsGenerated = true })
         );
         Assert.Equal(
-            "Prompt Failure OfferedTools NetworkTool WorkerTask Context Reflection Recall Export",
+            "Prompt Failure OfferedTools NetworkTool WorkerTask Context Feed Reflection Recall Export",
             await DeliverAsync(_lesson with { Project = "blog" })
         );
     }
