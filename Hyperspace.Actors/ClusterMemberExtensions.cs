@@ -82,6 +82,7 @@ public static class ClusterMemberExtensions
                 typeof(ActorKeys.Gossip),
                 typeof(ActorKeys.Channels),
                 typeof(ActorKeys.Quotas),
+                typeof(ActorKeys.Tokens),
                 typeof(ActorKeys.Chain),
                 typeof(ActorKeys.TokenTransfers),
                 typeof(ActorKeys.Fetches),

@@ -21,6 +21,9 @@ public static class ActorKeys
     /// <summary>The actor that tracks the daily spending limit and the daily quotas for strangers (<c>QuotaCommands</c>).</summary>
     public sealed class Quotas;
 
+    /// <summary>The actor that holds the scoped tokens and enforces their spending limits (<c>ScopedTokenCommand</c>).</summary>
+    public sealed class Tokens;
+
     /// <summary>The actor that handles transactions on the configured chains (<c>ChainCommands</c>).</summary>
     public sealed class Chain;
 

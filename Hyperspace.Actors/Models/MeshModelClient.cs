@@ -28,7 +28,13 @@ internal sealed class MeshModelClient(string model, Func<IInference> getInferenc
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
-        var routing = new InferenceOptions { Audience = (options as AudienceChatOptions)?.Audience ?? Audience.Public, Scope = ProjectScope.Unrestricted };
+        var limits = options as AudienceChatOptions;
+        var routing = new InferenceOptions
+        {
+            Audience = limits?.Audience ?? Audience.Public,
+            TokenId = limits?.TokenId,
+            Scope = ProjectScope.Unrestricted,
+        };
         var length = 0;
         await foreach (var next in getInference().ChatAsync(CreateRequest(messages, options), routing, cancellationToken).ConfigureAwait(false))
         {
@@ -54,7 +60,12 @@ internal sealed class MeshModelClient(string model, Func<IInference> getInferenc
     )
     {
         var routing = options is AudienceEmbeddingOptions limits
-            ? new InferenceOptions { Audience = limits.Audience, Scope = limits.Scope }
+            ? new InferenceOptions
+            {
+                Audience = limits.Audience,
+                Scope = limits.Scope,
+                TokenId = limits.Scope.TokenId,
+            }
             : new() { Scope = ProjectScope.Unrestricted };
         var result = await getInference().EmbedAsync(new EmbeddingRequest(model, [.. values]), routing, cancellationToken).ConfigureAwait(false);
         return result is EmbeddingResult.Completed completed

@@ -200,6 +200,8 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             return;
         if (written is SessionEvents.Committed { Step.Cost.IsZero: false } committed && !IsOwnModelRequest(committed))
             Context.System.Report(new MoneySpent(committed.Step.Cost));
+        if (_state?.GetTokenCharge(written) is { } charge && _registry.TryGet<ActorKeys.Tokens>(out var tokens))
+            tokens.Tell(charge, ActorRefs.NoSender);
         _state = SessionState.Apply(_state, written);
         if (LastSequenceNr == 1)
             SetReceiveTimeout(_options.IdleTimeout);
@@ -262,7 +264,10 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private static object CreateReply(SessionState state, ISessionMessage command) =>
         command switch
         {
-            SessionCommands.Reserve reserve => new Reserved(reserve.SessionId, reserve.ReservationId, reserve.Amount, state.Remaining),
+            SessionCommands.Reserve reserve => new Reserved(reserve.SessionId, reserve.ReservationId, reserve.Amount, state.Remaining)
+            {
+                TokenId = state.Open[reserve.ReservationId].TokenId,
+            },
             SessionCommands.ReportUsage usage => state.GetAllowance(usage.MeterId),
             SessionCommands.Begin or SessionCommands.Get or SessionCommands.End => state.View(withTrace: true),
             _ => state.View(withTrace: false),

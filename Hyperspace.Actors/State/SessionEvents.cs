@@ -16,6 +16,9 @@ internal static class SessionEvents
     {
         /// <summary>The token limit, or null if there is none.</summary>
         public long? MaxTokens { get; init; }
+
+        /// <inheritdoc cref="SessionCommands.Begin.TokenId"/>
+        public string? TokenId { get; init; }
     }
 
     /// <summary>A meter of outside usage reached new totals.</summary>
@@ -27,6 +30,9 @@ internal static class SessionEvents
     {
         /// <summary>The idempotency key that the caller supplied for the operation, or null if there is none.</summary>
         public string? IdempotencyKey { get; init; }
+
+        /// <inheritdoc cref="Reserved.TokenId"/>
+        public string? TokenId { get; init; }
     }
 
     /// <summary>An operation's cost, <c>Step.Cost</c>, was charged to the session. The rest of the amount reserved for the operation was released.</summary>

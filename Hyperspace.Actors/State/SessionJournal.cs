@@ -48,6 +48,7 @@ internal static class SessionJournal
                         ReservationId = r.Key,
                         ChannelKey = r.Value.ChannelKey,
                         Step = r.Value.Step,
+                        TokenId = r.Value.TokenId ?? "",
                     }),
             },
             Meters = { state.Meters.Values.OrderBy(m => m.MeterId, StringComparer.Ordinal).Select(m => Mapper.Write(m, new UsageReportedV1())) },
@@ -75,7 +76,11 @@ internal static class SessionJournal
             Trace = trace,
             TraceTextBytes = trace.Sum(SessionLimits.GetTextBytes),
             Guard = Mapper.Read<SessionRateLimitState>(message.Guard),
-            Refundable = message.Refundable.ToImmutableDictionary(r => r.ReservationId, r => (r.ChannelKey, r.Step), StringComparer.Ordinal),
+            Refundable = message.Refundable.ToImmutableDictionary(
+                r => r.ReservationId,
+                r => (r.ChannelKey, r.Step, r.TokenId.Length > 0 ? r.TokenId : null),
+                StringComparer.Ordinal
+            ),
         }.WithIdempotentOperations([.. message.Keyed.Select(Mapper.Read<IdempotentOperation>)]);
     }
 }

@@ -101,7 +101,7 @@ internal sealed partial record SessionState
     private SessionState AwaitRefund(IdempotentOperation operation) =>
         this with
         {
-            Refundable = Refundable.Add(operation.Reserved.ReservationId, (operation.Reserved.ChannelKey!, operation.Step!.Value)),
+            Refundable = Refundable.Add(operation.Reserved.ReservationId, (operation.Reserved.ChannelKey!, operation.Step!.Value, operation.Reserved.TokenId)),
         };
 
     private SessionDecision DecideRestore(SessionCommands.RestoreResult restore)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Tokens;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
@@ -60,8 +61,8 @@ internal sealed partial record SessionState
     /// The operations that were charged but may still be refunded. Each entry identifies the payment channel to poll for the refund. It also holds the
     /// operation's index in <see cref="Trace"/>.
     /// </summary>
-    public ImmutableDictionary<string, (string ChannelKey, int Step)> Refundable { get; init; } =
-        ImmutableDictionary.Create<string, (string, int)>(StringComparer.Ordinal);
+    public ImmutableDictionary<string, (string ChannelKey, int Step, string? TokenId)> Refundable { get; init; } =
+        ImmutableDictionary.Create<string, (string, int, string?)>(StringComparer.Ordinal);
 
     /// <summary>The total size of the inputs and outputs in <see cref="Trace"/>, in bytes.</summary>
     public int TraceTextBytes { get; init; }
@@ -72,8 +73,9 @@ internal sealed partial record SessionState
     /// <summary>The part of the budget that is neither spent nor reserved.</summary>
     public Amount Remaining => GetBudgetAfter(Spent + Reserved);
 
-    /// <summary>Returns whether a scope may use the session. A task's session is exempt, because the task hands it to workers in other folders.</summary>
-    public bool IsUsableIn(ProjectScope scope) => Begun.Owner is null || scope.Includes(Begun.Owner) || TaskCommands.FindOwner(Begun.Id) is not null;
+    /// <summary>Returns whether a scope may use the session. A task hands its session to workers in other folders, which have no bound token.</summary>
+    public bool IsUsableIn(ProjectScope scope) =>
+        Begun.Owner is null || scope.Includes(Begun.Owner) || (!scope.IsTokenBound && TaskCommands.FindOwner(Begun.Id) is not null);
 
     /// <summary>Validates a command and returns the resulting event or refusal. <paramref name="state"/> is null before the session begins.</summary>
     public static SessionDecision Decide(SessionState? state, ISessionMessage command, GuardPolicy policy, DateTimeOffset now) =>
@@ -139,6 +141,21 @@ internal sealed partial record SessionState
             ? new SessionEvents.Refunded(payment.RequestId, amount.IsZero ? Amount.Zero(Spent.Currency) : amount)
             : null;
 
+    /// <summary>Returns the change that an event, which is not yet applied, makes to a scoped token's spending. Returns null if there is none.</summary>
+    public ScopedTokenCommand? GetTokenCharge(ISessionEvent evt)
+    {
+        return evt switch
+        {
+            SessionEvents.Committed committed => Charge(committed.ReservationId, committed.Step.Cost),
+            SessionEvents.Released released => Charge(released.ReservationId, released.Step.Cost),
+            SessionEvents.Refunded refund when Refundable[refund.ReservationId].TokenId is { } token => new ScopedTokenCommand.Refund(token, refund.Amount),
+            _ => null,
+        };
+
+        ScopedTokenCommand? Charge(string id, Amount cost) =>
+            Open[id].TokenId is { } token ? new ScopedTokenCommand.Commit(token, ScopedTokenCommand.GetRequestId(Begun.Id, id), cost) : null;
+    }
+
     /// <summary>Returns the totals at which a meter exhausts the budget. Reservations do not count, because they may still be released.</summary>
     public MeterAllowance GetAllowance(string meterId)
     {
@@ -162,6 +179,7 @@ internal sealed partial record SessionState
         {
             AwaitsRefunds = !Refundable.IsEmpty,
             Owner = Begun.Owner,
+            TokenId = Begun.TokenId,
         };
 
     // A task reports only its final cost, because it does not persist the amount that it charged. An unknown task reports no cost, which is no refund.
@@ -190,7 +208,11 @@ internal sealed partial record SessionState
             );
         Audience? owner = begin.Scope.IsUnrestricted ? null : begin.Scope.Audience;
         return SessionDecision.FromEvent(
-            new SessionEvents.Begun(begin.SessionId, begin.AgentId, begin.Max, begin.Context, now, owner) { MaxTokens = begin.MaxTokens }
+            new SessionEvents.Begun(begin.SessionId, begin.AgentId, begin.Max, begin.Context, now, owner)
+            {
+                MaxTokens = begin.MaxTokens,
+                TokenId = begin.TokenId,
+            }
         );
     }
 
@@ -253,9 +275,16 @@ internal sealed partial record SessionState
             new SessionEvents.AmountReserved(reserve.ReservationId, reserve.Amount, reserve.Operation, reserve.ChannelKey, reserve.InputHash, now)
             {
                 IdempotencyKey = reserve.IdempotencyKey,
+                TokenId = GetPayingToken(reserve),
             }
         );
     }
+
+    // A task's budget is no payment: the task's own session counts each of its purchases.
+    private string? GetPayingToken(SessionCommands.Reserve reserve) =>
+        reserve.Amount.IsZero || reserve.ChannelKey is null || reserve.ChannelKey.StartsWith(TaskCommands.ChannelPrefix, StringComparison.Ordinal)
+            ? null
+            : reserve.Scope.TokenId ?? Begun.TokenId;
 
     private SessionDecision DecideCommit(SessionCommands.Commit commit)
     {
@@ -365,7 +394,7 @@ internal sealed partial record SessionState
         var next = Complete(committed.ReservationId, committed.Step, keepKey: true, committed.Answer) with { Tokens = Tokens + committed.Tokens };
         if (!committed.MayBeRefunded || Open[committed.ReservationId].ChannelKey is not { } channel)
             return next;
-        return next with { Refundable = Refundable.Add(committed.ReservationId, (channel, Trace.Count)) };
+        return next with { Refundable = Refundable.Add(committed.ReservationId, (channel, Trace.Count, Open[committed.ReservationId].TokenId)) };
     }
 
     private SessionState Complete(string reservationId, TraceStep step, bool keepKey, KeptAnswer? result)

@@ -41,7 +41,13 @@ internal sealed class TaskBudget(TaskServices services)
 
         var session = reply.Value;
         var lineage = ReferenceEquals(request.Lineage, TaskLineage.None) ? WorkerInput.ParseLineage(session.Context) : request.Lineage;
-        return request with { Budget = request.Budget ?? session.Budget.Remaining, Lineage = lineage, IsShared = request.IsShared && !lineage.IsPrivate };
+        return request with
+        {
+            Budget = request.Budget ?? session.Budget.Remaining,
+            Lineage = lineage,
+            IsShared = request.IsShared && !lineage.IsPrivate,
+            TokenId = request.TokenId ?? session.TokenId,
+        };
     }
 
     /// <summary>Creates the command that reserves a task's budget in the session that pays for the task. Returns null if there is no such session.</summary>
@@ -61,6 +67,7 @@ internal sealed class TaskBudget(TaskServices services)
         new(TaskServices.GetSessionId(begun.Id), null, begun.Budget, WorkerInput.ToSessionContext(TaskValidation.GetSubtaskLineage(begun)))
         {
             Scope = new(begun.Request.Owner),
+            TokenId = begun.Request.TokenId,
         };
 
     /// <summary>

@@ -48,7 +48,7 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
             }
 
             planner
-                .PlanAsync(plan.Input, plan.Audience, plan.Audience.CircleId is null ? plan.Scope : new(plan.Audience))
+                .PlanAsync(plan.Input, plan.Audience, plan.Audience.CircleId is null ? plan.Scope : new(plan.Audience) { TokenId = plan.Scope.TokenId })
                 .PipeTo(
                     Sender,
                     Self,

@@ -11,7 +11,7 @@ public enum TokenScope
     /// <summary>Model requests, up to the token's spending limit.</summary>
     Models = 0,
 
-    /// <summary>An agent's work: calling tools, delegating tasks, and using lessons and notes.</summary>
+    /// <summary>An agent's work: calling tools, delegating tasks, and using lessons and notes, up to the token's spending limit.</summary>
     Agent = 1,
 
     /// <summary>Reading metrics.</summary>
@@ -29,7 +29,7 @@ public enum TokenScope
 
 /// <summary>A token that allows part of the local API. It does not contain the secret.</summary>
 /// <param name="Name">The name that the user chose.</param>
-/// <param name="Limit">The maximum amount that the token can spend on models over its lifetime.</param>
+/// <param name="Limit">The maximum amount that the token can spend over its lifetime. Other currencies count at face value.</param>
 /// <param name="CreatedAt">The creation time.</param>
 public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset CreatedAt)
 {
@@ -47,6 +47,9 @@ public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset Creat
 
     /// <summary>The amount that is reserved for requests in flight.</summary>
     public Amount Reserved => Amount.MicroUsdc(Reservations.Values.Aggregate(0UL, (sum, micro) => sum + micro));
+
+    /// <summary>The part of the limit that is neither spent nor reserved.</summary>
+    public Amount Remaining => Amount.MicroUsdc(Limit.MicroUnits - UsedMicro);
 
     /// <summary>The token's ID. Unlike the name, it is never reused.</summary>
     public string Id => GetId(SecretHash.Span);

@@ -1,19 +1,30 @@
+using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Tokens;
 
 /// <summary>A command for <see cref="TokensActor"/>. The reply is the changed <see cref="ScopedToken"/> or a refusal.</summary>
 internal abstract record ScopedTokenCommand
 {
+    /// <summary>Returns the request ID of a session's reservation, whose own ID is unique only in that session.</summary>
+    public static string GetRequestId(SessionId session, string reservationId) => $"{session}/{reservationId}";
+
     /// <summary>Adds a token.</summary>
     public sealed record Create(ScopedToken Token) : ScopedTokenCommand;
 
     /// <summary>Deletes a token.</summary>
     public sealed record Revoke(string Name) : ScopedTokenCommand;
 
-    /// <inheritdoc cref="ScopedTokens.ReserveAsync"/>
-    public sealed record Reserve(string TokenId, string RequestId, Amount Total) : ScopedTokenCommand;
+    /// <summary>Raises a request's reservation to a total. The reply is <see cref="LimitReserved"/> or a refusal.</summary>
+    public sealed record Reserve(string TokenId, string RequestId, Amount Total) : ScopedTokenCommand, IInternalMessage;
 
     /// <summary>Replaces a request's reservation with its cost. The command has no reply.</summary>
-    public sealed record Commit(string TokenId, string RequestId, Amount Cost) : ScopedTokenCommand;
+    public sealed record Commit(string TokenId, string RequestId, Amount Cost) : ScopedTokenCommand, IInternalMessage;
+
+    /// <summary>Returns a refunded cost to the token's limit. The command has no reply, and must not be repeated.</summary>
+    public sealed record Refund(string TokenId, Amount Amount) : ScopedTokenCommand, IInternalMessage;
 }
+
+/// <summary>Confirms that a token's limit covers a request.</summary>
+internal sealed record LimitReserved(string RequestId) : IInternalMessage;

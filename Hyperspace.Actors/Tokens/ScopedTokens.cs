@@ -3,7 +3,9 @@ using System.Text;
 using Akka.Actor;
 using Akka.Hosting;
 using Google.Protobuf;
+using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
@@ -25,19 +27,34 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
     private volatile TokensState _state = TokensState.Empty;
     private TaskCompletionSource _revoked = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    /// <summary>Whether the tokens have been read from the journal. Until then, the synchronous methods find no token.</summary>
+    public bool HasRecovered => _recovered.Task.IsCompleted;
+
     /// <summary>Returns the token that has a secret, or null if the secret is unknown, expired or revoked. The method reads only memory.</summary>
-    /// <exception cref="TimeoutException">The tokens could not be recovered from the journal.</exception>
-    public async Task<ScopedToken?> AuthenticateAsync(string secret)
+    public ScopedToken? Authenticate(string secret)
     {
         var hash = Hash(secret);
-        var token = await FindAsync(ScopedToken.GetId(hash)).ConfigureAwait(false);
-        return token is not null && CryptographicOperations.FixedTimeEquals(token.SecretHash.Span, hash) ? token : null;
+        return Find(ScopedToken.GetId(hash)) is { } token && CryptographicOperations.FixedTimeEquals(token.SecretHash.Span, hash) ? token : null;
     }
 
     /// <summary>Returns the token that has an ID, or null if it is unknown, expired or revoked.</summary>
+    public ScopedToken? Find(string id) => _state.Tokens.GetValueOrDefault(id) is { } token && !token.IsExpired(time.GetUtcNow()) ? token : null;
+
+    /// <summary>Waits for the recovery of the tokens, and calls <see cref="Authenticate"/>.</summary>
     /// <exception cref="TimeoutException">The tokens could not be recovered from the journal.</exception>
-    public async Task<ScopedToken?> FindAsync(string id) =>
-        (await GetStateAsync().ConfigureAwait(false)).Tokens.GetValueOrDefault(id) is { } token && !token.IsExpired(time.GetUtcNow()) ? token : null;
+    public async Task<ScopedToken?> AuthenticateAsync(string secret)
+    {
+        await GetStateAsync().ConfigureAwait(false);
+        return Authenticate(secret);
+    }
+
+    /// <summary>Waits for the recovery of the tokens, and calls <see cref="Find"/>.</summary>
+    /// <exception cref="TimeoutException">The tokens could not be recovered from the journal.</exception>
+    public async Task<ScopedToken?> FindAsync(string id)
+    {
+        await GetStateAsync().ConfigureAwait(false);
+        return Find(id);
+    }
 
     /// <summary>Lists the valid tokens, ordered by name.</summary>
     /// <exception cref="TimeoutException">The tokens could not be recovered from the journal.</exception>
@@ -80,19 +97,22 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
             Audience = audience,
             ExpiresAt = now + lifetime,
         };
-        return (await AskAsync(new ScopedTokenCommand.Create(token)).ConfigureAwait(false), secret);
+        return (await AskAsync<ScopedToken>(registry, new ScopedTokenCommand.Create(token)).ConfigureAwait(false), secret);
     }
 
     /// <summary>Revokes and deletes a token. Of several concurrent calls, only one succeeds.</summary>
-    public Task<Reply<ScopedToken>> RevokeAsync(string name) => AskAsync(new ScopedTokenCommand.Revoke(name));
+    public Task<Reply<ScopedToken>> RevokeAsync(string name) => AskAsync<ScopedToken>(registry, new ScopedTokenCommand.Revoke(name));
 
     /// <summary>Raises a request's reservation to <paramref name="total"/>. Returns a refusal if the token is revoked or its limit is too low.</summary>
-    public async Task<Refusal?> ReserveAsync(string tokenId, string requestId, Amount total) =>
-        (await AskAsync(new ScopedTokenCommand.Reserve(tokenId, requestId, total)).ConfigureAwait(false)).Refusal;
+    public Task<Refusal?> ReserveAsync(string tokenId, string requestId, Amount total) => ReserveAsync(registry, new(tokenId, requestId, total));
 
     /// <summary>Replaces a request's reservation with its cost, which may be zero. A reservation that is never committed counts as spent.</summary>
     public void Commit(string tokenId, string requestId, Amount cost) =>
-        registry.Get<TokensActor>().Tell(new ScopedTokenCommand.Commit(tokenId, requestId, cost), ActorRefs.Nobody);
+        registry.Get<ActorKeys.Tokens>().Tell(new ScopedTokenCommand.Commit(tokenId, requestId, cost), ActorRefs.Nobody);
+
+    /// <summary>Reserves part of a token's limit from any of the peer's processes. Returns a refusal, or null on success.</summary>
+    internal static async Task<Refusal?> ReserveAsync(IReadOnlyActorRegistry actors, ScopedTokenCommand.Reserve reserve) =>
+        (await AskAsync<LimitReserved>(actors, reserve).ConfigureAwait(false)).Refusal;
 
     internal void Publish(TokensState state)
     {
@@ -114,15 +134,6 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
         return _state;
     }
 
-    private async Task<Reply<ScopedToken>> AskAsync(ScopedTokenCommand command)
-    {
-        try
-        {
-            return Reply<ScopedToken>.FromMessage(await registry.Get<TokensActor>().AskAsync<object>(command, Timeout).ConfigureAwait(false));
-        }
-        catch (AskTimeoutException)
-        {
-            return TokensActor.JournalFailed;
-        }
-    }
+    private static Task<Reply<T>> AskAsync<T>(IReadOnlyActorRegistry actors, ScopedTokenCommand command)
+        where T : class => actors.Get<ActorKeys.Tokens>().AskEntityAsync<T>(command, Timeout, static (_, _) => TokensActor.JournalFailed);
 }

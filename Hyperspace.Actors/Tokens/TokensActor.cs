@@ -42,7 +42,7 @@ internal sealed class TokensActor : JournaledActor
 
     private void Handle(ScopedTokenCommand command)
     {
-        var replyTo = command is ScopedTokenCommand.Commit ? ActorRefs.Nobody : Sender;
+        var replyTo = command is ScopedTokenCommand.Commit or ScopedTokenCommand.Refund ? ActorRefs.Nobody : Sender;
         var decision = _state.Decide(command);
         if (decision.IsRefused)
         {
@@ -52,20 +52,20 @@ internal sealed class TokensActor : JournaledActor
         {
             PersistFor(replyTo, decision.Value, token =>
             {
-                Apply(token, replyTo);
+                Apply(command, token, replyTo);
                 SaveSnapshotEvery(SnapshotEvery, () => _state);
             });
         }
         else
         {
-            Apply(decision.Value, replyTo);
+            Apply(command, decision.Value, replyTo);
         }
     }
 
-    private void Apply(ScopedToken token, IActorRef replyTo)
+    private void Apply(ScopedTokenCommand command, ScopedToken token, IActorRef replyTo)
     {
         _state = _state.Apply(token);
         _publish(_state);
-        replyTo.Tell(token);
+        replyTo.Tell(command is ScopedTokenCommand.Reserve reserve ? new LimitReserved(reserve.RequestId) : token);
     }
 }

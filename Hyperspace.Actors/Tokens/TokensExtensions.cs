@@ -13,7 +13,7 @@ internal static class TokensExtensions
     public static AkkaConfigurationBuilder WithScopedTokens(this AkkaConfigurationBuilder builder) =>
         builder
             .WithJournalFormat("hyperspace-inference-keys", SerializerIds.ScopedTokens, TokensJournal.Format)
-            .WithLocalSingleton<TokensActor>(Primitive.Api, TokensActor.Id, (system, _, resolver) =>
+            .WithLocalSingleton<ActorKeys.Tokens>(Primitive.Api, TokensActor.Id, (system, _, resolver) =>
             {
                 var tokens = resolver.GetService<ScopedTokens>();
                 return Supervision.RestartAfterStop(system, ActorProps.Create(() => new TokensActor(tokens.Publish)), "tokens", TokensActor.JournalFailed);

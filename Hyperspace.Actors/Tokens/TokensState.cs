@@ -10,7 +10,7 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
 {
     private static readonly Refusal Revoked = new(
         ErrorCodes.OperationDenied,
-        "The token was revoked. Create another token with 'hyperspace token create NAME --scope models'."
+        "The token was revoked. Create another token with 'hyperspace token create NAME'."
     );
 
     public static TokensState Empty { get; } = new(ImmutableDictionary<string, ScopedToken>.Empty);
@@ -31,6 +31,7 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
             ),
             ScopedTokenCommand.Reserve reserve when Tokens.TryGetValue(reserve.TokenId, out var token) => Reserve(token, reserve),
             ScopedTokenCommand.Commit commit when Tokens.TryGetValue(commit.TokenId, out var token) => Commit(token, commit),
+            ScopedTokenCommand.Refund refund when Tokens.TryGetValue(refund.TokenId, out var token) => Refund(token, refund),
             _ => Revoked,
         };
 
@@ -77,14 +78,14 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
             return token;
         }
 
-        var remaining = token.Limit.MicroUnits - token.UsedMicro;
+        var remaining = token.Remaining.MicroUnits;
         if (total - reserved > remaining)
         {
             return new Refusal(
                 ErrorCodes.BudgetExceeded,
                 $"The token '{token.Name}' has {Amount.MicroUsdc(remaining)} left of its limit of {token.Limit}, and the request must reserve "
                     + $"{Amount.MicroUsdc(total - reserved)}{(reserved > 0 ? " more" : "")}. That amount was not charged. "
-                    + "Lower max_tokens, or create a token with a higher limit: 'hyperspace token create NAME --scope models --limit USDC'."
+                    + GetRemedy(token)
             );
         }
 
@@ -99,6 +100,17 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
                 Reservations = token.Reservations.SetItem(reserve.RequestId, total),
             };
     }
+
+    private static string GetRemedy(ScopedToken token) =>
+        token.Scope == TokenScope.Models
+            ? "Lower max_tokens, or create a token with a higher limit: 'hyperspace token create NAME --scope models --limit USDC'."
+            : "The user can create a token or a key with a higher --limit.";
+
+    private static ScopedToken Refund(ScopedToken token, ScopedTokenCommand.Refund refund) =>
+        token with
+        {
+            UsedMicro = token.UsedMicro - Math.Min(token.Spent.MicroUnits, refund.Amount.MicroUnits),
+        };
 
     // A cost can exceed the reservation only after a restart, which has already counted the earlier reservation as spent.
     private static ScopedToken Commit(ScopedToken token, ScopedTokenCommand.Commit commit)

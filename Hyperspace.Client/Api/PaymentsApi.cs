@@ -28,7 +28,10 @@ public sealed record MicropaymentsChannelOpen(
 /// <param name="Amount">The amount to pay, in the channel's currency.</param>
 /// <param name="Memo">A description of the payment.</param>
 /// <param name="RequestId">The idempotency key. Requests with the same ID are charged only once. If omitted, an ID is generated.</param>
-/// <param name="SessionId">The ID of the session to charge. If omitted, only the channel's deposit limits the payment.</param>
+/// <param name="SessionId">
+/// The ID of the session to charge. If omitted, only the channel's deposit limits the payment. A scoped token must pass a session, and the same
+/// session in a retry.
+/// </param>
 [Method("micropayments.channel.pay", Allow.Agent, ResultText.Trusted)]
 public sealed record MicropaymentsChannelPay(
     [MaxLength(66)] string ChannelId,

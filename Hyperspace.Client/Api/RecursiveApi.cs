@@ -55,7 +55,7 @@ public sealed record RecursiveRun(
 /// default circle, or to "private" if there is none.
 /// </param>
 /// <param name="Folder">The absolute path of the caller's working directory, which selects the default circle.</param>
-[Method("recursive.plan", Allow.Agent, ResultText.Trusted), Repeatable]
+[Method("recursive.plan", Allow.Agent, ResultText.Trusted)]
 public sealed record RecursivePlan([MaxLength(262_144)] JsonElement Task, [MaxLength(64)] string? Audience = null, [MaxLength(4096)] string? Folder = null)
     : IRequest<TaskPlan>;
 

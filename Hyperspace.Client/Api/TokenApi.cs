@@ -7,7 +7,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Scope">The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "models" (/v1), "metrics" or "search".</param>
 /// <param name="ExpiresInSeconds">The token's lifetime, in seconds. The default is 90 days.</param>
 /// <param name="Audience">The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project.</param>
-/// <param name="Limit">The maximum amount, in USDC, that a "models" token can spend in total. Defaults to 1. With 0, it can use only free models.</param>
+/// <param name="Limit">The maximum amount, in USDC, that an "agent" or "models" token can spend in total. Defaults to 1. With 0, it cannot pay.</param>
 [Method("token.create", Allow.Owner, ResultText.Trusted)]
 public sealed record TokenCreate(
     [MaxLength(64)] string Name,
@@ -30,9 +30,9 @@ public sealed record TokenRevoke([MaxLength(64)] string Name) : IRequest<TokenIn
 /// <param name="Name">The token's name.</param>
 /// <param name="Scope">The token's purpose: "agent", "models", "metrics", "search", "dashboard", or "link" for an unused sign-in link.</param>
 /// <param name="Audience">The only audience that the token may use, or null if the token is not bound.</param>
-/// <param name="Limit">The maximum amount, in USDC, that a "models" token can spend in total. Null for other scopes.</param>
-/// <param name="Spent">The amount spent on models, in USDC. It includes the reservations of requests that a crash interrupted.</param>
-/// <param name="Reserved">The amount, in USDC, that is reserved for model requests in flight.</param>
+/// <param name="Limit">The maximum amount, in USDC, that an "agent" or "models" token can spend in total. Null for other scopes.</param>
+/// <param name="Spent">The amount spent, in USDC. It includes the reservations of requests that a crash interrupted.</param>
+/// <param name="Reserved">The amount, in USDC, that is reserved for requests in flight.</param>
 /// <param name="ExpiresAt">The expiry time, or null for an inference key of an earlier version.</param>
 public sealed record TokenInfo(string Name, string Scope, string? Audience, decimal? Limit, decimal Spent, decimal Reserved, DateTimeOffset? ExpiresAt);
 

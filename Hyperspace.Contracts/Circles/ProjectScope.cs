@@ -77,6 +77,9 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>Whether the request must not change public records, because its token is bound to one audience.</summary>
     public bool IsTokenBound { get; init; }
 
+    /// <summary>The ID of the agent token whose limit applies to the request's payments, or null.</summary>
+    public string? TokenId { get; init; }
+
     /// <summary>Whether the scope includes everything.</summary>
     public bool IsUnrestricted => Kind is ScopeKind.All or ScopeKind.Peer;
 

@@ -1,3 +1,4 @@
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Wire;
@@ -87,7 +88,7 @@ public static class PayerChannelCommands
         string? Memo = null,
         SessionId? SessionId = null,
         ChannelId? ChannelId = null
-    ) : IPayerChannelMessage;
+    ) : ScopedCommand, IPayerChannelMessage;
 
     /// <summary>
     /// Increases the open channel's total deposit to <paramref name="DepositMicro"/>. The increase is either paid into the escrow or backed by credit from the

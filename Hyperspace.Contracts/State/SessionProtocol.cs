@@ -26,6 +26,9 @@ public static class SessionCommands
     {
         /// <summary>The number of input and output tokens after which model requests are rejected, or null for no limit.</summary>
         public long? MaxTokens { get; init; }
+
+        /// <summary>The ID of the scoped token whose limit applies to payments that name no other token, such as those of a task's steps and workers.</summary>
+        public string? TokenId { get; init; }
     }
 
     /// <summary>
@@ -151,7 +154,11 @@ public static class SessionCommands
 }
 
 /// <summary>Confirms that an amount was reserved from the session's budget.</summary>
-public sealed record Reserved(SessionId SessionId, string ReservationId, Amount Amount, Amount Remaining);
+public sealed record Reserved(SessionId SessionId, string ReservationId, Amount Amount, Amount Remaining)
+{
+    /// <summary>The ID of the scoped token that must also allow the amount before anything is signed, or null.</summary>
+    public string? TokenId { get; init; }
+}
 
 /// <summary>The totals at which a meter exhausts its session's budget, given everything else that the session has spent.</summary>
 /// <param name="MaxCost">The limit of the meter's total cost.</param>
@@ -250,4 +257,7 @@ public sealed record SessionView(
 
     /// <summary>The audience of the scope in which the session began, or null if the peer began it for another peer's task.</summary>
     public Audience? Owner { get; init; }
+
+    /// <inheritdoc cref="SessionCommands.Begin.TokenId"/>
+    public string? TokenId { get; init; }
 }

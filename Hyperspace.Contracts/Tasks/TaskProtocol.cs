@@ -78,6 +78,9 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
 
     /// <summary>The failed or canceled task whose completed steps this task reuses, or null for a new task.</summary>
     public TaskId? ResumedFrom { get; init; }
+
+    /// <summary>The ID of the scoped token whose limit applies to all payments of the task and its subtasks, or null.</summary>
+    public string? TokenId { get; init; }
 }
 
 /// <summary>The options for recording a task as a run.</summary>

@@ -34,10 +34,17 @@ internal sealed class ManualChannelPayment(
     {
         var input = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{send.Amount}\n{send.Memo}")));
         var operation = $"{StepKinds.Payment}:{send.ChannelKey.PayeePeerId}";
-        var reservation = new Reservation(registry, time, send.SessionId, StepKinds.Payment, operation, input) { IdempotencyKey = send.RequestId };
+        var reservation = new Reservation(registry, time, send.SessionId, StepKinds.Payment, operation, input)
+        {
+            IdempotencyKey = send.RequestId,
+            Scope = send.Scope,
+        };
+
+        // Concurrent attempts must not share a token's reservation, because a refused attempt would release it while the other pays.
+        var firstId = send.Scope.TokenId is null ? send.RequestId : Reservation.NewId();
 
         // After a conflict, either a rejected attempt has used the ID, or the next lookup waits for a concurrent attempt.
-        for (reservation.Id = send.RequestId; ; reservation.Id = Reservation.NewId())
+        for (reservation.Id = firstId; ; reservation.Id = Reservation.NewId())
         {
             var earlier = await reservation.LookUpAsync().ConfigureAwait(false);
             if (earlier.Value is not { ReservationId: null })

@@ -2,6 +2,7 @@ using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tokens;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
@@ -65,11 +66,12 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
     /// <summary>Returns whether the session would allow the operation, and its remaining budget.</summary>
     public Task<Reply<GuardVerdict>> CheckAsync(Amount cost) => AskAsync<GuardVerdict>(id => new SessionCommands.Check(id, operation, cost));
 
-    /// <summary>Reserves an amount that a channel will pay, or nothing by default. Returns the session's refusal, or null on success.</summary>
+    /// <summary>Reserves an amount that a channel will pay, or nothing by default. Returns the session's or the token's refusal, or null.</summary>
     public async Task<Refusal?> OpenAsync(Amount? amount = null, string? channel = null)
     {
         Cluster?.RunningCalls.TryAdd(Id, true);
-        var refusal = (await AskAsync<Reserved>(Reserve).ConfigureAwait(false)).Refusal;
+        var reply = await AskAsync<Reserved>(Reserve).ConfigureAwait(false);
+        var refusal = reply.Refusal;
         HasConflict = refusal?.Code == ErrorCodes.Conflict;
         if (refusal is not null)
         {
@@ -82,7 +84,7 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
             Unlist();
         }
 
-        return refusal;
+        return reply.Value is { TokenId: { } token } reserved ? await ReserveLimitAsync(token, reserved).ConfigureAwait(false) : refusal;
 
         ISessionMessage Reserve(SessionId id) =>
             new SessionCommands.Reserve(id, Id, amount ?? Free, operation, channel, inputHash)
@@ -126,6 +128,14 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
 
     /// <summary>Removes the operation from the cluster's running calls.</summary>
     public void Unlist() => Cluster?.RunningCalls.TryRemove(Id, out _);
+
+    // The session reports the cost to the token, because only the session learns of a late outcome or refund.
+    private async Task<Refusal?> ReserveLimitAsync(string tokenId, Reserved reserved)
+    {
+        var reserve = new ScopedTokenCommand.Reserve(tokenId, ScopedTokenCommand.GetRequestId(reserved.SessionId, Id), reserved.Amount);
+        var refusal = await ScopedTokens.ReserveAsync(registry, reserve).ConfigureAwait(false);
+        return refusal is null ? null : await ReleaseAsync(refusal).ConfigureAwait(false);
+    }
 
     private async Task<SessionView?> EndAsync(Amount cost, Func<SessionId, ISessionMessage> end)
     {

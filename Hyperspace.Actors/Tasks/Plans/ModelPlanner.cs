@@ -69,7 +69,7 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
             string planJson;
             try
             {
-                planJson = await RequestPlanAsync(messages, audience).ConfigureAwait(false);
+                planJson = await RequestPlanAsync(messages, audience, scope.TokenId).ConfigureAwait(false);
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
@@ -121,11 +121,12 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
         return text.ToString();
     }
 
-    private async Task<string> RequestPlanAsync(List<ChatMessage> messages, Audience audience)
+    private async Task<string> RequestPlanAsync(List<ChatMessage> messages, Audience audience, string? tokenId)
     {
         using var timeout = new CancellationTokenSource(AttemptTimeout, services.Time);
         var options = new AudienceChatOptions(audience)
         {
+            TokenId = tokenId,
             Temperature = 0,
             MaxOutputTokens = MaxOutputTokens,
             ResponseFormat = ChatResponseFormat.Json,

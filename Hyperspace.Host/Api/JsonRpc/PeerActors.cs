@@ -6,6 +6,7 @@ using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
+using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc.Contract;
@@ -44,16 +45,18 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
         if (message is ITaskMessage task and not (TaskCommands.Run or TaskCommands.Get))
         {
             // The reply shows whether the task is in the scope, before the command changes it.
-            await AskAsync<TKey, TaskView>(new TaskCommands.Get(task.TaskId), cancellationToken: cancellationToken);
+            var current = await AskAsync<TKey, TaskView>(new TaskCommands.Get(task.TaskId), cancellationToken: cancellationToken);
+            if (message is TaskCommands.Answer or TaskCommands.Cancel)
+            {
+                RequireOwnTask(current.Request);
+            }
+        }
+        else if (message is TaskCommands.Run { Request.ResumedFrom: not null } resume)
+        {
+            RequireOwnTask(resume.Request);
         }
 
-        message = message switch
-        {
-            ScopedCommand write and (ILessonCommand or MemoryCommands.Store) => write with { Scope = scope ?? GetWritingScope(audience: null) },
-            ScopedCommand command => command with { Scope = scope ?? Scope },
-            TaskCommands.Run { Request.ResumedFrom: null } run => run with { Request = run.Request with { Owner = Scope.Audience } },
-            _ => message,
-        };
+        message = Restrict(message, scope);
         var actor = await registry.GetAsync<TKey>(cancellationToken);
         object reply;
         try
@@ -86,4 +89,25 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
 
     /// <summary>Returns the actor that is registered under a key.</summary>
     public Task<IActorRef> GetAsync<TKey>(CancellationToken cancellationToken) => registry.GetAsync<TKey>(cancellationToken);
+
+    private static JsonRpcException Denied(string message) => JsonRpcException.FromRefusal(new Refusal(ErrorCodes.OperationDenied, message));
+
+    // Otherwise, a token could stop another caller's task, or make it spend.
+    private void RequireOwnTask(TaskRequest task)
+    {
+        if (Scope.TokenId is { } token && token != task.TokenId)
+        {
+            throw Denied("A token can answer, cancel and resume only the tasks that it started. Nothing was changed. Ask the user to do it.");
+        }
+    }
+
+    private object Restrict(object message, ProjectScope? scope) =>
+        message switch
+        {
+            PayerChannelCommands.Send { SessionId: null } when Scope.TokenId is not null => throw Denied("A token pays only from a session. Pass sessionId."),
+            ScopedCommand write and (ILessonCommand or MemoryCommands.Store) => write with { Scope = scope ?? GetWritingScope(audience: null) },
+            ScopedCommand command => command with { Scope = scope ?? Scope },
+            TaskCommands.Run { Request.ResumedFrom: null } run => run with { Request = run.Request with { Owner = Scope.Audience, TokenId = Scope.TokenId } },
+            _ => message,
+        };
 }

@@ -169,6 +169,9 @@ internal static class RequestScope
             IsOnlyScope =
                 directory.Circles.All(circle => circle.Id == scope.Audience.Owner) && !directory.Projects.HasPrivateProjects && !scope.IsPrivateProject,
             IsTokenBound = caller.Audience is not null,
+
+            // A model request reserves its token's limit step by step, with or without a session.
+            TokenId = caller.Scope == TokenScope.Agent ? caller.TokenId : null,
         };
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tokens;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
@@ -13,7 +14,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>micropayments.channel.*</c> API methods for outgoing and incoming payment channels.</summary>
-internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory directory)
+internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory directory, ScopedTokens tokens)
 {
     private const int MaxCachedKeys = 10_000;
     private static readonly TimeSpan OnChainTimeout = TimeSpan.FromMinutes(3);
@@ -62,6 +63,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
         var key = IsVisible(payee)
             ? new ChannelKey(payee, budget.Currency)
             : throw JsonRpcException.FromRefusal(ProjectScope.Outside(ErrorCodes.OperationDenied, "The payee"));
+        await RequireLimitAsync(budget, isOnChain: chain is not null);
 
         // Reuse a channel that is already open, for example after a paid call, and raise its deposit if needed to cover the budget.
         var inUse = await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(new PayerChannelCommands.Get(key), cancellationToken: cancellationToken);
@@ -78,6 +80,28 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
         return ApiResults.From(
             await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(open, chain is null ? null : OnChainTimeout, cancellationToken)
         );
+    }
+
+    // A deposit is not spent, so a token's limit does not count it. Deposits on a chain would let a token lock funds and burn gas without bound.
+    private async Task RequireLimitAsync(Amount budget, bool isOnChain)
+    {
+        if (actors.Scope.TokenId is not { } id)
+        {
+            return;
+        }
+
+        if (isOnChain)
+        {
+            throw JsonRpcException.FromRefusal(new(ErrorCodes.OperationDenied, "A token cannot deposit on a chain. Ask the user to open the channel."));
+        }
+
+        var remaining = (await tokens.FindAsync(id))?.Remaining ?? Amount.MicroUsdc(0);
+        if (budget.MicroUnits > remaining.MicroUnits)
+        {
+            throw JsonRpcException.FromRefusal(
+                new(ErrorCodes.BudgetExceeded, $"The channel's budget is {budget}, but the token has {remaining} left of its limit. Use a smaller budget.")
+            );
+        }
     }
 
     private async Task<Dto.ChannelPayment> PayAsync(Dto.MicropaymentsChannelPay request, CancellationToken cancellationToken)

@@ -41,15 +41,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
                     return JsonSerializer.Deserialize<Dto.TaskPlan>(planned.Plan, ApiJson.Options)!;
                 }
             ),
-            ApiMethod.Create(
-                async (Dto.RecursiveGet request, CancellationToken ct) =>
-                {
-                    var task = request.Wait
-                        ? await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(new TaskId(request.TaskId)), MaxWaitDuration, ct)
-                        : await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new TaskId(request.TaskId)), cancellationToken: ct);
-                    return ToApi(await RunningTaskCost.UpdateAsync(actors, task, ct)) with { Input = request.WithInput ? ParseJson(task.Request.Input) : null };
-                }
-            ),
+            ApiMethod.Create((Dto.RecursiveGet request, INotificationSink? client, CancellationToken ct) => GetAsync(request, client, ct)),
             ApiMethod.Create((Dto.RecursiveAnswer request, INotificationSink? client, CancellationToken ct) => AnswerAsync(request, client, ct)),
             ApiMethod.Create((Dto.RecursiveResume request, INotificationSink? client, CancellationToken ct) => ResumeAsync(request, client, ct)),
             ApiMethod.Create(
@@ -182,14 +174,29 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         };
         var taskId = request.IdempotencyKey is { } key ? new TaskId(DeriveTaskId(key)) : system.NewTaskId();
         var started = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Run(taskId, taskRequest), BeginTimeout, cancellationToken);
-        return request.Wait ? await WaitAsync(started, client, cancellationToken) : ToApi(started);
+        return ToApi(request.Wait ? await WaitAsync(started, client, cancellationToken) : started);
+    }
+
+    private async Task<Dto.TaskResult> GetAsync(Dto.RecursiveGet request, INotificationSink? client, CancellationToken cancellationToken)
+    {
+        var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new TaskId(request.TaskId)), cancellationToken: cancellationToken);
+        if (request.Wait)
+        {
+            task = await WaitAsync(task, client, cancellationToken);
+        }
+
+        var result = ToApi(await RunningTaskCost.UpdateAsync(actors, task, cancellationToken));
+        return result with { Input = request.WithInput ? ParseJson(task.Request.Input) : null };
     }
 
     private async Task<Dto.TaskResult> AnswerAsync(Dto.RecursiveAnswer request, INotificationSink? client, CancellationToken cancellationToken)
     {
-        var answer = new TaskCommands.Answer(new TaskId(request.TaskId), request.StepId, request.Input.GetRawText()) { CanApprove = true };
+        var answer = new TaskCommands.Answer(new TaskId(request.TaskId), request.StepId, request.Input.GetRawText())
+        {
+            CanApprove = actors.Scope.TokenId is null,
+        };
         var answered = await actors.AskAsync<ActorKeys.Tasks, TaskView>(answer, BeginTimeout, cancellationToken);
-        return request.Wait ? await WaitAsync(answered, client, cancellationToken) : ToApi(answered);
+        return ToApi(request.Wait ? await WaitAsync(answered, client, cancellationToken) : answered);
     }
 
     private async Task<Dto.TaskResult> ResumeAsync(Dto.RecursiveResume request, INotificationSink? client, CancellationToken cancellationToken)
@@ -200,7 +207,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             task = await StartSuccessorAsync(task, request, cancellationToken);
         }
 
-        return request.Wait ? await WaitAsync(task, client, cancellationToken) : ToApi(task);
+        return ToApi(request.Wait ? await WaitAsync(task, client, cancellationToken) : task);
     }
 
     private async Task<TaskView> StartSuccessorAsync(TaskView earlier, Dto.RecursiveResume request, CancellationToken cancellationToken)
@@ -225,6 +232,9 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             Context = null,
             Traceparent = TraceContext.Current,
             ResumedFrom = earlier.Id,
+
+            // A budget that a token chose stays within its limit. The owner lifts the limit only by naming a budget.
+            TokenId = RequestScope.Caller.IsOwner && request.Budget is not null ? null : earlier.Request.TokenId,
 
             // The run would lack the reused steps, and their outputs may come from private files.
             IsShared = false,
@@ -275,7 +285,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         return null;
     }
 
-    private async Task<Dto.TaskResult> WaitAsync(TaskView task, INotificationSink? client, CancellationToken cancellationToken)
+    private async Task<TaskView> WaitAsync(TaskView task, INotificationSink? client, CancellationToken cancellationToken)
     {
         var taskId = task.Id;
         var tasks = await actors.GetAsync<ActorKeys.Tasks>(cancellationToken);
@@ -285,7 +295,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         try
         {
             // The task enforces its deadline. A timer of similar length would expire first if this process is suspended, and hide the paid result.
-            return ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(taskId), MaxWaitDuration + TimeoutMargin, cancellationToken));
+            return await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Wait(taskId), MaxWaitDuration + TimeoutMargin, cancellationToken);
         }
         finally
         {

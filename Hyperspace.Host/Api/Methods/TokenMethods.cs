@@ -24,12 +24,14 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
             ApiMethod.Create((Dto.DashboardLink _, CancellationToken _) => CreateLinkAsync()),
         ];
 
+    private static bool CanSpend(TokenScope scope) => scope is TokenScope.Agent or TokenScope.Models;
+
     private async Task<Dto.CreatedToken> CreateAsync(Dto.TokenCreate request)
     {
         var scope = Enum.Parse<TokenScope>(request.Scope, ignoreCase: true);
-        if (request.Limit is not null && scope != TokenScope.Models)
+        if (request.Limit is not null && !CanSpend(scope))
         {
-            throw JsonRpcException.BadParams("A limit requires the scope 'models'. The peer's daily limit bounds the spending of other tokens.");
+            throw JsonRpcException.BadParams("A limit requires the scope 'agent' or 'models'. Other tokens cannot spend.");
         }
 
         var project = directory.GetRequestScope();
@@ -73,7 +75,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
             token.Name,
             ApiResults.FormatEnum(token.Scope),
             token.Audience is { } audience ? directory.GetAudienceName(audience) ?? audience.Value : null,
-            token.Scope == TokenScope.Models ? token.Limit.ToDecimal() : null,
+            CanSpend(token.Scope) ? token.Limit.ToDecimal() : null,
             token.Spent.ToDecimal(),
             token.Reserved.ToDecimal(),
             token.ExpiresAt

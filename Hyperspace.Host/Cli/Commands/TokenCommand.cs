@@ -28,14 +28,20 @@ internal static class TokenCommand
             new ApiCommand<TokenRevoke>("revoke", "Revoke a token, and close its connections.").Shows(token => $"Revoked the token '{token.Name}'."),
         };
 
-    private static Task CreateAsync(CommandContext cli, TokenCreate request) =>
-        cli.ShowAsync(request with { Audience = cli.Get(CommonOptions.Circle) is not RequestScope.AllCircles and var circle ? circle : null }, created =>
+    /// <summary>Limits a new token to the circle of the <c>--circle</c> option.</summary>
+    public static TokenCreate BindToCircle(CommandContext cli, TokenCreate request) =>
+        request with
+        {
+            Audience = cli.Get(CommonOptions.Circle) is not RequestScope.AllCircles and var circle ? circle : null,
+        };
+
+    private static Task CreateAsync(CommandContext cli, TokenCreate request) => cli.ShowAsync(BindToCircle(cli, request), created =>
         {
             // Only the secret goes to stdout, so that a shell can capture the output.
             var token = created.Token;
             var expiry = token.ExpiresAt?.ToLocalTime();
             Print.Notices($"Created the {token.Scope} token '{token.Name}', valid until {expiry:yyyy-MM-dd HH:mm}. It is shown only once.");
             Print.Notices(token.Limit is null ? null : $"The token can spend {token.Limit} USDC in total.");
-            Print.Verbatim(token.Limit is null ? created.Secret : ModelsCommand.FormatEnvironment(cli, created.Secret));
+            Print.Verbatim(token.Scope == "models" ? ModelsCommand.FormatEnvironment(cli, created.Secret) : created.Secret);
         });
 }

@@ -59,7 +59,7 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
             ["a payment"] = n => AskAsync<ActorKeys.PayerChannels>(Pay($"payment-{n}")),
             ["a voucher"] = n => AskAsync<ActorKeys.PayeeChannels>(Voucher(n)),
             ["a scoped token"] = n =>
-                AskAsync<TokensActor>(
+                AskAsync<ActorKeys.Tokens>(
                     new ScopedTokenCommand.Create(
                         new ScopedToken($"key-{n}", Amount.MicroUsdc(1), DateTimeOffset.UnixEpoch)
                         {
