@@ -1,10 +1,8 @@
 using System.Diagnostics;
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
-using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using System.Text.Json.Serialization;
 using Hyperspace.Client.Api;
 
 namespace Hyperspace.Client;
@@ -58,7 +56,6 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     private const string SessionNotFound = "SESSION_NOT_FOUND";
     private const string ToolFailedPrefix = "TOOL_FAILED: ";
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
-    private static readonly JsonSerializerOptions RequestJsonOptions = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
     private readonly string _id = Guid.NewGuid().ToString("N");
     private readonly HyperspaceClientOptions _options;
@@ -78,38 +75,16 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     /// <inheritdoc/>
     public async Task<TResult> CallAsync<TResult>(IRequest<TResult> request, CancellationToken cancellationToken = default)
     {
-        var type = request.GetType();
-        var method = type.GetCustomAttribute<MethodAttribute>()!.Name;
-        var parameters = JsonSerializer.SerializeToNode(request, type, RequestJsonOptions)!.AsObject();
-        if (request is ToolInvoke { Folder: null } && _options.Folder is { } folder)
-        {
-            parameters["folder"] = folder;
-        }
-
-        if (request is SelfImprovingRecordTrajectory or SelfImprovingPreview)
-        {
-            RunRequestTruncator.Fit(parameters);
-        }
-
-        var key = GetIdempotencyKeyName(type);
-        if (key is not null && !parameters.ContainsKey(key))
-        {
-            parameters[key] = request is ToolInvoke ? NewCallKey() : Guid.CreateVersion7().ToString("N");
-        }
-
-        var isRepeatable = key is not null || type.IsDefined(typeof(RepeatableAttribute));
-
+        var call = new PreparedCall(request is ToolInvoke { Folder: null } invoke ? invoke with { Folder = _options.Folder } : request);
         for (var attempt = 1; ; attempt++)
         {
             var peer = await FindPeerAsync(cancellationToken).ConfigureAwait(false);
             try
             {
-                var reply = await SendAsync(peer, method, parameters, cancellationToken).ConfigureAwait(false);
-                return reply["error"] is { } error
-                    ? throw new HyperspaceException(error["message"]!.GetValue<string>(), error["data"]?["code"]?.GetValue<string>())
-                    : reply["result"].Deserialize<TResult>(ApiJson.Options)!;
+                var reply = await SendAsync(peer, call, cancellationToken).ConfigureAwait(false);
+                return PreparedCall.GetResult(reply).Deserialize<TResult>(ApiJson.Options)!;
             }
-            catch (HttpRequestException e) when (attempt < MaxAttempts && (isRepeatable || e.HttpRequestError == HttpRequestError.ConnectionError))
+            catch (HttpRequestException e) when (attempt < MaxAttempts && (call.IsRepeatable || e.HttpRequestError == HttpRequestError.ConnectionError))
             {
                 // The peer has restarted or is still starting. The next attempt reads its address again.
 #pragma warning disable RS0030 // The client waits for another process.
@@ -119,7 +94,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
             catch (HttpRequestException e)
             {
                 throw new HyperspaceException(
-                    $"The {method} request to the peer at {peer.Url} failed ({e.Message}). Run 'hyperspace status' to check that the peer is running.",
+                    $"The {call.Method} request to the peer at {peer.Url} failed ({e.Message}). Run 'hyperspace status' to check that the peer is running.",
                     null,
                     e
                 );
@@ -138,7 +113,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
         var id = tool.Contains('/', StringComparison.Ordinal) ? tool : await FindToolAsync(tool, cancellationToken).ConfigureAwait(false);
         var session = _sessionId ?? await BeginSessionAsync(cancellationToken).ConfigureAwait(false);
         JsonElement? json = parameters is null ? null : JsonSerializer.SerializeToElement(parameters, ApiJson.Options);
-        var invoke = new ToolInvoke(id, session, json, maxPrice, IdempotencyKey: NewCallKey());
+        var invoke = new ToolInvoke(id, session, json, maxPrice, IdempotencyKey: PreparedCall.NewCallKey());
         ToolResult result;
         try
         {
@@ -203,15 +178,6 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
 
-    // The prefix tells the peer that the caller did not choose the key, so a lost result is refunded.
-    private static string NewCallKey() => $"sdk-auto-{Guid.CreateVersion7():N}";
-
-    /// <summary>Returns the JSON name of the request's idempotency key parameter, or null if the request has no such parameter.</summary>
-    private static string? GetIdempotencyKeyName(Type request) =>
-        request.GetConstructors().SelectMany(c => c.GetParameters()).FirstOrDefault(p => p.IsDefined(typeof(IdempotencyKeyAttribute)))?.Name is { } name
-            ? JsonNamingPolicy.CamelCase.ConvertName(name)
-            : null;
-
     // The idempotency key determines the session's ID, so concurrent calls share one session.
     private async Task<string> BeginSessionAsync(CancellationToken cancellationToken) =>
         _sessionId = (await CallAsync(new StateBegin(_options.Budget, IdempotencyKey: _sessionKey), cancellationToken).ConfigureAwait(false)).Id;
@@ -223,22 +189,15 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
             ?.Id
         ?? throw new HyperspaceException($"No trusted peer offers a tool named '{name}'. Pass a tool ID from tool.discover.", "TOOL_NOT_FOUND");
 
-    private async Task<JsonObject> SendAsync(PeerLocation peer, string method, JsonObject parameters, CancellationToken cancellationToken)
+    private async Task<JsonObject> SendAsync(PeerLocation peer, PreparedCall call, CancellationToken cancellationToken)
     {
         using var message = new HttpRequestMessage(HttpMethod.Post, new Uri(peer.Url, "rpc"));
         message.Headers.Authorization = new AuthenticationHeaderValue("Bearer", peer.Token);
         message.Headers.Add(HyperspaceClientOptions.ClientHeader, _id);
         message.Headers.Add(HyperspaceClientOptions.ProjectHeader, Uri.EscapeDataString(Path.GetFullPath(_options.Folder ?? ".")));
-        var call = new JsonObject
-        {
-            ["jsonrpc"] = "2.0",
-            ["id"] = 1,
-            ["method"] = method,
-            ["params"] = parameters.DeepClone(),
-        };
 
         // JsonContent sets no content length, so the request would be chunked and the final chunk would need an extra packet.
-        message.Content = new StringContent(call.ToJsonString(), new MediaTypeHeaderValue("application/json"));
+        message.Content = new ByteArrayContent(call.Json) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } };
         using var response = await _http.SendAsync(message, cancellationToken).ConfigureAwait(false);
         response.EnsureSuccessStatusCode();
         return (await response.Content.ReadFromJsonAsync<JsonObject>(cancellationToken).ConfigureAwait(false))!;

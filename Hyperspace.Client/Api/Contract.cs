@@ -2,12 +2,22 @@ using System.ComponentModel.DataAnnotations;
 
 namespace Hyperspace.Client.Api;
 
+/// <summary>A local API request of any result type. Implement <see cref="IRequest{TResult}"/> instead.</summary>
+public interface IRequest
+{
+    /// <summary>The type of the request's result.</summary>
+    Type ResultType { get; }
+}
+
 /// <summary>
 /// A local API request whose result is a <typeparamref name="TResult"/>. The request record is the only place where the API method's parameters are defined.
 /// Validation rules, JSON Schema and documentation are generated from the record's parameters, attributes and doc comments.
 /// </summary>
 /// <typeparam name="TResult">The result type.</typeparam>
-public interface IRequest<TResult>;
+public interface IRequest<TResult> : IRequest
+{
+    Type IRequest.ResultType => typeof(TResult);
+}
 
 /// <summary>The scoped tokens that may call a method. The owner's token may call every method.</summary>
 [Flags]
@@ -16,7 +26,7 @@ public enum Allow
     /// <summary>No scoped token. Use it if a method starts a program, grants a folder, offers a service, returns a key or gives anyone access.</summary>
     Owner = 0,
 
-    /// <summary>An agent's token, and callers without a token, such as hooks and remote actor systems.</summary>
+    /// <summary>An agent's token, an actor system's key, and callers without a token, such as hooks.</summary>
     Agent = 1,
 
     /// <summary>A dashboard session.</summary>

@@ -154,6 +154,7 @@ public sealed record ReputationRate(
 /// <param name="Network">The network mode, reachability and connectivity steps.</param>
 /// <param name="Traffic">The traffic per protocol, and the cap on background traffic.</param>
 /// <param name="Variables">The names of the deployment variables, such as HYPERSPACE_DATABASE, that are set in the peer's environment.</param>
+/// <param name="Akka">The leader's Akka.Remote listener, or null if akka-listen is off.</param>
 public sealed record PeerInfo(
     string PeerId,
     string DisplayName,
@@ -173,8 +174,14 @@ public sealed record PeerInfo(
     IReadOnlyList<LongWork> Underway,
     NetworkStatus Network,
     TrafficStatus Traffic,
-    IReadOnlyList<string> Variables
+    IReadOnlyList<string> Variables,
+    AkkaListener? Akka = null
 );
+
+/// <summary>The listener for other actor systems.</summary>
+/// <param name="Address">The address that clients use.</param>
+/// <param name="Fingerprint">The SHA-256 hash of the listener's certificate, in hex.</param>
+public sealed record AkkaListener(string Address, string Fingerprint);
 
 /// <summary>The traffic with other peers since the peer started.</summary>
 /// <param name="Protocols">The traffic of each protocol, largest first.</param>

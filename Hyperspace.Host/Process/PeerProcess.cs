@@ -84,7 +84,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     public Uri? PayUrl => _pay?.Url;
 
     /// <summary>The address at which other actor systems reach the peer, or null if remoting is disabled.</summary>
-    public string? RemoteAddress => _app.Services.GetRequiredService<AkkaRemoteServer>().Address;
+    public string? RemoteAddress => _app.Services.GetRequiredService<AkkaRemoteServer>().Listener?.Address;
 
     /// <summary>Whether the peer stopped because another process became the leader.</summary>
     public bool HasLostLeadership => _database is { LeaseLost.IsCompleted: true };
@@ -363,6 +363,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         builder.Services.AddSingleton<NodeMethods>();
         builder.Services.AddSingleton(s => new JsonRpcDispatcher(ApiMethods.All(s), s.GetRequiredService<ILogger<JsonRpcDispatcher>>()));
         builder.Services.AddSingleton<AkkaRemoteServer>();
+        builder.Services.AddSingleton<Func<Client.Api.AkkaListener?>>(s => () => s.GetRequiredService<AkkaRemoteServer>().Listener);
         builder.Services.AddHostedService(s => s.GetRequiredService<AkkaRemoteServer>());
         builder.Services.AddMcpEndpoint();
         builder.Services.AddSingleton<HookResponder>();

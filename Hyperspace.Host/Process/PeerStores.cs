@@ -56,7 +56,7 @@ internal static class PeerStores
             TasksStores.Manifest,
             HostFiles.Manifest,
             ApiToken.Manifest,
-            RemoteClientAllowlist.Manifest,
+            RemoteCertificate.Manifest,
             WebhookNotifier.Manifest,
             ThreadStore.Manifest
         );

@@ -1,31 +1,37 @@
-using AkkaRemote;
-using Hyperspace.Contracts.Wire;
+using System.Text.Json;
+using Akka.Actor;
+using Akka.Hosting;
+using Akka.Streams.Dsl;
+using Hyperspace.Client.Api;
+using Hyperspace.Client.Remoting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
-if (args is not [_, .., var keyFile])
+if (args is not [var keyFile, _, ..])
 {
-    Console.Error.WriteLine("Usage: akka-remote ADDRESS... KEYFILE");
+    Console.Error.WriteLine("Usage: akka-remote KEYFILE HOST:PORT...");
     return 2;
 }
 
-await using var peer = new PeerConnection(args[..^1], keyFile);
+var builder = Host.CreateEmptyApplicationBuilder(null);
+builder.Services.AddAkka("orders", akka => akka.WithHyperspace(args[1..], File.ReadAllText(keyFile)));
+using var host = builder.Build();
+await host.StartAsync();
+var peer = host.Services.GetRequiredService<IRequiredActor<HyperspacePeer>>().ActorRef;
 
-var session = await peer.AskAsync<SessionInfo>(
-    new BeginSession
-    {
-        Budget = new BudgetTerms { MaxMicro = 500_000, Currency = "USDC" },
-    }
-);
-Console.WriteLine($"session {session.Id} has a budget of {session.Budget.MaxMicro / 1e6} {session.Budget.Currency}");
+// Discover and run. The call pays the seller from the session's budget.
+var tool = (await peer.CallAsync(new ToolDiscover("faq"))).List!.First(found => found.Name == "faq");
+var session = await peer.CallAsync(new StateBegin(0.5m));
+var input = JsonSerializer.SerializeToElement(new { query = "refunds" });
+var result = await peer.CallAsync(new ToolInvoke(tool.Id, session.Id, input, MaxPrice: 0.01m));
+session = await peer.CallAsync(new StateEnd(session.Id));
+Console.WriteLine($"{result.Content}\nspent: {session.Budget.Spent} USDC");
 
-await peer.AskAsync<StoredNote>(new StoreNote { ContentJson = "\"The order system is called Ada.\"" });
-var recalled = await peer.AskAsync<RecalledNotes>(new RecallNotes { Query = "what is the order system called" });
-Console.WriteLine($"note: {recalled.Notes[0].Content}");
+// Learn and gossip. The run and the lesson reach the peer's circle.
+await peer.CallAsync(new SelfImprovingRecordTrajectory("orders", [new RunStep(Tool: tool.Id, Input: input, Ok: result.Ok)], result.Score));
+await peer.CallAsync(new LessonsAdd("Search the FAQ before you promise a refund date.", "orders"));
+var lessons = peer.WatchLessons(DateTimeOffset.UnixEpoch, "orders").Take(1);
+await lessons.RunForeach(lesson => Console.WriteLine($"lesson for {lesson.Audience}: {lesson.Text}"), host.Services.GetRequiredService<ActorSystem>());
 
-var found = await peer.AskAsync<FoundTools>(new DiscoverTools { Query = "research on the web" });
-foreach (var tool in found.Tools)
-{
-    Console.WriteLine($"tool {tool.Name}, {tool.PriceMicro / 1e6} {tool.Currency}: {tool.Description}");
-}
-
-await peer.AskAsync<SessionInfo>(new EndSession { SessionId = session.Id });
+await host.StopAsync();
 return 0;

@@ -1,3 +1,5 @@
+using Hyperspace.Client.Remoting;
+
 namespace Hyperspace.Host.Api.JsonRpc;
 
 /// <summary>Per-client limits of the local API.</summary>
@@ -33,6 +35,12 @@ internal static class ApiLimits
     /// <summary>The time after which a tool call without an explicit deadline fails if it has made no progress.</summary>
     public static readonly TimeSpan CallIdleTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The maximum size of a message from a remote actor system, in bytes. Equal to the HTTP request limit.</summary>
-    public const int MaxRemoteFrameBytes = 4 * 1024 * 1024;
+    /// <summary>The maximum size of a remote actor system's request, and of each response and notification, in bytes.</summary>
+    public const int MaxRemoteMessageBytes = FrameTransport.MaxBodyBytes;
+
+    /// <summary>The maximum number of calls and streams in flight for one key of a remote actor system.</summary>
+    public const int MaxRemoteCalls = FrameTransport.MaxCalls;
+
+    /// <summary>The maximum number of notifications that await a remote stream's demand. Then tokens wait, and progress reports are dropped.</summary>
+    public const int MaxRemoteNotifications = 4;
 }

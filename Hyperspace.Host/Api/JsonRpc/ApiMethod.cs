@@ -21,6 +21,9 @@ internal interface INotificationSink
     /// <summary>Queues a notification. Returns false if the notification was dropped because the client reads too slowly.</summary>
     /// <param name="notification">An API record that has a <see cref="NotificationAttribute"/>.</param>
     bool TryNotify(object notification);
+
+    /// <summary>Queues a notification, and waits for space if the client signals its demand. Returns false if the notification was dropped.</summary>
+    Task<bool> NotifyAsync(object notification) => Task.FromResult(TryNotify(notification));
 }
 
 /// <summary>A method of the local API, with its request type, result type and handler.</summary>
@@ -109,6 +112,12 @@ internal sealed class ApiMethod
         {
             watch(notification);
             return client.TryNotify(notification);
+        }
+
+        public Task<bool> NotifyAsync(object notification)
+        {
+            watch(notification);
+            return client.NotifyAsync(notification);
         }
     }
 }

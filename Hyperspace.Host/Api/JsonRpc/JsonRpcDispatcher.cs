@@ -82,7 +82,8 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
         return text.Count == 0 ? null : [.. text, (byte)']'];
     }
 
-    private static byte[] ErrorReply(JsonElement? id, JsonRpcException error) =>
+    /// <summary>Returns an error response as UTF-8 JSON.</summary>
+    public static byte[] ErrorReply(JsonElement? id, JsonRpcException error) =>
         Reply("error"u8, JsonSerializer.SerializeToUtf8Bytes(error.ToJson(), JsonText.Plain), id);
 
     private static byte[] Reply(ReadOnlySpan<byte> member, byte[] json, JsonElement? id)

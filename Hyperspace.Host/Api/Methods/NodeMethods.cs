@@ -38,6 +38,7 @@ internal sealed class NodeMethods(
     PeerHealth health,
     PeerDiagnosis diagnosis,
     StorageReport storage,
+    Func<Dto.AkkaListener?> getAkkaListener,
     IHostApplicationLifetime lifetime,
     TimeProvider time
 )
@@ -127,7 +128,8 @@ internal sealed class NodeMethods(
             LongRunningWork.List(system),
             ToStatus(state),
             ToStatus(monitor.Traffic),
-            [.. PeerSettings.All.Where(s => s.IsDeployment).Select(s => s.Variable).Where(name => Terminal.GetVariable(name) is [_, ..])]
+            [.. PeerSettings.All.Where(s => s.IsDeployment).Select(s => s.Variable).Where(name => Terminal.GetVariable(name) is [_, ..])],
+            getAkkaListener()
         );
     }
 

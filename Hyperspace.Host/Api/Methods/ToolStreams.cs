@@ -35,7 +35,7 @@ internal static class ToolStreams
         var total = 0L;
         var ended = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
         var tools = await actors.GetAsync<ActorKeys.Tools>(cancellationToken);
-        Func<StreamedTokens, bool> onTokens = OnTokens;
+        Func<StreamedTokens, Task<bool>> onTokens = OnTokensAsync;
         var receiver = system.StartTemporaryChild(Primitive.Api, ActorProps.Create(() => new StreamReceiverActor(tools, stream, onTokens, ended)));
         try
         {
@@ -63,8 +63,8 @@ internal static class ToolStreams
             }
         }
 
-        // Paid tokens must not be dropped, so end the stream if the client reads too slowly.
-        bool OnTokens(StreamedTokens tokens)
+        // Paid tokens must not be dropped, so a client that reads too slowly pauses or ends the stream.
+        async Task<bool> OnTokensAsync(StreamedTokens tokens)
         {
             if (cancellationToken.IsCancellationRequested)
             {
@@ -74,7 +74,7 @@ internal static class ToolStreams
             total = tokens.Total;
             if (client is not null)
             {
-                return client.TryNotify(new Dto.ToolTokens(request.StreamId, tokens.Texts, tokens.Total, tokens.Cost.ToDecimal()));
+                return await client.NotifyAsync(new Dto.ToolTokens(request.StreamId, tokens.Texts, tokens.Total, tokens.Cost.ToDecimal()));
             }
 
             text.AppendJoin("", tokens.Texts);

@@ -1,94 +1,59 @@
 using System.CommandLine;
+using System.Text;
 using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Client.Api;
+using Hyperspace.Client.Remoting;
 using Hyperspace.Host.Cli.Common;
-using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
-using Hyperspace.Host.Common.Configuration;
-using Hyperspace.Host.Endpoints.Remoting;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>
-/// The <c>hyperspace akka</c> command, which controls which actor systems may call the peer over Akka.Remote. Changes take effect immediately, even while the
-/// peer is running.
-/// </summary>
+/// <summary>The <c>hyperspace akka</c> command. A key is a scoped token, so <c>hyperspace token</c> lists and revokes it.</summary>
 internal static class AkkaCommand
 {
-    public static Command Create() =>
-        new Command("akka", "Allow your Akka.NET actor systems to call this peer. Requires a peer started with --akka-listen.")
-        {
-            Allow(),
-            Withdraw(),
-            List(),
-        }.WithSettings([PeerSettings.Database]);
-
-    private static Command Allow()
+    public static Command Create()
     {
-        var name = new Argument<string>("NAME") { Description = "A name for the actor system." };
-        var file = new Argument<string>("FILE") { Description = "The PKCS #12 key file to create. The file must not exist yet." };
-        return new Command("allow", "Grant an Akka.NET actor system access to this peer, and create a key for that system.") { name, file }.Runs(async cli =>
-        {
-            var client = cli.Get(name)!;
-            var target = cli.Get(file)!;
-            if (Path.Exists(target))
-            {
-                throw new CommandException($"{target} already exists and will not be overwritten. Specify another file.");
-            }
-
-            var clients = OpenRemoteClients(cli.Parsed);
-            var key = clients.Allow(client);
-            try
-            {
-                PrivateFiles.Write(target, key);
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                clients.Revoke(client);
-                throw new CommandException($"Cannot write the key file, so '{client}' was not granted access. Specify another file. Reason: {e.Message}");
-            }
-
-            await cli.ReportAsync(
-                new { name = client },
-                $"Granted '{client}' access and wrote its key to {target}. Anyone with this file can spend this peer's funds. "
-                    + $"To revoke access, run 'hyperspace akka withdraw {client}'."
-            );
-        });
+        var file = new Argument<string>("FILE") { Description = "The key file to create. The file must not exist yet." };
+        var allow = new ApiCommand<TokenCreate>("allow", "Create a key for an Akka.NET application. List and revoke keys with 'hyperspace token'.")
+            .Option(r => r.Scope, "--scope", "The key's purpose: agent or search (default: agent).")
+            .Option(r => r.Limit, "--limit", "The maximum amount that the key can spend in total, in USDC (default: 0).")
+            .Option(r => r.ExpiresInSeconds, "--expires", "The key's lifetime, such as 30m, 12h or 7d (default: 90d).", Values.Seconds)
+            .Runs((cli, request) => AllowAsync(cli, request, cli.Get(file)));
+        allow.Add(file);
+        return new("akka", "Allow your Akka.NET actor systems to call this peer. Requires a peer started with --akka-listen.") { allow };
     }
 
-    private static Command Withdraw()
+    private static async Task AllowAsync(CommandContext cli, TokenCreate request, string file)
     {
-        var name = new Argument<string>("NAME") { Description = "The name of the actor system." };
-        return new Command("withdraw", "Revoke an actor system's access. Its connections are closed within a second.") { name }.Runs(async cli =>
+        if (Path.Exists(file))
         {
-            var client = cli.Get(name)!;
-            OpenRemoteClients(cli.Parsed).Revoke(client);
-            await cli.ReportAsync(new { name = client }, $"Revoked access for '{client}'.");
-        });
-    }
+            throw new CommandException($"{file} already exists and will not be overwritten. Specify another file.");
+        }
 
-    private static Command List() =>
-        new Command("list", "List the actor systems that have access.").Runs(async cli =>
+        request = request.Scope switch
         {
-            var names = OpenRemoteClients(cli.Parsed).Read().Keys;
-            await cli.ReportAsync(names, names.DefaultIfEmpty("none"));
-        });
+            "agent" => request with { Limit = request.Limit ?? 0 },
+            "search" => request,
+            _ => throw new CommandException($"The scope '{request.Scope}' is served only over HTTP. Use agent or search."),
+        };
+        var listener = (await cli.CallAsync(new NodeInfo())).Akka
+            ?? throw new CommandException("The peer accepts no actor systems. Run 'hyperspace config set akka-listen HOST:PORT', then 'hyperspace restart'.");
+        var (token, secret) = await cli.CallAsync(TokenCommand.BindToCircle(cli, request));
+        try
+        {
+            PrivateFiles.Write(file, Encoding.ASCII.GetBytes(ClientKey.Format(secret, listener.Fingerprint)));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            await cli.CallAsync(new TokenRevoke(token.Name));
+            throw new CommandException($"Cannot write the key file, so '{token.Name}' was not granted access. Specify another file. Reason: {e.Message}");
+        }
 
-    private static RemoteClientAllowlist OpenRemoteClients(ParseResult parsed)
-    {
-        var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-        PrivateFiles.CreateDirectory(data);
-
-        // Until the peer first starts with its database, the list is a file.
-        return new RemoteClientAllowlist(
-            data,
-            !File.Exists(Path.Combine(data, DatabaseOptions.MarkerFileName))
-                ? null
-                : Settings.For(parsed).ReadDatabase()
-                    ?? throw new CommandException(
-                        "The access list is stored in the peer's database, but no database is configured. Nothing was changed. "
-                            + "Specify the database with --database, HYPERSPACE_DATABASE or 'database' in config.json."
-                    )
+        await cli.ReportAsync(
+            token,
+            $"Wrote the key '{token.Name}' to {file}. It is valid at {listener.Address} until {token.ExpiresAt?.ToLocalTime():yyyy-MM-dd HH:mm}.",
+            token.Limit > 0 ? $"It can spend {token.Limit} USDC in total." : "It cannot spend. To allow payments, create a key with --limit.",
+            $"To revoke it, run 'hyperspace token revoke {token.Name}'."
         );
     }
 }

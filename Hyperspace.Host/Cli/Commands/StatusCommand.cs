@@ -67,6 +67,7 @@ internal static class StatusCommand
             new("more peers", peers.Count > MaxListedPeers ? $"{peers.Count - MaxListedPeers} (run 'hyperspace peers' to list all)" : null),
             new("wallet", info.WalletAddress),
             .. info.Listen.Select(address => new Field("listen", address)),
+            new("akka", info.Akka?.Address),
             new("version", info.AgentVersion),
             new("profile", info.Profile),
             new("uptime", Quantities.Duration(TimeSpan.FromSeconds(info.UptimeSeconds))),

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Client.Remoting;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Endpoints.Remoting;
@@ -18,7 +19,7 @@ internal sealed partial class RemoteAddressActor : HandlerActor
     {
         var self = ((ExtendedActorSystem)Context.System).Provider.DefaultAddress;
         Receive<AssociatedEvent>(client =>
-            Context.ActorSelection(new RootActorPath(client.RemoteAddress) / "user" / "hyperspace-client").Tell(new ActorIdentity(null, api), api)
+            Context.ActorSelection(FrameTransport.GetActorPath(client.RemoteAddress)).Tell(new Frame(FrameKind.Hello).ToBytes(), api)
         );
         Receive<Error>(error =>
         {

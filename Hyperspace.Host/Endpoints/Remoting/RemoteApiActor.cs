@@ -1,123 +1,126 @@
-using System.Text.Json;
 using Akka.Actor;
-using Google.Protobuf;
-using Google.Protobuf.Reflection;
+using Akka.Remote;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Tokens;
+using Hyperspace.Client.Remoting;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.Wire;
-using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
-using Hyperspace.Host.Api.JsonRpc.Contract;
-using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Endpoints.Remoting;
 
-/// <summary>
-/// Serves requests from other actor systems by calling the local API's methods. The reply is the method's response, or a <see cref="RequestRefused"/> on
-/// failure.
-/// </summary>
-internal sealed partial class RemoteApiActor : HandlerActor
+/// <summary>Passes the frames of other actor systems to the API's dispatcher. It knows no method, so a new method needs no code here.</summary>
+internal sealed class RemoteApiActor : HandlerActor
 {
-    /// <summary>The actor's name. Remote clients address the actor as <c>/user/peer</c>.</summary>
-    public const string Name = "peer";
+    private static readonly Refusal Busy = new(
+        ErrorCodes.RateLimited,
+        $"The key has the maximum of {ApiLimits.MaxRemoteCalls} requests in flight. Nothing was done. Retry later."
+    );
 
-    /// <summary>The maximum number of concurrent requests.</summary>
-    public const int MaxConcurrentRequests = 1024;
+    private readonly Lazy<JsonRpcDispatcher> _api;
+    private readonly ScopedTokens _tokens;
+    private readonly Func<bool> _isServing;
+    private readonly Dictionary<Guid, RemoteCall> _calls = [];
 
-    private readonly Lazy<Dictionary<MessageDescriptor, (ApiMethod Method, MessageDescriptor Answer)>> _methods;
-    private readonly CancellationTokenSource _stopped = new();
-    private readonly PeerHealth _health;
-    private readonly ILogger _logger;
-    private int _running;
-
-    public RemoteApiActor(Lazy<JsonRpcDispatcher> api, PeerHealth health, ILogger logger)
+    public RemoteApiActor(Lazy<JsonRpcDispatcher> api, ScopedTokens tokens, Func<bool> isServing)
     {
-        _health = health;
-        _logger = logger;
-        _methods = new(() =>
-        {
-            var methods = api.Value.Methods.ToDictionary(method => method.Name);
-            return RemoteMessages.All.ToDictionary(message => message.Request, message => (methods[message.Method], message.Answer));
-        });
-        Receive<IMessage>(Serve);
-        Receive<RequestCompleted>(completed =>
-        {
-            _running--;
-            completed.ReplyTo.Tell(completed.Response);
-        });
+        _api = api;
+        _tokens = tokens;
+        _isServing = isServing;
+        Receive<byte[]>(bytes => OnFrame(Frame.Parse(bytes)));
+        Receive<Output>(Deliver);
+        Receive<DisassociatedEvent>(lost => EndAll(call => call.Client.Path.Address == lost.RemoteAddress));
     }
 
-    protected override void PostStop()
+    protected override void PostStop() => EndAll(_ => true);
+
+    private void OnFrame(Frame? frame)
     {
-        _stopped.Cancel();
-        _stopped.Dispose();
+        switch (frame?.Kind)
+        {
+            case FrameKind.Ping:
+                OnPing(frame);
+                break;
+            case FrameKind.Call or FrameKind.Stream when !_calls.ContainsKey(frame.CallId):
+                Start(frame);
+                break;
+            case FrameKind.Pull when _calls.GetValueOrDefault(frame.CallId) is { IsPulled: false } call:
+                Pull(frame.CallId, call);
+                break;
+            case FrameKind.Cancel:
+                End(frame.CallId);
+                break;
+        }
     }
 
-    private void Serve(IMessage request)
+    // A call is listed until its response is sent, and messages stay in order, so a client never takes a finished call for lost.
+    private void OnPing(Frame ping)
     {
-        if (!_health.HasStarted)
+        foreach (var id in ping.ReadCallIds().Where(id => !_calls.ContainsKey(id)))
         {
-            Sender.Tell(
-                new RequestRefused
-                {
-                    Code = ErrorCodes.PeerUnreachable,
-                    Message = "The peer is still starting. Try again shortly.",
-                    IsStarting = true,
-                }
-            );
+            Respond(new(FrameKind.Lost, id));
+        }
+
+        if (_isServing())
+        {
+            Respond(new(FrameKind.Pong));
+        }
+    }
+
+    private void Start(Frame request)
+    {
+        if (!_isServing())
+        {
+            Respond(new(FrameKind.Unavailable, request.CallId));
+        }
+        else if (_tokens.Authenticate(request.Secret) is not { Scope: TokenScope.Agent or TokenScope.Search } token)
+        {
+            Respond(RemoteCall.Refuse(request.CallId, RemoteCall.InvalidKey));
+        }
+        else if (_calls.Count >= ApiLimits.MaxRemoteCalls && _calls.Values.Count(call => call.Token.Name == token.Name) >= ApiLimits.MaxRemoteCalls)
+        {
+            Respond(RemoteCall.Refuse(request.CallId, Busy));
+        }
+        else
+        {
+            var call = new RemoteCall(request, Sender, token, _tokens, _api.Value);
+            _calls.Add(request.CallId, call);
+            Pull(request.CallId, call);
+        }
+    }
+
+    private void Pull(Guid id, RemoteCall call)
+    {
+        call.IsPulled = true;
+        call.ReadAsync().PipeTo(Self, success: frame => new Output(call, frame), failure: _ => new Output(call, new(FrameKind.Lost, id)));
+    }
+
+    private void Deliver(Output output)
+    {
+        var (call, frame) = output;
+        if (_calls.GetValueOrDefault(frame.CallId) != call)
+        {
             return;
         }
 
-        if (_running >= MaxConcurrentRequests)
+        call.IsPulled = false;
+        call.Client.Tell(frame.ToBytes());
+        if (frame.Kind != FrameKind.Notification)
         {
-            Sender.Tell(
-                new RequestRefused
-                {
-                    Code = ErrorCodes.RateLimited,
-                    Message = $"Too many concurrent requests; the maximum is {MaxConcurrentRequests}. Try again shortly.",
-                }
-            );
-            return;
+            End(frame.CallId);
         }
-
-        _running++;
-        var sender = Sender;
-        ExecuteAsync(request, sender.Path.Address.System, _stopped.Token).PipeTo(Self, success: response => new RequestCompleted(sender, response));
     }
 
-    private async Task<IMessage> ExecuteAsync(IMessage request, string system, CancellationToken cancellationToken)
+    private void Respond(Frame frame) => Sender.Tell(frame.ToBytes());
+
+    private void EndAll(Func<RemoteCall, bool> isEnded) => _calls.Where(call => isEnded(call.Value)).Select(call => call.Key).ToList().ForEach(End);
+
+    private void End(Guid id)
     {
-        var (method, response) = _methods.Value[request.Descriptor];
-        try
+        if (_calls.Remove(id, out var call))
         {
-            var parameters = JsonSerializer.SerializeToElement(RemoteMessages.ToJson(request));
-            RequestScope.Begin(ApiCaller.Anonymous with { Reader = LocalReader.ForToken($"akka/{system}", isCodingAgent: false) });
-            RequestScope.Begin(method, parameters);
-            return RemoteMessages.FromJson(response, StrictJson.ParseNode(await method.CallAsync(parameters, null, cancellationToken))!);
-        }
-        catch (JsonException e)
-        {
-            return new RequestRefused
-            {
-                Code = ErrorCodes.InvalidParams,
-                Message = $"A JSON field of {request.Descriptor.Name} contains invalid JSON: {e.Message}",
-            };
-        }
-        catch (JsonRpcException e)
-        {
-            return new RequestRefused { Code = e.StableCode ?? ErrorCodes.InvalidParams, Message = e.Message };
-        }
-        catch (Exception e)
-        {
-            // Log the full exception, but return no internal details to the client.
-            LogUnhandledException(e, request.Descriptor.Name);
-            return new RequestRefused { Code = ErrorCodes.Internal, Message = "Internal error. See the peer's log for details." };
+            call.Dispose();
         }
     }
 
-    [LoggerMessage(EventId = 4010, Level = LogLevel.Error, Message = "Unhandled exception in remote request {Name}")]
-    private partial void LogUnhandledException(Exception e, string name);
-
-    private sealed record RequestCompleted(IActorRef ReplyTo, IMessage Response);
+    private sealed record Output(RemoteCall Call, Frame Frame);
 }

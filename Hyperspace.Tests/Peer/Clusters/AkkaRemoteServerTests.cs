@@ -1,283 +1,288 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using System.Reflection;
+using System.Runtime.Serialization;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using Akka.Actor;
-using AkkaRemote;
-using Google.Protobuf.Reflection;
+using Akka.Streams.Dsl;
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Contracts;
-using Hyperspace.Contracts.Wire;
-using Hyperspace.Host.Api;
-using Hyperspace.Host.Api.Health;
+using Hyperspace.Actors.Tokens;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Client.Remoting;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Endpoints.Remoting;
 using Hyperspace.Host.Process;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Loop;
-using Microsoft.Extensions.DependencyInjection;
+using Hyperspace.Tests.Network;
+using Hyperspace.Tests.Tasks;
 using Microsoft.Extensions.Logging.Abstractions;
+using ErrorCodes = Hyperspace.Contracts.ErrorCodes;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Tests access to a real peer from external actor systems, using the sample's client code.</summary>
-public sealed class AkkaRemoteServerTests : IAsyncLifetime
+/// <summary>Tests a real peer through the client package.</summary>
+public sealed class AkkaRemoteServerTests : RealTimeTest
 {
-    private static readonly TimeSpan Short = TimeSpan.FromSeconds(2);
-    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-akka-");
-    private PeerProcess _peer = null!;
-
-    private string Data => Path.Combine(_directory.FullName, "peer");
-
-    public async Task InitializeAsync() =>
-        _peer = await PeerProcess.StartAsync(new PeerOptions { DataDirectory = Data, Remote = new ClusterEndpoint("127.0.0.1", 0) }, 0, default);
-
-    public async Task DisposeAsync()
+    [Fact]
+    public async Task Application_discovers_runs_pays_learns_and_gossips()
     {
-        await _peer.DisposeAsync();
-        _directory.Delete(recursive: true);
+        var (peer, seller, tool) = await Network.StartTradeAsync(payer: Listen);
+        await Network.CreateCircleAsync([seller, peer]);
+        await seller.CallAsync(new LessonsAdd("Count only once per order."));
+        await using var app = await ConnectAsync(peer, Trading.Price);
+        var lessons = app.Peer.WatchLessons(DateTimeOffset.UnixEpoch).Select(lesson => lesson.Text).Take(3).RunWith(Sink.Seq<string>(), app.System);
+
+        var found = (await app.CallAsync(new ToolDiscover("count"))).List![0];
+        var session = await app.Peer.Ask<Session>(new StateBegin(1m), HangGuard.Timeout);
+        Assert.Equal("served 1", (await app.CallAsync(new ToolInvoke(found.Id, session.Id))).Content);
+        Assert.Equal(ErrorCodes.BudgetExceeded, (await app.FailAsync(new ToolInvoke(found.Id, session.Id))).Code);
+        Assert.Equal(Trading.Price, Assert.Single(await app.CallAsync(new MicropaymentsChannelList())).Accepted);
+        Assert.Equal(1, tool.Served);
+
+        await app.CallAsync(new LessonsAdd("Invoices go out on Fridays."));
+        await Network.PollAsync(() => seller.CallAsync(new LessonsList()), page => page.Total == 2);
+        await seller.CallAsync(new LessonsAdd("Set TZ=UTC for jest."));
+        Assert.Equal(["Count only once per order.", "Invoices go out on Fridays.", "Set TZ=UTC for jest."], (await Network.RunAsync(lessons)).Order());
     }
 
-    [ThoroughFact]
-    public async Task Actor_system_with_a_key_can_use_sessions_tools_and_memory()
+    [Fact]
+    public async Task Replies_to_Tell_are_typed_and_correlated()
     {
-        await using var tool = await CountingTool.StartAsync();
-        using (var api = ApiClient.ForDataDirectory(Data))
+        await using var app = await ConnectAsync(await Network.StartAsync("peer", Listen));
+        using var inbox = Inbox.Create(app.System);
+        inbox.Send(app.Peer, new PeerRequest(1, new StateBegin(1m)));
+        inbox.Send(app.Peer, new PeerRequest(2, new StateGet("ses_none")));
+        inbox.Send(app.Peer, new PeerRequest(3, new LessonsAdd(new string('x', ApiLimits.MaxRemoteMessageBytes))));
+        inbox.Send(app.Peer, new PeerRequest(4, new RecursiveRun(default)));
+        var replies = new List<object>();
+        while (replies.Count < 4)
         {
-            await api.CallAsync(
-                "tool.register",
-                new JsonObject
-                {
-                    ["name"] = "count",
-                    ["description"] = "Counts how often it served.",
-                    ["inputSchema"] = new JsonObject { ["type"] = "object" },
-                    ["provider"] = new JsonObject { ["type"] = "http", ["url"] = tool.Url.ToString() },
-                    ["audience"] = "public",
-                }
+            replies.Add(await inbox.ReceiveAsync(HangGuard.Timeout));
+        }
+
+        Assert.Equal(1, Assert.Single(replies.OfType<PeerResponse<Session>>()).CorrelationId);
+        Assert.Equal(
+            ["2 SESSION_NOT_FOUND", "3 TOO_LARGE", "4 INVALID_PARAMS"],
+            replies.OfType<PeerFailure>().Select(f => $"{f.CorrelationId} {f.Code}").Order()
+        );
+        await Assert.ThrowsAsync<HyperspaceException>(() => app.Peer.Ask<object>("text", HangGuard.Timeout));
+    }
+
+    [Fact]
+    public async Task Key_reaches_exactly_the_methods_of_an_agent_token_until_it_is_revoked()
+    {
+        var peer = await Network.StartAsync("peer", Listen);
+        var key = ClientKey.Parse(await CreateKeyAsync(peer));
+        using var system = ActorSystem.Create("frames");
+        var isServing = false;
+        var actor = system.ActorOf(
+            Props.Create<RemoteApiActor>(new Lazy<JsonRpcDispatcher>(peer.Get<JsonRpcDispatcher>()), peer.Get<ScopedTokens>(), () => isServing)
+        );
+        Assert.Equal(FrameKind.Unavailable, (await AskAsync(new(FrameKind.Call, secret: key.Secret))).Kind);
+        Assert.Equal(FrameKind.Lost, (await AskAsync(Frame.CreatePing([Guid.NewGuid()]))).Kind);
+        isServing = true;
+
+        foreach (var method in typeof(IRequest).Assembly.GetTypes().SelectMany(type => type.GetCustomAttributes<MethodAttribute>()))
+        {
+            Assert.Contains(
+                method.Allow.HasFlag(Allow.Agent) ? "noSuchParameter" : "scope does not allow",
+                await CallAsync(method.Name),
+                StringComparison.Ordinal
             );
         }
 
-        await using var client = new PeerConnection([_peer.RemoteAddress!], KeyOf("orders"));
-        var session = await client.AskAsync<SessionInfo>(
-            new BeginSession
-            {
-                Budget = new BudgetTerms { MaxMicro = 1_500_001 },
-                ContextJson = """{"order":7}""",
-            }
-        );
-        Assert.Equal(("active", 1_500_001, "USDC"), (session.Status, session.Budget.RemainingMicro, session.Budget.Currency));
-        var found = await client.AskAsync<FoundTools>(new DiscoverTools { Query = "counts how often it served" });
-        var answer = await client.AskAsync<ToolAnswer>(
-            new InvokeTool
-            {
-                ToolId = found.Tools[0].Id,
-                SessionId = session.Id,
-                ParamsJson = """{"number":1}""",
-            }
-        );
-        Assert.True(answer.Ok, answer.Error);
-        Assert.Equal("served 1", answer.Content);
-        session = await client.AskAsync<SessionInfo>(new GetSession { SessionId = session.Id });
-        Assert.Equal("""{"order":7}""", session.ContextJson);
-        Assert.Equal(found.Tools[0].Id, Assert.Single(session.Trace).Name);
+        await peer.CallAsync(new TokenRevoke("orders"));
+        Assert.Contains("revoked", await CallAsync("node.info"), StringComparison.Ordinal);
 
-        session = await client.AskAsync<SessionInfo>(new BeginSession { Budget = new BudgetTerms { MaxMicro = 0 } });
-        Assert.Equal(("active", 0), (session.Status, session.Budget.MaxMicro));
+        async Task<Frame> AskAsync(Frame frame) => Frame.Parse(await actor.Ask<byte[]>(frame.ToBytes(), HangGuard.Timeout))!;
 
-        await client.AskAsync<StoredNote>(new StoreNote { ContentJson = "\"Invoices go out on Fridays.\"" });
-        var notes = await client.AskAsync<RecalledNotes>(new RecallNotes { Query = "when do invoices go out" });
-        Assert.Equal("Invoices go out on Fridays.", notes.Notes[0].Content);
-
-        var refused = await Assert.ThrowsAsync<InvalidOperationException>(() => client.AskAsync<SessionInfo>(new GetSession { SessionId = "ses_none" }));
-        Assert.StartsWith("SESSION_NOT_FOUND", refused.Message, StringComparison.Ordinal);
-        refused = await Assert.ThrowsAsync<InvalidOperationException>(() => client.AskAsync<StoredNote>(new StoreNote { ContentJson = "{" }));
-        Assert.StartsWith("INVALID_PARAMS", refused.Message, StringComparison.Ordinal);
-    }
-
-    [ThoroughFact]
-    public async Task Unknown_or_revoked_key_is_denied_access()
-    {
-        var get = new GetSession { SessionId = "ses_none" };
-        var key = KeyOf("orders");
-        await using var client = new PeerConnection([_peer.RemoteAddress!], key);
-        await Assert.ThrowsAsync<InvalidOperationException>(() => client.AskAsync<SessionInfo>(get));
-
-        // This client trusts the peer's certificate, but the peer does not know the client's key.
-        var strangers = new RemoteClientAllowlist(Path.Combine(_directory.FullName, "stranger"));
-        Directory.CreateDirectory(Path.Combine(_directory.FullName, "stranger"));
-        File.Copy(
-            Path.Combine(Data, RemoteClientAllowlist.CertificateFile),
-            Path.Combine(_directory.FullName, "stranger", RemoteClientAllowlist.CertificateFile)
-        );
-        var forged = Path.Combine(_directory.FullName, "stranger.pfx");
-        await File.WriteAllBytesAsync(forged, strangers.Allow("orders"));
-        await using var stranger = new PeerConnection([_peer.RemoteAddress!], forged);
-        await Assert.ThrowsAsync<AskTimeoutException>(() => stranger.AskAsync<SessionInfo>(get, Short));
-
-        new RemoteClientAllowlist(Data).Revoke("orders");
-        await Eventually.TrueAsync(() => IsCutOffAsync(client));
-
-        // Other clients are still served.
-        await using var other = new PeerConnection([_peer.RemoteAddress!], KeyOf("billing"));
-        await Assert.ThrowsAsync<InvalidOperationException>(() => other.AskAsync<SessionInfo>(get));
-    }
-
-    [ThoroughFact]
-    public async Task Replacing_a_key_under_the_same_name_closes_the_old_keys_connection()
-    {
-        var get = new GetSession { SessionId = "ses_none" };
-        await using var leaked = new PeerConnection([_peer.RemoteAddress!], KeyOf("orders"));
-        await Assert.ThrowsAsync<InvalidOperationException>(() => leaked.AskAsync<SessionInfo>(get));
-        var clients = new RemoteClientAllowlist(Data);
-        clients.Revoke("orders");
-        await using var owner = new PeerConnection([_peer.RemoteAddress!], KeyOf("orders"));
-        await Eventually.TrueAsync(() => IsCutOffAsync(leaked));
-        await Assert.ThrowsAsync<InvalidOperationException>(() => owner.AskAsync<SessionInfo>(get));
-    }
-
-    [ThoroughFact]
-    public async Task Remote_access_recovers_after_its_actor_system_terminates()
-    {
-        var access = _peer.Services.GetRequiredService<AkkaRemoteServer>();
-        var ended = access.System!;
-        await ended.Terminate();
-        await Eventually.TrueAsync(() => access.System != ended);
-        await using var client = new PeerConnection([_peer.RemoteAddress!], KeyOf("orders"));
-        Assert.Equal("active", (await client.AskAsync<SessionInfo>(new BeginSession { Budget = new BudgetTerms { MaxMicro = 1 } })).Status);
-    }
-
-    [ThoroughFact]
-    public async Task Corrupt_client_list_denies_all_access_without_stopping_the_peer()
-    {
-        var key = KeyOf("orders");
-        var file = Path.Combine(Data, RemoteClientAllowlist.ClientsFile);
-        var list = await File.ReadAllBytesAsync(file);
-        await _peer.DisposeAsync();
-        await File.WriteAllTextAsync(file, "null");
-        await InitializeAsync();
-        await using (var client = new PeerConnection([_peer.RemoteAddress!], key))
+        async Task<string> CallAsync(string method)
         {
-            Assert.True(await IsCutOffAsync(client));
+            var body = JsonSerializer.SerializeToUtf8Bytes(
+                new
+                {
+                    jsonrpc = "2.0",
+                    id = 1,
+                    method,
+                    @params = new { noSuchParameter = 1 },
+                }
+            );
+            return System.Text.Encoding.UTF8.GetString((await AskAsync(new(FrameKind.Call, Guid.NewGuid(), body, key.Secret))).Body.Span);
         }
-
-        await File.WriteAllBytesAsync(file, list);
-        await using var again = new PeerConnection([_peer.RemoteAddress!], key);
-        await Assert.ThrowsAsync<InvalidOperationException>(() => again.AskAsync<SessionInfo>(new GetSession { SessionId = "ses_none" }));
     }
 
     [Fact]
-    public async Task Request_during_startup_is_rejected_as_still_starting()
+    public async Task Key_is_bound_to_its_circle_and_revocation_ends_its_stream()
     {
-        var (api, starting) = (_peer.Services.GetRequiredService<JsonRpcDispatcher>(), new PeerHealth(_peer.Services, TimeProvider.System));
-        using var system = ActorSystem.Create("starting");
-        var actor = system.ActorOf(Props.Create(() => new RemoteApiActor(new Lazy<JsonRpcDispatcher>(api), starting, NullLogger.Instance)));
-        var refused = await actor.Ask<RequestRefused>(new GetSession { SessionId = "ses_none" }, HangGuard.Timeout);
-        Assert.Equal((ErrorCodes.PeerUnreachable, "The peer is still starting. Try again shortly."), (refused.Code, refused.Message));
-        Assert.True(refused.IsStarting);
-        await system.Terminate();
+        var peer = await Network.StartAsync("peer", Listen);
+        await peer.CallAsync(new CircleCreate("a"));
+        await peer.CallAsync(new CircleCreate("b"));
+        await peer.CallAsPersonAsync(new LessonsAdd("Invoices go out on Fridays.", Audience: "b"));
+        var own = await peer.CallAsPersonAsync(new LessonsAdd("Set TZ=UTC for jest.", Audience: "a"));
+        await using var app = await AkkaApplication.StartAsync([peer.Process.RemoteAddress!], await CreateKeyAsync(peer, circle: "a"));
+        var lessons = app.Peer.WatchLessons(DateTimeOffset.UnixEpoch).RunWith(Sink.Queue<Lesson>(), app.System);
+        Assert.Equal(own.Id, (await Network.RunAsync(lessons.PullAsync())).Value.Id);
+        Assert.Equal(ErrorCodes.OperationDenied, (await app.FailAsync(new LessonsAdd("Use tabs in makefiles.", Audience: "public"))).Code);
+
+        var approval = new RecursiveRun(JsonSerializer.SerializeToElement("secret"), Plan: new([new("ok", Approval: "Ship?")]));
+        var task = await new TestCaller(peer, "person") { Circle = "b" }.CallAsync(approval);
+        Assert.Contains("another circle", (await app.FailAsync(new StateGet($"ses_{task.TaskId}"))).Message, StringComparison.Ordinal);
+
+        var next = lessons.PullAsync();
+        await peer.CallAsync(new TokenRevoke("orders"));
+        Assert.Equal(ErrorCodes.OperationDenied, (await Assert.ThrowsAsync<HyperspaceException>(() => Network.RunAsync(next))).Code);
+    }
+
+    [Fact]
+    public async Task Token_source_delivers_in_order_and_its_cancellation_ends_the_tool()
+    {
+        var (peer, seller, _) = await Network.StartTradeAsync(payer: Listen);
+        var tool = await seller.SellTokensAsync(peer);
+        await using var app = await ConnectAsync(peer, limit: 1);
+        var session = await app.CallAsync(new StateBegin(1m));
+        var all = await Network.RunAsync(Stream(new { tokens = 500 }).RunWith(Sink.Seq<string>(), app.System));
+        Assert.Equal(Enumerable.Range(0, 500).Select(i => $"t{i} "), all);
+
+        await Network.RunAsync(Stream(new { tokens = int.MaxValue }).Take(1).RunWith(Sink.Ignore<string>(), app.System));
+        session = await Network.PollAsync(() => app.CallAsync(new StateGet(session.Id)), state => state.Trace.Count == 2);
+        Assert.InRange(session.Trace[1].Cost, Trading.TwoTokenPrice / 2, Trading.TwoTokenPrice * 500);
+        Assert.InRange(tool.GetSentCount(int.MaxValue), 1, int.MaxValue - 1);
+
+        var broken = Stream(new { tokens = 9, cutAfter = 5 }).RunWith(Sink.Seq<string>(), app.System);
+        await Assert.ThrowsAsync<HyperspaceException>(() => Network.RunAsync(broken));
+
+        Source<string, Akka.NotUsed> Stream(object parameters) =>
+            app.Peer.StreamTokens(new($"{seller.Id}/tell", session.Id, 0.3m, JsonSerializer.SerializeToElement(parameters))).SelectMany(batch => batch.Texts);
+    }
+
+    [Fact]
+    public async Task Notification_waits_while_the_client_has_no_demand()
+    {
+        var peer = await Network.StartAsync("peer");
+        var tokens = peer.Get<ScopedTokens>();
+        var token = tokens.Authenticate((await peer.CallAsync(new TokenCreate("orders"))).Secret)!;
+        var endless = ApiMethod.Create((NodeInfo _, CancellationToken ct) => new TaskCompletionSource<PeerInfo>().Task.WaitAsync(ct));
+        var request = new Frame(FrameKind.Stream, body: """{"jsonrpc":"2.0","id":1,"method":"node.info"}"""u8.ToArray());
+        using var call = new RemoteCall(request, ActorRefs.Nobody, token, tokens, new([endless], NullLogger<JsonRpcDispatcher>.Instance));
+
+        var sent = Enumerable.Range(0, ApiLimits.MaxRemoteNotifications + 1).Select(i => call.NotifyAsync(new ToolTokens(null, ["t"], i, 0))).ToList();
+        var blocked = Assert.Single(sent, notification => !notification.IsCompleted);
+        await call.ReadAsync();
+        Assert.True(await Network.RunAsync(blocked));
+    }
+
+    [Fact]
+    public async Task Task_source_reports_progress_and_ends_with_the_result()
+    {
+        var peer = await Network.StartAsync("peer", Listen);
+        var done = new TaskCompletionSource<System.Text.Json.Nodes.JsonNode?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var worker = await TaskAgent.ServeAsync(peer, "pack", (_, _) => done.Task);
+        await using var app = await ConnectAsync(peer);
+        var task = await app.CallAsync(new RecursiveRun(JsonSerializer.SerializeToElement("box"), "pack", Wait: false));
+
+        // The worker finishes only after a snapshot has arrived.
+        var snapshots = app.Peer.WatchTask(task.TaskId).WireTap(_ => done.TrySetResult("packed")).RunWith(Sink.Last<TaskResult>(), app.System);
+        Assert.Equal("completed", (await Network.RunAsync(snapshots)).Status);
     }
 
     [ThoroughFact]
-    public async Task Client_survives_a_contact_point_that_dies_during_the_handshake()
+    public async Task Connection_needs_a_known_token_and_the_pinned_certificate()
+    {
+        var peer = await Network.StartAsync("peer", Listen);
+        var parts = (await CreateKeyAsync(peer)).Split('.');
+        foreach (var key in new[] { $"{parts[0]}0.{parts[1]}", $"{parts[0]}.{new string('0', 64)}" })
+        {
+            await using var app = await AkkaApplication.StartAsync([peer.Process.RemoteAddress!], key, TimeSpan.FromSeconds(3));
+            Assert.Equal(PeerFailure.Unreachable, (await app.FailAsync(new NodeInfo())).Code);
+        }
+    }
+
+    [ThoroughFact]
+    public async Task Client_survives_an_address_that_dies_during_the_handshake()
     {
         using var dying = new TcpListener(IPAddress.Loopback, 0);
         dying.Start();
-        await using var client = new PeerConnection([$"akka.ssl.tcp://hyperspace@{dying.LocalEndpoint}/user/peer", _peer.RemoteAddress!], KeyOf("orders"));
-        for (var attempt = 0; attempt < 2; attempt++)
+        var peer = await Network.StartAsync("peer", Listen);
+        await using var app = await AkkaApplication.StartAsync([$"{dying.LocalEndpoint}"], await CreateKeyAsync(peer));
+        app.Peer.Tell(new NodeInfo());
+        for (var attempt = 0; attempt < 3; attempt++)
         {
-            await Eventually.TrueAsync(() =>
-            {
-                client.Tell(new Identify(null));
-                return dying.Pending();
-            });
-            using var connection = await dying.AcceptSocketAsync();
+            using var connection = await dying.AcceptSocketAsync().WaitAsync(HangGuard.Timeout);
             await connection.ReceiveAsync(new byte[1]);
         }
-
-        Assert.Equal("active", (await client.AskAsync<SessionInfo>(new BeginSession { Budget = new BudgetTerms { MaxMicro = 1 } })).Status);
     }
 
     [Fact]
-    public async Task Client_is_not_granted_access_if_its_key_file_cannot_be_written()
+    public async Task Command_creates_a_key_that_cannot_spend_and_status_shows_the_address()
     {
-        var result = await Cli.RunAsync(null, "akka", "allow", "orders", Path.Combine(_directory.FullName, "none", "orders.pfx"), "--data", Data);
-        Assert.Equal(1, result.ExitCode);
-        Assert.Contains("'orders' was not granted access", result.Errors, StringComparison.Ordinal);
-        Assert.Empty(new RemoteClientAllowlist(Data).Read());
+        using var directories = new TemporaryDirectories();
+        var data = directories.Next();
+        var file = Path.Combine(directories.Next(), "orders.key");
+        await using var peer = await PeerProcess.StartAsync(Listen(new() { DataDirectory = data }), 0, default);
+        var failed = await Cli.RunAsync(null, "akka", "allow", "orders", Path.Combine(data, "none", "orders.key"), "--data", data);
+        Assert.Contains("'orders' was not granted access", failed.Errors, StringComparison.Ordinal);
+        Assert.Contains("It cannot spend", (await Cli.RunAsync(null, "akka", "allow", "orders", file, "--data", data)).Output, StringComparison.Ordinal);
+        Assert.Contains(peer.RemoteAddress!, (await Cli.RunAsync(null, "status", "--data", data)).Output, StringComparison.Ordinal);
+
+        await using var app = await AkkaApplication.StartAsync([peer.RemoteAddress!], await File.ReadAllTextAsync(file));
+        var self = await app.CallAsync(new NodeInfo());
+        Assert.Equal(ErrorCodes.BudgetExceeded, (await app.FailAsync(new MicropaymentsChannelOpen(self.PeerId, 0.000001m))).Code);
     }
 
     [Fact]
-    public async Task Messages_that_are_not_requests_are_dropped_without_stopping_the_service()
+    public void Copied_certificate_name_proves_nothing_for_another_public_key()
     {
-        await using var client = new PeerConnection([_peer.RemoteAddress!], KeyOf("orders"));
-        client.Tell("text");
-        client.Tell(PoisonPill.Instance);
-        client.Tell(new Akka.Actor.Status.Failure(new InvalidOperationException("made by its name")));
-        client.Tell(new Voucher());
-        client.Tell(new { Any = "type" });
-        await Assert.ThrowsAsync<InvalidOperationException>(() => client.AskAsync<SessionInfo>(new GetSession { SessionId = "ses_none" }));
+        using var genuine = new ClientKey("secret", "").CreateCertificate();
+        using var other = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var forged = new CertificateRequest(genuine.SubjectName, other, HashAlgorithmName.SHA256).CreateSelfSigned(genuine.NotBefore, genuine.NotAfter);
+        Assert.True(ClientKey.Verify(genuine, SHA256.HashData("secret"u8)));
+        Assert.False(ClientKey.Verify(forged, SHA256.HashData("secret"u8)));
     }
 
     [Fact]
-    public void Every_remote_message_field_exists_in_the_local_api()
+    public async Task Transport_has_no_serializer_that_creates_a_type_by_name()
     {
-        var methods = _peer.Methods.ToDictionary(method => method.Name);
-        foreach (var (request, name, answer) in RemoteMessages.All)
+        using var certificate = new ClientKey("secret", "").CreateCertificate();
+        var system = FrameTransport.Start("isolated", "127.0.0.1", 0, certificate, _ => false);
+        var enabled = system
+            .Settings.Config.GetConfig("akka.actor.serializers")
+            .AsEnumerable()
+            .Where(s => !s.Value.GetString().Contains(nameof(RejectingSerializer)));
+        Assert.Equal(["akka-containers", "bytes", "primitive"], enabled.Select(serializer => serializer.Key).Order());
+        Assert.All([1, 2, 3, 16, 22], id =>
+            Assert.Throws<SerializationException>(() => system.Serialization.Deserialize("{}"u8.ToArray(), id, "System.Object"))
+        );
+        await system.Terminate();
+    }
+
+    [Fact]
+    public void Random_bytes_are_rejected_or_decode_to_a_frame_of_the_same_length()
+    {
+        var random = new Random(67);
+        for (var i = 0; i < 10_000; i++)
         {
-            Assert.Empty(Unknown(request, methods[name].Request.Type));
-            if (!answer.Fields.InDeclarationOrder().Any(field => answer.Fields.InDeclarationOrder().Count == 1 && field.IsRepeated))
+            var bytes = new byte[random.Next(400)];
+            random.NextBytes(bytes);
+            if (Frame.Parse(bytes) is { } frame)
             {
-                Assert.Empty(Unknown(answer, methods[name].Result));
+                Assert.Equal(bytes.Length, frame.ToBytes().Length);
+                Assert.Equal(frame.Body.Length / 16, frame.ReadCallIds().ToList().Count);
             }
         }
-
-        static IEnumerable<string> Unknown(MessageDescriptor message, Type record) =>
-            message
-                .Fields.InDeclarationOrder()
-                .Select(RemoteMessages.GetName)
-                .Except(record.GetProperties().Select(property => JsonNamingPolicy.CamelCase.ConvertName(property.Name)));
     }
 
-    [ThoroughFact]
-    public async Task Sample_project_runs()
+    private static PeerOptions Listen(PeerOptions options) => options with { Remote = new ClusterEndpoint("127.0.0.1", 0) };
+
+    private static async Task<string> CreateKeyAsync(TestPeer peer, decimal limit = 0, string? circle = null)
     {
-        var project = Repository.PathOf("examples/akka-remote");
-        using var sample = Process.Start(
-            new ProcessStartInfo("dotnet", ["run", "--project", project, "--", _peer.RemoteAddress!, KeyOf("orders")])
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-            }
-        )!;
-        var errors = sample.StandardError.ReadToEndAsync();
-        var output = await sample.StandardOutput.ReadToEndAsync();
-        await sample.WaitForExitAsync();
-        Assert.True(sample.ExitCode == 0, output + await errors);
-        Assert.Contains("note: The order system is called Ada.", output, StringComparison.Ordinal);
+        var token = await peer.CallAsPersonAsync(new TokenCreate("orders", Audience: circle, Limit: limit));
+        return ClientKey.Format(token.Secret, (await peer.CallAsync(new NodeInfo())).Akka!.Fingerprint);
     }
 
-    private static async Task<bool> IsCutOffAsync(PeerConnection client)
-    {
-        try
-        {
-            await client.AskAsync<SessionInfo>(new GetSession { SessionId = "ses_none" }, Short);
-            return false;
-        }
-        catch (InvalidOperationException)
-        {
-            return false;
-        }
-        catch (AskTimeoutException)
-        {
-            return true;
-        }
-    }
-
-    private string KeyOf(string name)
-    {
-        var file = Path.Combine(_directory.FullName, $"{name}.pfx");
-        File.WriteAllBytes(file, new RemoteClientAllowlist(Data).Allow(name));
-        return file;
-    }
+    private static async Task<AkkaApplication> ConnectAsync(TestPeer peer, decimal limit = 0) =>
+        await AkkaApplication.StartAsync([peer.Process.RemoteAddress!], await CreateKeyAsync(peer, limit));
 }

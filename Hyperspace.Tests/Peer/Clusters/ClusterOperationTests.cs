@@ -2,12 +2,13 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
-using AkkaRemote;
+using Akka.Actor;
+using Akka.Streams.Dsl;
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Contracts.Wire;
+using Hyperspace.Client.Api;
+using Hyperspace.Client.Remoting;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Common;
-using Hyperspace.Host.Endpoints.Remoting;
 using Hyperspace.Host.Process;
 using Hyperspace.Tests.CommandLine;
 using Microsoft.Extensions.DependencyInjection;
@@ -82,11 +83,11 @@ public class ClusterOperationTests(PostgresServer server)
         using var directories = new TemporaryDirectories();
         var (url, first, second) = (await server.CreateAsync(), Path.Combine(directories.Next(), "data"), directories.Next());
         using var taken = new ClusterEndpoint("127.0.0.1", 0).Bind();
-        var key = Path.Combine(directories.Next(), "orders.pfx");
-        await File.WriteAllBytesAsync(key, new RemoteClientAllowlist(Directory.CreateDirectory(first).FullName).Allow("orders"));
         string[] shared = ["--database", url, "--cluster", "shop", "--log-format", "json"];
         await using var leader = await ChildPeer.StartAsync(new("first", first, Arguments: [.. shared, "--akka-listen", "127.0.0.1:0"]), default);
         var contact = (await WaitForLogAsync(leader, "/user/peer")).Split(' ', '"').First(word => word.StartsWith("akka.ssl", StringComparison.Ordinal));
+        var token = await leader.Api.CallAsync(new TokenCreate("orders"));
+        var key = ClientKey.Format(token.Secret, (await leader.Api.CallAsync(new NodeInfo())).Akka!.Fingerprint);
         var successor = (IPEndPoint)taken.LocalEndPoint!;
         ClusterKeys.Read(first).WriteTo(second);
 
@@ -102,9 +103,9 @@ public class ClusterOperationTests(PostgresServer server)
             follower.BeginErrorReadLine();
             await AssertReadyAsync("follower");
 
-            await using (var misnamed = new PeerConnection([contact.Replace("127.0.0.1", "localhost", StringComparison.Ordinal)], key))
+            await using (var misnamed = await AkkaApplication.StartAsync([contact.Replace("127.0.0.1", "localhost", StringComparison.Ordinal)], key))
             {
-                var error = await Assert.ThrowsAsync<InvalidOperationException>(() => misnamed.AskAsync<SessionInfo>(new GetSession()));
+                var error = await misnamed.FailAsync(new NodeInfo());
                 Assert.Contains(contact, error.Message, StringComparison.Ordinal);
                 await WaitForLogAsync(leader, "Dropped a remote message for akka.ssl.tcp://hyperspace@localhost");
             }
@@ -116,21 +117,22 @@ public class ClusterOperationTests(PostgresServer server)
             Assert.Contains(log, line => line.Contains("192.0.2.1", StringComparison.Ordinal));
             Assert.All(log, line => Assert.IsType<JsonObject>(JsonNode.Parse(line)));
 
-            await using var client = new PeerConnection([$"akka.ssl.tcp://hyperspace@{successor}/user/peer", contact], key);
-            var begin = new BeginSession
-            {
-                Budget = new BudgetTerms { MaxMicro = 1 },
-                IdempotencyKey = "order-7",
-            };
-            var session = await client.AskAsync<SessionInfo>(begin);
+            await using var client = await AkkaApplication.StartAsync([$"{successor}", contact], key);
+            var begin = new StateBegin(1m, IdempotencyKey: "order-7");
+            var session = await client.CallAsync(begin);
+            var lesson = client.Peer.WatchLessons(DateTimeOffset.UnixEpoch).RunWith(Sink.First<Lesson>(), client.System);
             await PostgresServer.RunAsync("kill", "-STOP", $"{leader.ProcessId}");
-            var repeatable = client.AskAsync<SessionInfo>(begin, HangGuard.Timeout);
-            var unrepeatable = client.AskAsync<StoredNote>(new StoreNote { ContentJson = "1" });
+            var repeatable = client.CallAsync(begin);
+            var unrepeatable = client.FailAsync(new LessonsRate("00000000", "helpful"));
+
+            // The client itself rejects this message, after it has sent the requests.
+            await Assert.ThrowsAsync<Client.HyperspaceException>(() => client.Peer.Ask<object>("text", HangGuard.Timeout));
             taken.Close();
             await PostgresServer.RunAsync("kill", "-KILL", $"{leader.ProcessId}");
-            await Assert.ThrowsAsync<IOException>(() => unrepeatable);
+            Assert.Equal(PeerFailure.OutcomeUnknown, (await unrepeatable).Code);
             await AssertReadyAsync("leader");
             Assert.Equal(session.Id, (await repeatable).Id);
+            Assert.Equal((await client.CallAsync(new LessonsAdd("Set TZ=UTC for jest."))).Id, (await lesson.WaitAsync(HangGuard.Timeout)).Id);
         }
         finally
         {

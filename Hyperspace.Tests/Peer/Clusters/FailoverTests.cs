@@ -6,7 +6,6 @@ using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Common;
-using Hyperspace.Host.Endpoints.Remoting;
 using Hyperspace.Host.Process;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Identity;
@@ -137,31 +136,6 @@ public class FailoverTests(PostgresServer server, ITestOutputHelper output)
         {
             await PostgresServer.RunAsync("kill", "-CONT", $"{hanging.ProcessId}");
         }
-    }
-
-    [ThoroughFact]
-    public async Task Akka_remote_access_list_survives_a_failover()
-    {
-        using var directory = new TemporaryDirectories();
-        var (first, second) = (directory.Next(), directory.Next());
-        var url = await server.CreateAsync();
-        var options = new PeerOptions { DataDirectory = first, Database = new DatabaseOptions(PostgresServer.Parse(url), ClusterName) };
-        var clients = new RemoteClientAllowlist(Directory.CreateDirectory(first).FullName);
-        clients.Allow("leaked");
-        clients.Allow("orders");
-        await using (await PeerProcess.StartAsync(options, 0, default))
-        {
-            // The exported keys include the outdated file.
-            ClusterKeys.Read(first).WriteTo(second);
-            await SucceedsAsync("akka", "withdraw", "leaked", "--data", second, "--database", url);
-        }
-
-        await using var successor = await PeerProcess.StartAsync(options with { DataDirectory = second }, 0, default);
-        var there = new RemoteClientAllowlist(second, options.Database);
-        Assert.Equal("orders", Assert.Single(there.Read()).Key);
-        using var own = clients.LoadOrCreateLocalCertificate();
-        using var its = there.LoadOrCreateLocalCertificate();
-        Assert.Equal(own.RawData, its.RawData);
     }
 
     [ThoroughFact]

@@ -1,0 +1,14 @@
+using Akka.Actor;
+
+namespace Hyperspace.Client.Remoting;
+
+/// <summary>
+/// The actor that represents a peer in an application, and its key in the actor registry. It accepts a <see cref="PeerRequest"/>, or a bare request record.
+/// The reply to a bare record is its result, or a <see cref="Status.Failure"/> with a <see cref="HyperspaceException"/>. Requests run concurrently.
+/// </summary>
+/// <param name="connection">The actor in the connection's own actor system.</param>
+public sealed class HyperspacePeer(IActorRef connection) : UntypedActor
+{
+    /// <inheritdoc/>
+    protected override void OnReceive(object message) => connection.Forward(message);
+}
