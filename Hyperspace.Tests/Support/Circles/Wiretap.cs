@@ -8,7 +8,10 @@ namespace Hyperspace.Tests.Circles;
 /// <summary>Records the decrypted bytes of every gossip, DHT and RPC stream that a peer reads, whether or not the peer uses them.</summary>
 internal sealed class Wiretap
 {
+    // A flood would otherwise fill the heap, and its collections pause every other test in the process.
+    private const long MaxBytes = 64 << 20;
     private readonly ConcurrentQueue<RecordedStream> _streams = new();
+    private long _receivedBytes;
 
     /// <summary>Returns a switch whose streams are recorded.</summary>
     public ISwitch Wrap(ISwitch inner)
@@ -19,14 +22,18 @@ internal sealed class Wiretap
     }
 
     /// <summary>Returns the content of each stream so far, one character per byte.</summary>
-    public IEnumerable<(string Protocol, string Content)> Read() => _streams.Select(stream => (stream.Protocol, stream.Content));
+    /// <exception cref="InvalidOperationException">The peer received more than a wiretap records.</exception>
+    public IEnumerable<(string Protocol, string Content)> Read() =>
+        Volatile.Read(ref _receivedBytes) <= MaxBytes
+            ? _streams.Select(stream => (stream.Protocol, stream.Content))
+            : throw new InvalidOperationException($"The peer received {_receivedBytes} bytes, and a wiretap records only {MaxBytes}. Send less in this test.");
 
     /// <summary>Returns whether any stream contained an ASCII string.</summary>
     public bool HasReceived(string text) => Read().Any(stream => stream.Content.Contains(text, StringComparison.OrdinalIgnoreCase));
 
     private RecordedStream Record(IPeerStream stream)
     {
-        var recorded = new RecordedStream(stream);
+        var recorded = new RecordedStream(stream, this);
         _streams.Enqueue(recorded);
         return recorded;
     }
@@ -53,7 +60,7 @@ internal sealed class Wiretap
         private async Task<IPeerStream> RecordAsync(Task<IPeerStream> opening) => Record(await opening);
     }
 
-    private sealed class RecordedStream(IPeerStream inner) : IPeerStream
+    private sealed class RecordedStream(IPeerStream inner, Wiretap wiretap) : IPeerStream
     {
         private readonly ConcurrentQueue<string> _chunks = new();
 
@@ -68,7 +75,11 @@ internal sealed class Wiretap
         public async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
             var count = await inner.ReadAsync(buffer, cancellationToken);
-            _chunks.Enqueue(Encoding.Latin1.GetString(buffer.Span[..count]));
+            if (Interlocked.Add(ref wiretap._receivedBytes, count) <= MaxBytes)
+            {
+                _chunks.Enqueue(Encoding.Latin1.GetString(buffer.Span[..count]));
+            }
+
             return count;
         }
 
