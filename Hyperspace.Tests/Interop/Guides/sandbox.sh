@@ -13,6 +13,7 @@ ln -s /usr/bin/python3 "$work/bin/"
 variables=(
   WORK="$work" SOURCE="$source" TMPDIR="$work/tmp" PATH="$work/bin:$PATH" SHELL=/bin/bash TERM=dumb LANG=C.UTF-8
   DOTNET_ROOT="$(dirname "$(readlink -f "$(command -v dotnet)")")" DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_TieredPGO=0
+  DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_EnableWriteXorExecute=0 DOTNET_TC_CallCountThreshold=2710 # See tests.runsettings.
   NUGET_PACKAGES="${NUGET_PACKAGES:-$HOME/.nuget/packages}"
   npm_config_offline=true npm_config_cache="$(npm config get cache)" npm_config_registry="$(npm config get registry)"
   PIP_NO_INDEX=1 PIP_FIND_LINKS=/usr/share/python-wheels

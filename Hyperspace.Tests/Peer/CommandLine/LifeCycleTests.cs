@@ -56,8 +56,6 @@ public sealed class LifeCycleTests : IDisposable
         {
             ["PATH"] = $"/usr/bin:/usr/sbin:{Environment.GetEnvironmentVariable("PATH")}",
             ["DOTNET_ROOT"] = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../..")),
-            ["DOTNET_EnableWriteXorExecute"] = "0",
-            ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
             ["SCRIPT"] = $"""
                 cd '{_directory.FullName}'; mkdir build source; chown nobody .; ip link set lo up
                 mount --bind -o ro '{AppContext.BaseDirectory}' build; mount --bind -o ro '{Repository.Root}' source

@@ -5,6 +5,19 @@ namespace Hyperspace.Tests.CommandLine;
 /// <summary>Runs shell commands with only the specified environment variables.</summary>
 internal static class Shell
 {
+    private static readonly string[] RuntimeSettings = ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "DOTNET_EnableWriteXorExecute", "DOTNET_TC_CallCountThreshold"];
+
+    /// <summary>Leaves a child process only the variables of tests.runsettings and <see cref="NetworkGuard"/>.</summary>
+    public static void ClearEnvironment(ProcessStartInfo start)
+    {
+        foreach (var name in start.Environment.Keys.Except(RuntimeSettings).ToList())
+        {
+            start.Environment.Remove(name);
+        }
+
+        NetworkGuard.Apply(start);
+    }
+
     /// <summary>Runs a script with <c>sh -c</c> and waits for it to exit.</summary>
     /// <param name="script">The script to run.</param>
     /// <param name="environment">The environment variables. <c>PATH</c> defaults to the system directories.</param>
@@ -18,8 +31,7 @@ internal static class Shell
             RedirectStandardError = true,
             WorkingDirectory = Path.GetTempPath(),
         };
-        start.Environment.Clear();
-        NetworkGuard.Apply(start);
+        ClearEnvironment(start);
         start.Environment["PATH"] = "/usr/local/bin:/usr/bin:/bin";
         foreach (var (name, value) in environment)
         {

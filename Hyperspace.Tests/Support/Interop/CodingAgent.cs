@@ -225,8 +225,7 @@ internal sealed class CodingAgent : IDisposable
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        start.Environment.Clear();
-        NetworkGuard.Apply(start);
+        CommandLine.Shell.ClearEnvironment(start);
         foreach (var (name, value) in variables.Concat(Variables).Where(variable => variable.Value is not null))
         {
             start.Environment[name] = value;
