@@ -5,8 +5,6 @@ namespace Hyperspace.Tests.Interop;
 /// <summary>Verifies that the checked-in compiled contracts match their sources.</summary>
 public class ContractsTests
 {
-    private static readonly TimeSpan CompileTimeout = TimeSpan.FromMinutes(2);
-
     [ThoroughFact]
     public async Task Checked_in_artifacts_match_the_compiled_sources()
     {
@@ -15,7 +13,7 @@ public class ContractsTests
         using var compile = Process.Start(
             new ProcessStartInfo("node", ["compile.mjs", "--check"]) { WorkingDirectory = Contracts.Folder, RedirectStandardError = true }
         )!;
-        using var timeout = new CancellationTokenSource(CompileTimeout);
+        using var timeout = new CancellationTokenSource(HangGuard.Program);
         try
         {
             var errors = await compile.StandardError.ReadToEndAsync(timeout.Token);

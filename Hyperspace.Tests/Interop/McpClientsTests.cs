@@ -11,7 +11,6 @@ namespace Hyperspace.Tests.Interop;
 public sealed class McpClientsFixture : IAsyncLifetime
 {
     public const string Folder = "agent-clients";
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     public PeerProcessFixture Peer { get; } = new();
 
@@ -63,7 +62,7 @@ public sealed class McpClientsFixture : IAsyncLifetime
             RedirectStandardError = true,
         };
         using var process = Process.Start(start)!;
-        using var deadline = new CancellationTokenSource(Timeout);
+        using var deadline = new CancellationTokenSource(HangGuard.Program);
         var (output, errors) = (process.StandardOutput.ReadToEndAsync(deadline.Token), process.StandardError.ReadToEndAsync(deadline.Token));
         try
         {

@@ -5,8 +5,6 @@ namespace Hyperspace.Tests.Interop;
 /// <summary>Runs the tests in <c>sdk/python</c>. Tests that need real peers start the executable from this build.</summary>
 public class PythonSdkTests
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
-
     private static string Folder => Repository.PathOf("sdk/python");
 
     [ThoroughTheory]
@@ -57,7 +55,7 @@ public class PythonSdkTests
         );
         start.Environment["PYTHONDONTWRITEBYTECODE"] = "1";
         using var process = Process.Start(start)!;
-        using var timeout = new CancellationTokenSource(Timeout);
+        using var timeout = new CancellationTokenSource(HangGuard.Program);
         var output = Task.WhenAll(process.StandardOutput.ReadToEndAsync(timeout.Token), process.StandardError.ReadToEndAsync(timeout.Token));
         try
         {

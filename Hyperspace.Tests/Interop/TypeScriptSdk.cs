@@ -7,7 +7,6 @@ namespace Hyperspace.Tests.Interop;
 public sealed class TypeScriptSdk : IAsyncLifetime
 {
     private static readonly Lazy<Task<string>> Packed = new(PackAsync);
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(4);
     private readonly DirectoryInfo _program = Directory.CreateTempSubdirectory("hyperspace-sdk-");
     private string? _missing;
 
@@ -98,7 +97,7 @@ public sealed class TypeScriptSdk : IAsyncLifetime
             OperatingSystem.IsWindows() ? ".exe" : null
         );
         using var process = Process.Start(start)!;
-        using var timeout = new CancellationTokenSource(Timeout);
+        using var timeout = new CancellationTokenSource(HangGuard.Program);
         var (output, errors) = (process.StandardOutput.ReadToEndAsync(CancellationToken.None), process.StandardError.ReadToEndAsync(CancellationToken.None));
         try
         {

@@ -35,7 +35,7 @@ internal sealed record ChildPeerOptions(
     /// <summary>
     /// The maximum time to wait for the peer to become ready. In a cluster, this includes the time that the process waits to become the leader.
     /// </summary>
-    public TimeSpan StartTimeout { get; init; } = TimeSpan.FromSeconds(60);
+    public TimeSpan StartTimeout { get; init; } = HangGuard.Program;
 
     /// <summary>Whether the peer's built-in tools are enabled. Without them, the peer discovers only tools that other peers offer.</summary>
     public bool HasLocalTools { get; init; }
@@ -46,7 +46,6 @@ internal sealed record ChildPeerOptions(
 /// </summary>
 internal sealed class ChildPeer : IAsyncDisposable
 {
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
     private readonly System.Diagnostics.Process _process;
     private readonly Task _draining;
     private readonly string _faultFile;
@@ -160,7 +159,7 @@ internal sealed class ChildPeer : IAsyncDisposable
     public void Kill()
     {
         _process.Kill();
-        if (!_process.WaitForExit(StopTimeout))
+        if (!_process.WaitForExit(HangGuard.Timeout))
         {
             throw new TimeoutException($"Process {_process.Id} did not exit after SIGKILL.");
         }
@@ -176,7 +175,7 @@ internal sealed class ChildPeer : IAsyncDisposable
         _isDisposed = true;
         Api.Dispose();
         _process.StandardInput.Close();
-        using var deadline = new CancellationTokenSource(StopTimeout, RealTime.Clock);
+        using var deadline = new CancellationTokenSource(HangGuard.Timeout, RealTime.Clock);
         try
         {
             await _process.WaitForExitAsync(deadline.Token);

@@ -15,6 +15,9 @@ internal static class HangGuard
     /// <inheritdoc cref="Seconds"/>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(Seconds);
 
+    /// <summary>The time that a test waits for another program or a long computation. Beside other tests, either may get a tenth of a core.</summary>
+    public static readonly TimeSpan Program = TimeSpan.FromMinutes(10);
+
     /// <summary>The value for a product timeout or interval that must not elapse during a test.</summary>
     public static readonly TimeSpan Never = TimeSpan.FromHours(1);
 }

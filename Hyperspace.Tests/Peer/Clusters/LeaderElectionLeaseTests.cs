@@ -162,7 +162,7 @@ public sealed class LeaderElectionLeaseTests(PostgresServer server) : IDisposabl
             url,
             "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()"
         );
-        await lease.Lost.WaitAsync(TimeSpan.FromSeconds(10));
+        await lease.Lost.WaitAsync(HangGuard.Timeout);
     }
 
     [ThoroughFact]

@@ -10,7 +10,6 @@ namespace Hyperspace.Tests.CommandLine;
 internal static class Cli
 {
     public const string VariablePrefix = "HYPERSPACE_";
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
     // These commands run a peer, start programs that inherit their variables, or describe the executable.
     private static readonly string[] ProcessCommands = ["start", "restart", "setup", "uninstall", "mcp", "demo", "practice", "api-docs", "--version"];
@@ -60,7 +59,7 @@ internal static class Cli
     public static async Task<CliResult> RunInAsync(string folder, IReadOnlyDictionary<string, string>? environment, params string[] arguments)
     {
         using var captured = new CapturedEnvironment(folder, environment);
-        using var deadline = new CancellationTokenSource(Timeout);
+        using var deadline = new CancellationTokenSource(HangGuard.Program);
         var exitCode = await Task.Run(() => CommandRunner.RunAsync(arguments, captured, deadline.Token)).WaitAsync(deadline.Token);
         return captured.GetResult(exitCode);
     }
@@ -77,7 +76,7 @@ internal static class Cli
     {
         var output = process.StandardOutput.ReadToEndAsync();
         var errors = process.StandardError.ReadToEndAsync();
-        using var deadline = new CancellationTokenSource(timeout ?? Timeout);
+        using var deadline = new CancellationTokenSource(timeout ?? HangGuard.Program);
         try
         {
             await process.WaitForExitAsync(deadline.Token);

@@ -7,8 +7,6 @@ namespace Hyperspace.Tests.Interop;
 /// </summary>
 internal sealed class Facilitator(Process node, Uri url) : IAsyncDisposable
 {
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
-
     /// <summary>The base URL of <c>/verify</c>, <c>/settle</c> and <c>/supported</c>.</summary>
     public Uri Url => url;
 
@@ -19,7 +17,7 @@ internal sealed class Facilitator(Process node, Uri url) : IAsyncDisposable
         var node = Process.Start(new ProcessStartInfo("node", [script, chain.Options.RpcUrl.ToString()]) { RedirectStandardOutput = true })!;
         try
         {
-            using var timeout = new CancellationTokenSource(StartTimeout);
+            using var timeout = new CancellationTokenSource(HangGuard.Program);
             var url = await node.StandardOutput.ReadLineAsync(timeout.Token);
             return new Facilitator(node, new Uri(url ?? throw new InvalidOperationException("The facilitator exited before it started listening.")));
         }

@@ -14,8 +14,6 @@ namespace Hyperspace.Tests.Interop;
 /// </summary>
 public sealed class JsonLinesPeer : IAsyncDisposable
 {
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(30);
 
     private readonly string _name;
@@ -72,7 +70,7 @@ public sealed class JsonLinesPeer : IAsyncDisposable
         var peer = new JsonLinesPeer(Process.Start(start)!, name);
         try
         {
-            var listening = await peer._listening.Task.WaitAsync(StartTimeout);
+            var listening = await peer._listening.Task.WaitAsync(HangGuard.Program);
             peer.PeerId = PeerId.Parse(listening.GetProperty("peerId").GetString()!);
             peer.Addresses = [.. listening.GetProperty("addrs").EnumerateArray().Select(a => Multiaddr.Parse(a.GetString()!))];
             return peer;
@@ -104,7 +102,7 @@ public sealed class JsonLinesPeer : IAsyncDisposable
         try
         {
             await WriteLineAsync(request.ToJsonString());
-            return await reply.Task.WaitAsync(timeout ?? CallTimeout);
+            return await reply.Task.WaitAsync(timeout ?? HangGuard.Timeout);
         }
         catch (TimeoutException)
         {

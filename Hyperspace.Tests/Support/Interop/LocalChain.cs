@@ -19,8 +19,6 @@ namespace Hyperspace.Tests.Interop;
 /// </summary>
 internal sealed partial class LocalChain : IAsyncDisposable
 {
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan ReceiptTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan ReceiptInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly Process _anvil;
@@ -185,7 +183,7 @@ internal sealed partial class LocalChain : IAsyncDisposable
             data
         ).Sign(from);
         await _rpc.SendRawTransactionAsync(transaction.Raw, default);
-        for (var waiting = Stopwatch.StartNew(); waiting.Elapsed < ReceiptTimeout; await Task.Delay(ReceiptInterval))
+        for (var waiting = Stopwatch.StartNew(); waiting.Elapsed < HangGuard.Timeout; await Task.Delay(ReceiptInterval))
         {
             if (await _rpc.GetReceiptAsync(transaction.Hash, default) is { } receipt)
             {
@@ -241,7 +239,7 @@ internal sealed partial class LocalChain : IAsyncDisposable
 
     private static async Task<string> ListeningAsync(Process anvil)
     {
-        using var timeout = new CancellationTokenSource(StartTimeout);
+        using var timeout = new CancellationTokenSource(HangGuard.Program);
         _ = anvil.StandardError.BaseStream.CopyToAsync(Stream.Null);
         while (await anvil.StandardOutput.ReadLineAsync(timeout.Token) is { } line)
         {

@@ -11,8 +11,6 @@ namespace Hyperspace.Tests.Interop;
 /// </summary>
 internal static class NpmFolder
 {
-    private static readonly TimeSpan InstallTimeout = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan ScriptTimeout = TimeSpan.FromMinutes(5);
     private static readonly Lazy<Task<bool>> Node = new(async () => await RunAsync(Environment.CurrentDirectory, "node", "--version") is (0, _));
     private static readonly ConcurrentDictionary<string, Lazy<Task<string?>>> Installed = new();
     private static readonly ConcurrentDictionary<string, Lazy<Task<string>>> Bundles = new();
@@ -43,7 +41,7 @@ internal static class NpmFolder
             RedirectStandardError = true,
         };
         using var process = Process.Start(start)!;
-        using var timeout = new CancellationTokenSource(ScriptTimeout);
+        using var timeout = new CancellationTokenSource(HangGuard.Program);
         try
         {
             var (output, errors) = (process.StandardOutput.ReadToEndAsync(timeout.Token), process.StandardError.ReadToEndAsync(timeout.Token));
@@ -80,7 +78,7 @@ internal static class NpmFolder
         var folder = PathOf(name);
 
         // The test projects run in parallel processes and share these folders.
-        using var installing = await Eventually.PollAsync(() => Task.FromResult(TryLock(folder)), held => held is not null, (int)InstallTimeout.TotalSeconds);
+        using var installing = await Eventually.PollAsync(() => Task.FromResult(TryLock(folder)), held => held is not null, (int)HangGuard.Program.TotalSeconds);
         var lockHash = Convert.ToHexStringLower(SHA256.HashData(await File.ReadAllBytesAsync(Path.Combine(folder, "package-lock.json"))));
         var stamp = Path.Combine(folder, "node_modules", ".installed-lock");
         if (File.Exists(stamp) && await File.ReadAllTextAsync(stamp) == lockHash)
@@ -130,7 +128,7 @@ internal static class NpmFolder
 
         using (process)
         {
-            using var timeout = new CancellationTokenSource(InstallTimeout);
+            using var timeout = new CancellationTokenSource(HangGuard.Program);
             var output = process!.StandardOutput.ReadToEndAsync(timeout.Token);
             var error = process.StandardError.ReadToEndAsync(timeout.Token);
             try
@@ -141,7 +139,7 @@ internal static class NpmFolder
             catch (OperationCanceledException)
             {
                 process.Kill(entireProcessTree: true);
-                return (-1, $"{command} timed out after {InstallTimeout.TotalMinutes} minutes.");
+                return (-1, $"{command} timed out after {HangGuard.Program.TotalMinutes} minutes.");
             }
         }
     }

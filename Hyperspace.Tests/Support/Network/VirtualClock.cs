@@ -103,7 +103,7 @@ internal sealed class VirtualClock : TimeProvider, IDisposable
                 firstPollAt = Stopwatch.GetTimestamp();
                 PauseBriefly();
             }
-            else if (Stopwatch.GetElapsedTime(firstPollAt) < HangGuard.Timeout * 2)
+            else if (Stopwatch.GetElapsedTime(firstPollAt) < HangGuard.Program)
             {
                 Thread.Sleep(1);
             }
