@@ -3,6 +3,7 @@ using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Relay;
 using Hyperspace.Tests.Libp2p.Relay;
 using Hyperspace.Tests.Libp2p.Switch;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Interop;
 
@@ -139,7 +140,10 @@ public class RelayInteropTests(JsLibp2pFixture js)
         await using var relay = await js.StartAsync(line, new { relays = true, relayServer = new { defaultDurationLimit = 2000 } });
         await using var target = await RelayPeer.StartAsync();
         await using var dialer = await RelayPeer.StartAsync();
-        await dialer.Switch.DialAsync(await target.ListenAtAsync(relay.Addresses[0]));
+        var address = await target.ListenAtAsync(relay.Addresses[0]);
+
+        // On a busy machine, the limit can end a circuit during its handshake.
+        await Eventually.PollAsync(() => Record.ExceptionAsync(() => dialer.Switch.DialAsync(address)), failure => failure is null);
         await Eventually.TrueAsync(() => dialer.Switch.GetConnections(target.PeerId).Count == 0 && target.Switch.GetConnections(dialer.PeerId).Count == 0);
     }
 
@@ -148,11 +152,15 @@ public class RelayInteropTests(JsLibp2pFixture js)
     [InlineData(3)]
     public async Task Dotnet_relay_time_limit_closes_a_circuit_between_js_peers(int line)
     {
-        var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { CircuitLimit = new RelayLimit(TimeSpan.FromSeconds(2), 0) });
+        var time = new FakeTimeProvider(DateTimeOffset.UtcNow);
+        var limit = new RelayLimit(TimeSpan.FromMinutes(10), 0);
+        var (relay, service) = await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { CircuitLimit = limit }, time);
         await using var _ = relay;
         await using var target = await ListeningAtAsync(line, relay.Address);
         await using var dialer = await js.StartAsync(line, RelayOnly);
         await dialer.DialAsync(RelayPeer.Through(relay.Address, target.PeerId));
+        Assert.Equal(1, service.CircuitCount);
+        time.Advance(limit.Duration);
         await Eventually.TrueAsync(async () =>
             service.CircuitCount == 0 && !await IsConnectedAsync(dialer, target.PeerId) && !await IsConnectedAsync(target, dialer.PeerId)
         );
