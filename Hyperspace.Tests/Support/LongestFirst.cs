@@ -3,11 +3,11 @@ using Xunit.Abstractions;
 namespace Hyperspace.Tests;
 
 /// <summary>
-/// Starts the collections of several classes first, then the classes that start peer processes. If one of them started last, it would run alone for minutes.
+/// Starts the collections of several classes first, then the folders with the slowest classes. If one of them started last, it would run alone for minutes.
 /// </summary>
 public sealed class LongestFirst : ITestCollectionOrderer
 {
-    private static readonly string[] Order = ["Hyperspace.Tests.Loop.", "Hyperspace.Tests.Clusters.", "Hyperspace.Tests.CommandLine.", ""];
+    private static readonly string[] Order = [".Guides.", ".Tests.Loop.", ".Tests.Clusters.", ".Tests.CommandLine.", ".Simulation.", ""];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) =>
         testCollections
