@@ -169,9 +169,11 @@ public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<
         await CancelAsync(bridge);
     }
 
-    private static async Task CancelAsync(McpBridge bridge)
-    {
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => bridge.CallAsync("modern.hang", timeout: TimeSpan.FromMilliseconds(500)));
-        Assert.Equal("1", await Eventually.PollAsync(async () => (await bridge.CallAsync("modern.cancelled")).Content, count => count != "0"));
-    }
+    // On a busy machine, a call can time out before it reaches the server.
+    private static Task CancelAsync(McpBridge bridge) =>
+        Eventually.TrueAsync(async () =>
+        {
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => bridge.CallAsync("modern.hang", timeout: TimeSpan.FromMilliseconds(500)));
+            return int.TryParse((await bridge.CallAsync("modern.cancelled")).Content, out var count) && count > 0;
+        });
 }

@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Interop;
 /// </summary>
 internal sealed class PayServerPartner : IAsyncDisposable
 {
-    private static readonly TimeSpan StartTimeout = HangGuard.Timeout;
+    private static readonly TimeSpan StartTimeout = HangGuard.Program;
     private readonly Process _process;
 
     private PayServerPartner(Process process, Uri url, byte[] recipient)

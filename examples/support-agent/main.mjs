@@ -39,7 +39,7 @@ try {
 
   console.log("Alice's agent:")
   await workWithHyperspace(alice, alicesTasks)
-  for (let polls = 0; polls < 50 && (await readLessons(alice)) !== (await readLessons(bob)); polls++) await delay(100)
+  for (let polls = 0; polls < 600 && (await readLessons(alice)) !== (await readLessons(bob)); polls++) await delay(100)
   console.log(`\n${(await readLessons(bob)) || 'No lesson reached Bob. Check that the model supports tool calls.'}`)
 
   console.log("\nBob's agent without Hyperspace:")

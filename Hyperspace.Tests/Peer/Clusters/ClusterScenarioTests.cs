@@ -12,7 +12,7 @@ public class ClusterScenarioTests(PostgresServer server, ITestOutputHelper outpu
     {
         // Skips the test if PostgreSQL is not installed.
         await server.CreateAsync();
-        using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(8));
+        using var limit = new CancellationTokenSource(2 * HangGuard.Program);
         var report = await new ClusterScenario(server, output.WriteLine) { FaultInterval = TimeSpan.FromSeconds(5) }.RunAsync(TimeSpan.Zero, limit.Token);
         output.WriteLine(report.ToMarkdown());
 

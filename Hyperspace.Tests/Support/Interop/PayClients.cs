@@ -8,7 +8,7 @@ namespace Hyperspace.Tests.Interop;
 public sealed class PayClients : IAsyncLifetime
 {
     private const string Folder = "payments";
-    private static readonly TimeSpan ScriptTimeout = HangGuard.Timeout;
+    private static readonly TimeSpan ScriptTimeout = HangGuard.Program;
     private string? _missing;
 
     public async Task InitializeAsync() => _missing = await NpmFolder.InstallAsync(Folder);

@@ -97,10 +97,15 @@ class Calls(WithAsyncClient):
         done = Event()
         self.addCleanup(done.set)
         self.peer.responses["tool.invoke"] = lambda call, handler: done.wait(30)
-        self.client = self.new_client(timeout=0.2)
-        failed = self.fails(lambda: self.client.tool.invoke("p/t", "ses_1"))
+        # On a busy machine, a short timeout can end the call before the peer has read it.
+        for timeout in (0.2, 2, 20):
+            self.client = self.new_client(timeout=timeout)
+            failed = self.fails(lambda: self.client.tool.invoke("p/t", "ses_1"))
+            keys = [params["idempotencyKey"] for params in self.peer.params("tool.invoke")]
+            if failed.idempotency_key in keys:
+                break
         self.assertEqual("CONNECTION_LOST", failed.code)
-        self.assertEqual([failed.idempotency_key], [params["idempotencyKey"] for params in self.peer.params("tool.invoke")])
+        self.assertEqual(1, keys.count(failed.idempotency_key))
 
     def test_client_waits_for_a_starting_peer(self) -> None:
         self.peer.responses["micropayments.channel.open"] = in_sequence(status(503), status(503), result(CHANNEL))

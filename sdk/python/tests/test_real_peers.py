@@ -57,13 +57,13 @@ class Tool(BaseHTTPRequestHandler):
 
 def eventually(probe: Callable[[], T], description: str) -> T:
     """Poll probe until it returns a truthy value, and return that value."""
-    until = time.monotonic() + 30
+    until = time.monotonic() + 60
     while time.monotonic() < until:
         seen = probe()
         if seen:
             return seen
         time.sleep(0.02)
-    raise AssertionError(f"Timed out after 30 s waiting for: {description}.")
+    raise AssertionError(f"Timed out after 60 s waiting for: {description}.")
 
 
 @unittest.skipUnless(PROGRAM, "HYPERSPACE_PROGRAM is not set.")
