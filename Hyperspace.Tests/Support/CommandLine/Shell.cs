@@ -5,7 +5,12 @@ namespace Hyperspace.Tests.CommandLine;
 /// <summary>Runs shell commands with only the specified environment variables.</summary>
 internal static class Shell
 {
-    private static readonly string[] RuntimeSettings = ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "DOTNET_EnableWriteXorExecute", "DOTNET_TC_CallCountThreshold"];
+    private static readonly string[] RuntimeSettings =
+    [
+        "DOTNET_ThreadPool_UnfairSemaphoreSpinLimit",
+        "DOTNET_EnableWriteXorExecute",
+        "DOTNET_TC_CallCountThreshold",
+    ];
 
     /// <summary>Leaves a child process only the variables of tests.runsettings and <see cref="NetworkGuard"/>.</summary>
     public static void ClearEnvironment(ProcessStartInfo start)

@@ -78,7 +78,11 @@ internal static class NpmFolder
         var folder = PathOf(name);
 
         // The test projects run in parallel processes and share these folders.
-        using var installing = await Eventually.PollAsync(() => Task.FromResult(TryLock(folder)), held => held is not null, (int)HangGuard.Program.TotalSeconds);
+        using var installing = await Eventually.PollAsync(
+            () => Task.FromResult(TryLock(folder)),
+            held => held is not null,
+            (int)HangGuard.Program.TotalSeconds
+        );
         var lockHash = Convert.ToHexStringLower(SHA256.HashData(await File.ReadAllBytesAsync(Path.Combine(folder, "package-lock.json"))));
         var stamp = Path.Combine(folder, "node_modules", ".installed-lock");
         if (File.Exists(stamp) && await File.ReadAllTextAsync(stamp) == lockHash)
