@@ -24,7 +24,6 @@ internal sealed partial class SessionActor
     {
         if (_state is null)
             return;
-        SetReceiveTimeout(_options.IdleTimeout);
         if (PeerCluster.For(Context.System) is null)
         {
             _state.Open.Values.ToList().ForEach(Resolve);
@@ -152,10 +151,12 @@ internal sealed partial class SessionActor
 
     private void OnPaymentStatus(PaymentStatus payment)
     {
+        _lastUsedAt = Uptime;
         if (_state?.DecideRefund(payment) is { } refunded)
         {
             Timers.Cancel(payment.RequestId);
-            PersistEvent(ActorRefs.Nobody, refunded, NotifyTask);
+            Append(refunded);
+            _commits.Defer(() => NotifyTask(_state!));
             return;
         }
 
@@ -182,7 +183,7 @@ internal sealed partial class SessionActor
         if (!payment.MayBeRefunded)
             Timers.Cancel(payment.RequestId);
         if (decision.Event is { } evt)
-            PersistWithoutReply(evt);
+            Append(evt);
         else
             Log.Error(
                 "A payment exceeds the budget that was reserved for it. "
@@ -209,7 +210,7 @@ internal sealed partial class SessionActor
             MayHaveRun = reservation.ChannelKey is null,
         };
         if (SessionState.Decide(_state, release, _options.Guard, _time.GetUtcNow()).Event is { } evt)
-            PersistWithoutReply(evt);
+            Append(evt);
     }
 
     private TraceStep CreateRecoveredStep(SessionEvents.AmountReserved reservation, string outcome) =>
@@ -228,7 +229,7 @@ internal sealed partial class SessionActor
 
     private sealed record RetryMissed(string Key);
 
-    private sealed record PollGateway : INotInfluenceReceiveTimeout;
+    private sealed record PollGateway;
 
-    private sealed record PollPayment(string ReservationId, TimeSpan NextDelay) : INotInfluenceReceiveTimeout;
+    private sealed record PollPayment(string ReservationId, TimeSpan NextDelay);
 }

@@ -19,6 +19,7 @@ namespace Hyperspace.Actors.State;
 /// it ends. The actor never passivates while part of the budget is reserved. If an amount is still reserved when the actor recovers, a crash must therefore
 /// have interrupted an operation. If that operation cannot have been paid for, the reserved amount is released. Otherwise the actor asks the payment channel
 /// how much was paid, and charges the session that amount. The actor also polls the payment channel about payments that may still be refunded.
+/// Events apply immediately, and the commands that arrive during a write share the next commit.
 /// </summary>
 internal sealed partial class SessionActor : JournaledActor, IWithTimers
 {
@@ -40,7 +41,10 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
     // Reservations of free operations, by id. Each is persisted together with its completion event, so a free call needs one commit instead of two.
     private readonly Dictionary<string, SessionEvents.AmountReserved> _deferredReservations = new(StringComparer.Ordinal);
+    private readonly GroupCommit<ISessionEvent> _commits = new();
     private SessionState? _state;
+    private TimeSpan _lastUsedAt;
+    private bool _isStopping;
 
     public SessionActor(string id, SessionOptions options, TimeProvider time, IReadOnlyActorRegistry registry)
         : base(GetPersistenceId(id), Journals.Default)
@@ -56,12 +60,17 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             _state = SessionState.Apply(_state, evt);
             _snapshotSchedule.RecordEvent(1);
         });
-        Recover<RecoveryCompleted>(_ => ResolveOpenReservations());
+        Recover<RecoveryCompleted>(_ =>
+        {
+            _lastUsedAt = Uptime;
+            CheckIdleAfter(IdleTimeout);
+            ResolveOpenReservations();
+        });
 
         Command<ExpireSession>(expire =>
             Expire<ISessionMessage>(
                 expire,
-                _state is { Open.IsEmpty: true, Refundable.IsEmpty: true } && (_state.Ended is not null || !expire.OnlyIfEnded),
+                _commits.IsIdle && _state is { Open.IsEmpty: true, Refundable.IsEmpty: true } && (_state.Ended is not null || !expire.OnlyIfEnded),
                 new Refusal(ErrorCodes.SessionNotFound, $"Session '{id}' was deleted after its retention period. Begin a new session.")
             )
         );
@@ -70,10 +79,14 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         Command<RetryMissed>(missed => Self.Tell(new SessionCommands.Abandon(_state!.Begun.Id, missed.Key), ActorRefs.Nobody));
         Command<PaymentStatus>(OnPaymentStatus);
         Command<Refusal>(refusal => Log.Warning("Payment status query to a payer channel failed: {0} {1}", refusal.Code, refusal.Message));
-        Command<ReceiveTimeout>(_ => PassivateIfIdle());
+        Command<IdleCheck>(_ => OnIdleCheck());
         Command<PollGateway>(_ => PollRecoveredCalls());
         Command<CallsEnded>(OnCallsEnded);
-        Command<StopEntity>(_ => HandOffWaitersAndStop());
+        Command<StopEntity>(_ =>
+        {
+            _isStopping = true;
+            WriteOrStop();
+        });
     }
 
     /// <summary>Returns the persistence id of a session.</summary>
@@ -87,24 +100,35 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             "The session could not be persisted, and nothing was done. Check that the disk has free space or that the database is running, then retry."
         );
 
-    protected override void PreStart()
+    private static TimeSpan Uptime => Context.System.Scheduler.MonotonicClock;
+
+    private TimeSpan IdleTimeout => _state is null ? UnstartedTimeout : _options.IdleTimeout;
+
+    protected override void ReplyWriteFailed() => _commits.Fail(WriteFailedReply);
+
+    protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
-        base.PreStart();
-        SetReceiveTimeout(UnstartedTimeout);
+        base.OnPersistRejected(cause, @event, sequenceNr);
+
+        // The state includes the rejected event, so it must be recovered from the journal.
+        StopAfterJournalFailure();
     }
+
+    private void Reply(object reply) => _commits.Reply(Sender, reply);
 
     private void OnCommand(ISessionMessage command)
     {
+        _lastUsedAt = Uptime;
         if (command is ScopedCommand scoped && _state?.IsUsableIn(scoped.Scope) == false)
         {
-            Sender.Tell(ProjectScope.Outside(ErrorCodes.SessionNotFound, "The session"));
+            Reply(ProjectScope.Outside(ErrorCodes.SessionNotFound, "The session"));
             return;
         }
 
         var now = _time.GetUtcNow();
         if (command is SessionCommands.Check check && _state is not null)
         {
-            Sender.Tell(_state.Check(check, _options.Guard, now));
+            Reply(_state.Check(check, _options.Guard, now));
             return;
         }
 
@@ -141,95 +165,128 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     {
         var decision = SessionState.Decide(_state, command, _options.Guard, now);
         if (decision.Refusal is { } refusal)
-            Sender.Tell(refusal);
-        else if (decision.Event is SessionEvents.AmountReserved { Amount.IsZero: true, ChannelKey: null, IdempotencyKey: null } free)
         {
-            _deferredReservations.Add(free.ReservationId, free);
-            _state = SessionState.Apply(_state, free);
-            Sender.Tell(CreateReply(_state, command));
+            Reply(refusal);
+            return;
         }
-        else if (decision.Event is { } evt)
-            PersistEvent(Sender, evt, state =>
-            {
-                Sender.Tell(evt is SessionEvents.Committed ? state.View(withTrace: false) with { Trace = [state.Trace[^1]] } : CreateReply(state, command));
-                if (evt is SessionEvents.Committed { MayBeRefunded: true } paid)
-                    Self.Tell(new PollPayment(paid.ReservationId, _options.InitialResolveDelay));
-            });
-        else
-            Sender.Tell(CreateReply(_state!, command));
+
+        if (decision.Event is { } evt)
+            Append(evt);
+        if (decision.Event is SessionEvents.Committed { MayBeRefunded: true } paid)
+            PollAfterWrite(paid.ReservationId);
+        Reply(decision.Event is SessionEvents.Committed ? _state!.View(withTrace: false) with { Trace = [_state.Trace[^1]] } : CreateReply(_state!, command));
     }
+
+    private void PollAfterWrite(string reservationId) => _commits.Defer(() => Self.Tell(new PollPayment(reservationId, _options.InitialResolveDelay)));
 
     private void ClaimRefund(SessionCommands.Abandon abandon)
     {
         if (_state?.IdempotentOperations.GetValueOrDefault(abandon.IdempotencyKey)?.Reserved is not { ChannelKey: { } channel } payment)
         {
-            Sender.Tell(new Refusal(ErrorCodes.NotFound, $"The session has no paid call with idempotency key '{abandon.IdempotencyKey}'."));
+            Reply(new Refusal(ErrorCodes.NotFound, $"The session has no paid call with idempotency key '{abandon.IdempotencyKey}'."));
             return;
         }
 
         _registry.Get<ActorKeys.PayerChannels>().Forward(new PayerChannelCommands.Abandon(ChannelKey.Parse(channel), payment.ReservationId, abandon.SessionId));
         if (_state.DecideRefundClaim(abandon.IdempotencyKey) is { } claimed)
-            PersistEvent(ActorRefs.Nobody, claimed, _ => Self.Tell(new PollPayment(payment.ReservationId, _options.InitialResolveDelay)));
-    }
-
-    private void PersistEvent(IActorRef replyTo, ISessionEvent evt, Action<SessionState> onPersisted)
-    {
-        var ended = (evt as SessionEvents.Committed)?.ReservationId ?? (evt as SessionEvents.Released)?.ReservationId ?? "";
-        ISessionEvent[] events = _deferredReservations.TryGetValue(ended, out var reserved) ? [reserved, evt] : [evt];
-        PersistAllFor(replyTo, events, OnPersisted, () =>
         {
-            onPersisted(_state!);
-            if (evt is SessionEvents.Committed or SessionEvents.Released)
-            {
-                ReplyToPendingRecalls();
-                Context.System.Report(new SessionStepDone(_state!.Begun.Id, _state.Trace[^1] with { Input = null, Output = null }));
-            }
-
-            // Ended sessions are rarely read, and an agent that begins thousands would otherwise keep them all in memory.
-            if (evt is SessionEvents.Ended)
-                PassivateIfIdle();
-            else if (_snapshotSchedule.IsDue(_state!.Trace.Count + _state.Meters.Count))
-                TakeSnapshot();
-        });
+            Append(claimed);
+            PollAfterWrite(payment.ReservationId);
+        }
     }
 
-    private void OnPersisted(ISessionEvent written)
+    /// <summary>Applies an event and adds it to the next write. Later replies wait for that write.</summary>
+    private void Append(ISessionEvent evt)
     {
-        _snapshotSchedule.RecordEvent(1);
-        if (written is SessionEvents.AmountReserved reserved && _deferredReservations.Remove(reserved.ReservationId))
+        if (evt is SessionEvents.AmountReserved { Amount.IsZero: true, ChannelKey: null, IdempotencyKey: null } free)
+        {
+            _deferredReservations.Add(free.ReservationId, free);
+            _state = SessionState.Apply(_state, free);
             return;
-        if (written is SessionEvents.Committed { Step.Cost.IsZero: false } committed && !IsOwnModelRequest(committed))
-            Context.System.Report(new MoneySpent(committed.Step.Cost));
-        if (_state?.GetTokenCharge(written) is { } charge && _registry.TryGet<ActorKeys.Tokens>(out var tokens))
-            tokens.Tell(charge, ActorRefs.NoSender);
-        _state = SessionState.Apply(_state, written);
-        if (LastSequenceNr == 1)
-            SetReceiveTimeout(_options.IdleTimeout);
-        if (written is SessionEvents.AmountReserved reservation)
-            WatchPayment(reservation);
+        }
+
+        var ended = (evt as SessionEvents.Committed)?.ReservationId ?? (evt as SessionEvents.Released)?.ReservationId;
+        if (ended is not null && _deferredReservations.Remove(ended, out var reserved))
+            _commits.Add(reserved);
+        _commits.Add(evt);
+        ReportCostAfterWrite(evt);
+        _state = SessionState.Apply(_state, evt);
+        OnApplied(evt);
+        WriteOrStop();
+    }
+
+    // Needs the state before the event, in which its reservation is still open.
+    private void ReportCostAfterWrite(ISessionEvent evt)
+    {
+        if (evt is SessionEvents.Committed { Step.Cost.IsZero: false } committed && !IsOwnModelRequest(committed))
+            _commits.Defer(() => Context.System.Report(new MoneySpent(committed.Step.Cost)));
+        if (_state?.GetTokenCharge(evt) is { } charge && _registry.TryGet<ActorKeys.Tokens>(out var tokens))
+            _commits.Defer(() => tokens.Tell(charge, ActorRefs.NoSender));
+    }
+
+    private void OnApplied(ISessionEvent evt)
+    {
+        switch (evt)
+        {
+            case SessionEvents.Begun:
+                CheckIdleAfter(IdleTimeout);
+                break;
+            case SessionEvents.AmountReserved reservation:
+                _commits.Defer(() => WatchPayment(reservation));
+                break;
+            case SessionEvents.Committed or SessionEvents.Released:
+                var done = new SessionStepDone(_state!.Begun.Id, _state.Trace[^1] with { Input = null, Output = null });
+                _commits.Defer(() => Context.System.Report(done));
+                ReplyToPendingRecalls();
+                break;
+            case SessionEvents.Ended:
+                // Ended sessions are rarely read, and an agent that begins thousands would otherwise keep them all in memory.
+                _commits.Defer(PassivateIfIdle);
+                break;
+        }
+    }
+
+    private void WriteOrStop()
+    {
+        if (_commits.BeginWrite() is { } events)
+            Write(events, _state!);
+        else if (_isStopping && _commits.IsIdle)
+            HandOffWaitersAndStop();
+    }
+
+    private void Write(List<ISessionEvent> events, SessionState state)
+    {
+        events.ForEach(_ => _snapshotSchedule.RecordEvent(1));
+        var isSnapshotDue = state.Ended is null && _snapshotSchedule.IsDue(state.Trace.Count + state.Meters.Count);
+        if (isSnapshotDue)
+        {
+            // The snapshot includes the running free operations, so their reservations must precede it in the journal.
+            events.AddRange(_deferredReservations.Values);
+            _deferredReservations.Clear();
+        }
+
+        var remaining = events.Count;
+        PersistAllAsync(events, _ =>
+        {
+            remaining--;
+            if (remaining > 0)
+                return;
+            _commits.EndWrite();
+            if (isSnapshotDue)
+                SaveSnapshot(state);
+            WriteOrStop();
+        });
     }
 
     // A request to this peer's own model counts against the budget, but pays nobody.
     private bool IsOwnModelRequest(SessionEvents.Committed committed) =>
         _state!.Open[committed.ReservationId] is { Operation: SessionCommands.ModelOperation, ChannelKey: null };
 
-    /// <summary>
-    /// Saves a snapshot. An operation that costs nothing is normally not journaled until it ends, but the snapshot includes such operations while they are
-    /// running. Their budget reservations are therefore persisted before the snapshot is saved.
-    /// </summary>
-    private void TakeSnapshot()
-    {
-        if (_deferredReservations.Count == 0)
-            SaveSnapshot(_state);
-        else
-            PersistAllFor(ActorRefs.Nobody, _deferredReservations.Values.ToArray<ISessionEvent>(), OnPersisted, () => SaveSnapshot(_state));
-    }
-
     private void Recall(SessionCommands.LookUpIdempotencyKey recall)
     {
         if (_state!.GetRecallReply(recall) is { } reply)
         {
-            Sender.Tell(reply);
+            Reply(reply);
             return;
         }
 
@@ -254,12 +311,9 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         {
             var reply = _state!.GetRecallReply(waiting.Recall);
             if (reply is not null)
-                waiting.ReplyTo.Tell(reply);
+                _commits.Reply(waiting.ReplyTo, reply);
             return reply is not null;
         });
-
-    /// <summary>Persists an event that no caller is waiting for, such as the completion of an operation that a crash interrupted.</summary>
-    private void PersistWithoutReply(ISessionEvent evt) => PersistEvent(ActorRefs.Nobody, evt, _ => { });
 
     private static object CreateReply(SessionState state, ISessionMessage command) =>
         command switch
@@ -273,6 +327,17 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             _ => state.View(withTrace: false),
         };
 
+    // Akka's receive timeout would create a timer for every message.
+    private void CheckIdleAfter(TimeSpan delay) => Timers.StartSingleTimer(typeof(IdleCheck), new IdleCheck(), delay);
+
+    private void OnIdleCheck()
+    {
+        var remaining = _lastUsedAt + IdleTimeout - Uptime;
+        CheckIdleAfter(remaining > TimeSpan.Zero ? remaining : IdleTimeout);
+        if (remaining <= TimeSpan.Zero)
+            PassivateIfIdle();
+    }
+
     private void PassivateIfIdle()
     {
         if (
@@ -281,4 +346,6 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         )
             Context.Parent.Tell(new Passivate(StopEntity.Instance));
     }
+
+    private sealed record IdleCheck;
 }

@@ -30,7 +30,7 @@ internal static class GatewayCommands
 /// A reply that lists the calls that are no longer running in the leader process. Each call is identified by the id under which it reserved part of the
 /// session's budget.
 /// </summary>
-internal sealed record CallsEnded(IReadOnlyList<string> ReservationIds) : IInternalMessage, INotInfluenceReceiveTimeout;
+internal sealed record CallsEnded(IReadOnlyList<string> ReservationIds) : IInternalMessage;
 
 /// <summary>
 /// The actor through which cluster members reach the leader process (the gateway). It looks up the peer's singleton actors and accepts the calls that only the

@@ -327,6 +327,37 @@ public class SessionActorTests
         Assert.Equal(Micro(90), (await Ask<Reserved>(engine, Reserve("r", 10))).Remaining);
     }
 
+    [Fact]
+    public async Task Failed_write_refuses_every_command_that_saw_its_events()
+    {
+        await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions());
+        await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
+        engine.SetDiskFull("journal.db", true);
+
+        // A repeated reservation has no event of its own, and must not be confirmed from unwritten state.
+        var refusals = await Task.WhenAll(Enumerable.Range(0, 40).Select(i => Ask<Refusal>(engine, Reserve($"r{i / 2}", 10))));
+        Assert.All(refusals, refusal => Assert.Equal(ErrorCodes.JournalFailed, refusal.Code));
+    }
+
+    [Fact]
+    public async Task Concurrent_free_and_paid_operations_are_recovered_across_snapshots()
+    {
+        await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions(new SessionOptions { MinEventsPerSnapshot = 5 }));
+        await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
+        await Parallel.ForAsync(0UL, 100UL, new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (i, _) =>
+        {
+            await Ask<Reserved>(engine, Reserve($"r{i}", i % 2));
+            var view = await Ask<SessionView>(engine, new SessionCommands.Commit(Id, $"r{i}", Micro(i % 2), Work() with { Output = $"{i}" }));
+            Assert.Equal($"{i}", Assert.Single(view.Trace).Output);
+        });
+        var before = await Ask<SessionView>(engine, new SessionCommands.Get(Id));
+
+        await engine.RestartAsync();
+        var after = await Ask<SessionView>(engine, new SessionCommands.Get(Id));
+        Assert.Equal(before.Trace, after.Trace);
+        Assert.Equal(new BudgetView(Micro(100), Micro(50), Micro(0), Micro(50)), after.Budget);
+    }
+
     private static async Task<T> Ask<T>(EngineFixture engine, ISessionMessage command)
     {
         var response = await engine.Get<ActorKeys.Sessions>().Ask<object>(command, EngineFixture.Timeout);
