@@ -64,7 +64,11 @@ public static class EngineExtensions
     private static AkkaConfigurationBuilder WithCluster(this AkkaConfigurationBuilder builder, PeerOptions options) =>
         options.Cluster is { } endpoint ? builder.WithCluster(endpoint, options) : builder;
 
-    private const string Settings = """
+    private const string Settings = $$"""
+        {{SenderThreadExecutor.DispatcherId}} {
+          type = Dispatcher
+          executor = "Hyperspace.Actors.Engine.SenderThreadExecutor, Hyperspace.Actors"
+        }
         akka {
           stdout-logger-class = "Hyperspace.Actors.Telemetry.FallbackLogger, Hyperspace.Actors"
           log-dead-letters = off

@@ -85,7 +85,8 @@ internal static class EntityExtensions
         Func<object, string?> getEntityId
     )
     {
-        var region = system.StartChild(primitive, ActorProps.Create(() => new EntityRegion(entityProps, getEntityId)), EntityRegion.NamePrefix + name);
+        var props = ActorProps.Create(() => new EntityRegion(entityProps, getEntityId)).WithDispatcher(SenderThreadExecutor.DispatcherId);
+        var region = system.StartChild(primitive, props, EntityRegion.NamePrefix + name);
         CoordinatedShutdown
             .Get(system)
             .AddTask(CoordinatedShutdown.PhaseClusterShardingShutdownRegion, region.Path.Name, () =>
