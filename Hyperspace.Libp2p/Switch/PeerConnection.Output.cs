@@ -23,6 +23,9 @@ internal sealed partial class PeerConnection
     /// </summary>
     private static readonly TimeSpan BurstThreshold = TimeSpan.FromMicroseconds(15);
 
+    /// <summary>The maximum interval between the ends of two calls at which another call is expected to follow.</summary>
+    private static readonly TimeSpan CallBurstInterval = TimeSpan.FromMilliseconds(50);
+
     /// <summary>The minimum round-trip time at which a connection's first sends are batched.</summary>
     private static readonly TimeSpan MinBatchingRoundTrip = TimeSpan.FromMilliseconds(30);
 
@@ -128,14 +131,14 @@ internal sealed partial class PeerConnection
     }
 
     /// <summary>
-    /// Returns whether a stream's FIN can share a later packet. The remote peer does not wait for the FIN of a background request that it has completed, and a
-    /// separate packet would be a quarter of the request's traffic.
+    /// Returns whether a stream's FIN can share a later packet. The remote peer does not wait for the FIN of a request that it has completed. A separate packet
+    /// would be a quarter of a background request's traffic, and a quarter of the sends in a burst of calls.
     /// </summary>
     private bool CanDeferFin(PeerStream stream) =>
-        stream is { State: { Inbound: false, ReadClosed: true }, Traffic: { IsOpenRequest: true, Kind: not TrafficKind.Call } }
+        stream is { State: { Inbound: false, ReadClosed: true }, Traffic.IsOpenRequest: true }
+        && (stream.Traffic.Kind == TrafficKind.Call ? _time.GetElapsedTime(LastOutboundCallAt) < CallBurstInterval : !IsLoopback)
         && _pending.Length == _deferredBytes
         && IsUsable
-        && !IsLoopback
         && !IsRelayed;
 
     /// <summary>Takes the lock. Disposing the result releases it, and sends the frames that were added meanwhile.</summary>
@@ -147,7 +150,7 @@ internal sealed partial class PeerConnection
 
     /// <summary>
     /// Starts sending the buffered frames. If the connection was idle, they are sent on the calling thread, which gives the lowest latency for a single
-    /// message. During a burst, they are sent from the thread pool so that more frames are batched into each send.
+    /// message. During a burst or concurrent calls, they are sent from the thread pool so that more frames are batched into each send.
     /// </summary>
     private void ExitAndFlush(bool flushes)
     {
@@ -159,7 +162,7 @@ internal sealed partial class PeerConnection
             return;
         }
 
-        if (_time.GetElapsedTime(Volatile.Read(ref _flushedAt)) < BurstThreshold)
+        if (Volatile.Read(ref _openCalls) > 1 || _time.GetElapsedTime(Volatile.Read(ref _flushedAt)) < BurstThreshold)
         {
             ThreadPool.UnsafeQueueUserWorkItem(static connection => _ = connection.FlushAsync(), this, preferLocal: false);
         }
