@@ -107,7 +107,14 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
     /// <param name="bytes">The serialized envelope.</param>
     /// <param name="now">The current time, or null to use the signing time.</param>
     /// <param name="reason">The reason for the rejection, or an empty string.</param>
-    public static SignedEnvelope? OpenAnyAudience(ReadOnlyMemory<byte> bytes, DateTimeOffset? now, out string reason)
+    public static SignedEnvelope? OpenAnyAudience(ReadOnlyMemory<byte> bytes, DateTimeOffset? now, out string reason) =>
+        Read(bytes, now, checksSignature: true, out reason);
+
+    /// <summary>Reads an envelope like <see cref="OpenAsSigned"/>, but does not check its signature. The result does not prove its author.</summary>
+    internal static SignedEnvelope? ReadUnverified(ReadOnlyMemory<byte> bytes, out string reason) =>
+        RequirePublic(Read(bytes, null, checksSignature: false, out reason), ref reason);
+
+    private static SignedEnvelope? Read(ReadOnlyMemory<byte> bytes, DateTimeOffset? now, bool checksSignature, out string reason)
     {
         if (bytes.Length is 0 or > MaxBytes)
         {
@@ -140,7 +147,7 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
             _ when envelope.WallMs > nowMs + (ulong)MaxClockSkew.TotalMilliseconds => "the envelope's timestamp is in the future",
             // A record that expires before its own timestamp would be accepted now, but could not be reopened from a journal.
             _ when envelope.ExpiresMs != 0 && envelope.ExpiresMs < Math.Max(nowMs, envelope.WallMs) => "the envelope has expired",
-            _ when !author.Verify(signed, envelope.Signature.Span) => "the signature does not match the author",
+            _ when checksSignature && !author.Verify(signed, envelope.Signature.Span) => "the signature does not match the author",
             _ => "",
         };
         return reason.Length > 0 ? null : Create(ComputeId(signed), author.PeerId, envelope, envelope.ToByteArray());

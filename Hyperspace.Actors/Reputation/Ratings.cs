@@ -12,12 +12,12 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>A verified receipt from a payee.</summary>
+/// <summary>A payee's receipt. The payer checks the signature only before it publishes a rating, which most receipts never back.</summary>
 /// <param name="Payee">The id of the peer that was paid and signed the receipt.</param>
 /// <param name="PaidAt">The time of payment, according to the payee's clock.</param>
 /// <param name="Content">The receipt's payload.</param>
 /// <param name="Bytes">The serialized envelope.</param>
-internal sealed record VerifiedReceipt(string Payee, DateTimeOffset PaidAt, ServiceReceipt Content, ReadOnlyMemory<byte> Bytes)
+internal sealed record SignedReceipt(string Payee, DateTimeOffset PaidAt, ServiceReceipt Content, ReadOnlyMemory<byte> Bytes)
 {
     /// <summary>The session in which this peer made the payment. The value is null if there was no session, or if another peer was the payer.</summary>
     public string? SessionId { get; init; }
@@ -119,7 +119,7 @@ public static class Ratings
     /// <param name="scope">Whether the rating is automatic or from an agent, and which calls it applies to.</param>
     internal static SignedEnvelope Seal(
         PeerIdentity payer,
-        VerifiedReceipt receipt,
+        SignedReceipt receipt,
         double value,
         HybridTime time,
         RatingScope scope = RatingScope.Automatic
@@ -142,22 +142,28 @@ public static class Ratings
     /// <summary>
     /// Returns true if a receipt was signed while the given call was running, allowing for clock skew. The receipt must also have no expiry time.
     /// </summary>
-    internal static bool WasSignedDuring(VerifiedReceipt receipt, DateTimeOffset startedAt, DateTimeOffset endedAt) =>
+    internal static bool WasSignedDuring(SignedReceipt receipt, DateTimeOffset startedAt, DateTimeOffset endedAt) =>
         receipt.PaidAt >= startedAt - MaxSkew && receipt.PaidAt <= endedAt + MaxSkew && !HasExpiry(receipt.Bytes);
 
     /// <summary>Returns true if other peers will still accept a rating that is backed by this receipt.</summary>
-    internal static bool CanRate(VerifiedReceipt receipt, DateTimeOffset now) => now - receipt.PaidAt <= MaxAgeToRate && !HasExpiry(receipt.Bytes);
+    internal static bool CanRate(SignedReceipt receipt, DateTimeOffset now) => now - receipt.PaidAt <= MaxAgeToRate && !HasExpiry(receipt.Bytes) && ReadReceipt(receipt.Bytes, out _) is not null;
 
     /// <summary>
     /// Reads a receipt from an untrusted envelope, regardless of its age. Returns null and sets a reason if the receipt fails verification or exceeds a limit.
     /// </summary>
-    internal static VerifiedReceipt? ReadReceipt(ReadOnlyMemory<byte> data, out string reason)
-    {
-        if (Open(data, MaxReceiptBytes, EnvelopeTypes.ServiceReceipt, out reason) is not { } envelope)
-        {
-            return null;
-        }
+    internal static SignedReceipt? ReadReceipt(ReadOnlyMemory<byte> data, out string reason) =>
+        Open(data, MaxReceiptBytes, EnvelopeTypes.ServiceReceipt, out reason) is { } envelope ? ToReceipt(envelope, out reason) : null;
 
+    /// <summary>
+    /// Reads a receipt that this peer received from its payee, and leaves the signature to <see cref="CanRate"/>. Returns null if the receipt is malformed.
+    /// </summary>
+    internal static SignedReceipt? ReadOwnReceipt(ReadOnlyMemory<byte> data) =>
+        data.Length <= MaxReceiptBytes && SignedEnvelope.ReadUnverified(data, out _) is { Type: EnvelopeTypes.ServiceReceipt } envelope && HasValidPayload(envelope)
+            ? ToReceipt(envelope, out _)
+            : null;
+
+    private static SignedReceipt? ToReceipt(SignedEnvelope envelope, out string reason)
+    {
         var receipt = ServiceReceipt.Parser.ParseFrom(envelope.Payload.Span);
         var payee = envelope.Author.ToString();
         reason = receipt switch
@@ -169,7 +175,7 @@ public static class Ratings
             _ when !Currency.TryParse(receipt.Currency, out _) => "the currency is unknown",
             _ => "",
         };
-        return reason.Length > 0 ? null : new VerifiedReceipt(payee, FromUnixMs(envelope.Time.WallMs), receipt, envelope.Bytes);
+        return reason.Length > 0 ? null : new SignedReceipt(payee, FromUnixMs(envelope.Time.WallMs), receipt, envelope.Bytes);
     }
 
     /// <summary>
@@ -282,7 +288,7 @@ public static class Ratings
         };
 
     /// <summary>Creates the entry that represents a rating in storage.</summary>
-    internal static RatingEntry CreateEntry(VerifiedReceipt receipt, double value, HybridTime time) =>
+    internal static RatingEntry CreateEntry(SignedReceipt receipt, double value, HybridTime time) =>
         new(receipt.Content.RequestId, value, receipt.Content.AmountMicro, receipt.PaidAt, EncodeStamp(time));
 
     /// <summary>

@@ -49,7 +49,7 @@ internal sealed partial class ReputationActor
     }
 
     /// <summary>Signs and publishes a rating. Returns false if it is refused, exceeds a publication limit, or has dates that the public would reject.</summary>
-    private async Task<bool> TryPublishAsync(VerifiedReceipt receipt, double value, HybridTime time, RatingScope scope)
+    private async Task<bool> TryPublishAsync(SignedReceipt receipt, double value, HybridTime time, RatingScope scope)
     {
         List<SignedEnvelope> records = [Ratings.Seal(_identity, receipt, value, time, scope)];
         if (receipt.Audience.IsPublic)

@@ -26,8 +26,8 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     private const int EventsPerSnapshot = 500;
     private const int MaxReplays = 4096;
     private const int MaxRatedPeers = 4096;
-    private const int MaxCallsPerWrite = 16;
-    private static readonly TimeSpan CallFlushInterval = TimeSpan.FromMilliseconds(50);
+    private const int MaxCallsPerWrite = 128;
+    private static readonly TimeSpan CallFlushInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan RatingWindow = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ReplayInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan TrustUpdateDelay = TimeSpan.FromMilliseconds(200);
@@ -184,11 +184,11 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         }
     }
 
-    /// <summary>Records a finished call. The first call is persisted immediately. Calls that follow in quick succession are batched into one commit.</summary>
+    /// <summary>Records a finished call. A first call and a failure are persisted immediately. Successes that follow quickly share a commit.</summary>
     private void OnCalled(ReputationCommands.CallCompleted command)
     {
         _pendingCalls.Add(command);
-        if (_pendingCalls.Count >= MaxCallsPerWrite || !Timers.IsTimerActive(FlushCalls.Instance))
+        if (!command.Ok || _pendingCalls.Count >= MaxCallsPerWrite || !Timers.IsTimerActive(FlushCalls.Instance))
         {
             PersistCalls(ActorRefs.Nobody, () => { });
         }
@@ -211,18 +211,26 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         }
 
         Timers.StartSingleTimer(FlushCalls.Instance, FlushCalls.Instance, CallFlushInterval);
-        PersistAllFor(replyTo, recorded, OnCallRecorded, onPersisted);
+        PersistAllFor(replyTo, recorded, Apply, () =>
+        {
+            ScheduleTrustUpdate();
+            foreach (var calls in recorded.GroupBy(call => call.PeerId))
+            {
+                OnProviderUsed(calls.Key, calls);
+            }
+
+            onPersisted();
+        });
     }
 
-    private void OnCallRecorded(CallRecorded call)
+    private void OnProviderUsed(string provider, IEnumerable<CallRecorded> calls)
     {
-        Apply(call);
-        ScheduleTrustUpdate();
-        _exchange.Follow(Ratings.Kind, call.PeerId);
-        _currentTrust.PrefetchRatings([call.PeerId]);
-        if (call.Receipt is { } receipt && (_share != ShareMode.None || !receipt.Audience.IsPublic) && _autoRatingLimiter.TryTake(call.PeerId, call.At))
+        _exchange.Follow(Ratings.Kind, provider);
+        _currentTrust.PrefetchRatings([provider]);
+        var rated = calls.FirstOrDefault(call => call.Receipt is { } held && (_share != ShareMode.None || !held.Audience.IsPublic) && Ratings.CanRate(held, call.At));
+        if (rated is { Receipt: { } receipt } && _autoRatingLimiter.TryTake(provider, rated.At))
         {
-            TryPublishAsync(receipt, call.Ok ? 1 : -1, _clock.Next(), RatingScope.Automatic).LogFailure(Log, "publish a rating");
+            TryPublishAsync(receipt, rated.Ok ? 1 : -1, _clock.Next(), RatingScope.Automatic).LogFailure(Log, "publish a rating");
         }
     }
 

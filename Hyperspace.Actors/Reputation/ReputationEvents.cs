@@ -21,8 +21,8 @@ internal sealed record ReplaysUpdated(string Source, IReadOnlyList<Replay> Repla
 /// <param name="Ok">Whether the call returned a result.</param>
 /// <param name="Paid">Whether the call was paid for.</param>
 /// <param name="At">The time when the call finished.</param>
-/// <param name="Receipt">The verified receipt, or null if there is none.</param>
-internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeOffset At, VerifiedReceipt? Receipt) : IReputationEvent;
+/// <param name="Receipt">The receipt, or null if there is none.</param>
+internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeOffset At, SignedReceipt? Receipt) : IReputationEvent;
 
 /// <summary>An event that adds a verified rating to the ratings that a peer has received.</summary>
 /// <param name="Ratee">The peer id of the payee that was rated.</param>

@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>A snapshot of the reputation state. Use <see cref="Restore"/> to convert it back.</summary>
-internal sealed record ReputationSnapshot(IReadOnlyDictionary<string, PeerEvidence> Peers, IReadOnlyList<VerifiedReceipt> Receipts)
+internal sealed record ReputationSnapshot(IReadOnlyDictionary<string, PeerEvidence> Peers, IReadOnlyList<SignedReceipt> Receipts)
 {
     /// <summary>Creates a snapshot of the state. Only a limited part of the evidence that strangers supplied is included.</summary>
     public static ReputationSnapshot FromState(ReputationState state, DateTimeOffset now) => new(ReputationEviction.SelectForDisk(state, now), state.Receipts);
@@ -89,12 +89,11 @@ internal static class ReputationJournal
 
     private static DateTimeOffset FromTicks(long ticks) => new(ticks, TimeSpan.Zero);
 
-    /// <summary>Reads a receipt that was verified before it was persisted.</summary>
-    private static VerifiedReceipt ReadReceipt(ByteString envelope, string sessionId, string audience)
+    private static SignedReceipt ReadReceipt(ByteString envelope, string sessionId, string audience)
     {
-        if (Ratings.ReadReceipt(envelope.Memory, out var reason) is not { } receipt)
+        if (Ratings.ReadOwnReceipt(envelope.Memory) is not { } receipt)
         {
-            throw new InvalidDataException($"The journal contains a receipt that fails verification ({reason}). Restore the data directory from a backup.");
+            throw new InvalidDataException("The journal contains a malformed receipt. Restore the data directory from a backup.");
         }
 
         return receipt with

@@ -46,7 +46,7 @@ internal sealed class ReputationState
     public IReadOnlyDictionary<string, PeerEvidence> Peers => _peers;
 
     /// <summary>The receipts for this peer's payments, oldest first.</summary>
-    public ImmutableList<VerifiedReceipt> Receipts => _receipts.OldestFirst;
+    public ImmutableList<SignedReceipt> Receipts => _receipts.OldestFirst;
 
     /// <summary>Creates a state with no evidence.</summary>
     /// <param name="self">This peer's id.</param>
@@ -117,7 +117,7 @@ internal sealed class ReputationState
     /// </summary>
     public CallRecorded? Decide(ReputationCommands.CallCompleted command, DateTimeOffset now)
     {
-        var receipt = command.Paid?.Receipt is { } bytes ? Ratings.ReadReceipt(bytes, out _) : null;
+        var receipt = command.Paid?.Receipt is { } bytes ? Ratings.ReadOwnReceipt(bytes) : null;
         var isValidReceipt =
             receipt is not null
             && receipt.Payee == command.PeerId
@@ -141,14 +141,14 @@ internal sealed class ReputationState
     /// <summary>Returns the events for a batch of finished calls. A receipt that occurs more than once in the batch counts only once.</summary>
     public IReadOnlyList<CallRecorded> Decide(IEnumerable<ReputationCommands.CallCompleted> commands, DateTimeOffset now)
     {
-        var state = this;
+        var requests = new HashSet<(string Payee, string RequestId)>();
         var calls = new List<CallRecorded>();
         foreach (var command in commands)
         {
-            if (state.Decide(command, now) is { } call)
+            if (Decide(command, now) is { } call)
             {
-                calls.Add(call);
-                state = state.WithReceipt(call.Receipt);
+                var isRepeated = call.Receipt is { } receipt && !requests.Add((receipt.Payee, receipt.Content.RequestId));
+                calls.Add(isRepeated ? call with { Receipt = null } : call);
             }
         }
 
@@ -174,7 +174,7 @@ internal sealed class ReputationState
     /// <param name="command">The rating request.</param>
     /// <param name="stamp">The rating's stamp, which must be greater than all earlier stamps.</param>
     /// <param name="now">The current time.</param>
-    public (IReadOnlyList<RatingAccepted> Events, IReadOnlyList<VerifiedReceipt> Receipts, Refusal? Refusal) Decide(
+    public (IReadOnlyList<RatingAccepted> Events, IReadOnlyList<SignedReceipt> Receipts, Refusal? Refusal) Decide(
         ReputationCommands.Rate command,
         ulong stamp,
         DateTimeOffset now
@@ -198,9 +198,8 @@ internal sealed class ReputationState
         var receipts = Receipts
             .Where(r => command.PeerId is { } peer ? r.Payee == peer : IsInScope(r, GetScope(command), command.SessionId?.Value ?? command.RequestId))
             .GroupBy(r => r.Payee, StringComparer.Ordinal)
-            .Select(g => g.Last() with { Audience = GetAudience(g.Last()) })
             .ToList();
-        var peers = command.PeerId is { } named ? [named] : receipts.Select(r => r.Payee).Union(command.Workers.Where(worker => worker != Self)).ToList();
+        var peers = command.PeerId is { } named ? [named] : receipts.Select(ofPayee => ofPayee.Key).Union(command.Workers.Where(worker => worker != Self)).ToList();
         return peers.Count == 0
             ? Refused("No receipt was found for this session or request. Rate the provider by its peerId instead.")
             : (
@@ -214,11 +213,11 @@ internal sealed class ReputationState
                     Scope = GetScope(command),
                     RatedId = command.SessionId?.Value ?? command.RequestId,
                 }),
-                [.. receipts.Where(r => Ratings.CanRate(r, now))],
+                [.. receipts.Select(ofPayee => FindRatable(ofPayee, now)).OfType<SignedReceipt>()],
                 null
             );
 
-        static (IReadOnlyList<RatingAccepted>, IReadOnlyList<VerifiedReceipt>, Refusal?) Refused(string message) =>
+        static (IReadOnlyList<RatingAccepted>, IReadOnlyList<SignedReceipt>, Refusal?) Refused(string message) =>
             ([], [], new Refusal(ErrorCodes.InvalidParams, message));
     }
 
@@ -295,14 +294,18 @@ internal sealed class ReputationState
         ).Aggregate(this, (state, ratings) => state.With(ratings.Key, p => p with { Ratings = p.Ratings.Without(ratings) }));
 
     /// <summary>Returns the state with a receipt added, or the same instance if the receipt is null.</summary>
-    public ReputationState WithReceipt(VerifiedReceipt? receipt) =>
+    public ReputationState WithReceipt(SignedReceipt? receipt) =>
         receipt is null ? this : new ReputationState(_settings, _peers, _ratingCount, _receipts.Add(receipt));
 
+    // A payee must not escape a rating by sending a bad signature after good ones.
+    private SignedReceipt? FindRatable(IEnumerable<SignedReceipt> oldestFirst, DateTimeOffset now) =>
+        oldestFirst.Reverse().FirstOrDefault(r => Ratings.CanRate(r, now)) is { } receipt ? receipt with { Audience = GetAudience(receipt) } : null;
+
     // A payment stays in its circle after the payee leaves. An older payment moves into the circle when the payee joins.
-    private Audience GetAudience(VerifiedReceipt receipt) =>
+    private Audience GetAudience(SignedReceipt receipt) =>
         receipt.Audience.IsPublic ? _settings.Directory?.GetPaymentAudience(receipt.Payee) ?? Audience.Public : receipt.Audience;
 
-    private static bool IsInScope(VerifiedReceipt receipt, RatingScope scope, string? id) =>
+    private static bool IsInScope(SignedReceipt receipt, RatingScope scope, string? id) =>
         scope switch
         {
             RatingScope.OfPeer => true,
@@ -352,7 +355,7 @@ internal sealed class ReputationState
     /// Returns true if a receipt matches the currency, amount and time of the actual payment. The payee writes the receipt, and the receipt determines how much
     /// the payer's rating counts. Without this check, a payee could control the weight of the ratings that it receives. A member's clock is not checked.
     /// </summary>
-    private bool MatchesPayment(VerifiedReceipt receipt, PaidCall paid, DateTimeOffset now)
+    private bool MatchesPayment(SignedReceipt receipt, PaidCall paid, DateTimeOffset now)
     {
         var amount = receipt.Content.AmountMicro;
         return receipt.Content.Currency == paid.Cost.Currency.ToString()

@@ -261,15 +261,31 @@ public sealed class RatingsTests
         Assert.Equal((1, 0, null), (events.Count, receipts.Count, refusal));
     }
 
-    internal static PaidCall Paid(VerifiedReceipt receipt) => new(Amount.MicroUsdc(receipt.Content.AmountMicro), receipt.PaidAt, receipt.Bytes.ToArray());
+    [Fact]
+    public void Receipt_with_a_bad_signature_is_never_published_and_does_not_hide_a_valid_one()
+    {
+        var forged = Contracts.Wire.Envelope.Parser.ParseFrom(ReceiptOf(Payee, Payer, "forged", Now).Bytes.Span);
+        forged.Signature = ByteString.CopyFrom(new byte[64]);
+        PaidCall[] calls = [Paid(Receipt()), Paid(Receipt()) with { Receipt = forged.ToByteArray() }];
+        var state = ReputationState.Empty(Payer.PeerId.ToString(), 2);
+        foreach (var paid in calls)
+        {
+            state = state.Apply(state.Decide(new ReputationCommands.CallCompleted(Payee.PeerId.ToString(), true, paid, new("s")), Now)!);
+        }
 
-    internal static VerifiedReceipt ReceiptOf(PeerIdentity payee, PeerIdentity payer, string requestId, DateTimeOffset at) =>
+        Assert.Empty(state.Decide(new ReputationCommands.Rate(null, null, "forged", -1), 7, Now).Receipts);
+        Assert.Equal("r-1", Assert.Single(state.Decide(new ReputationCommands.Rate(null, new("s"), null, -1), 7, Now).Receipts).Content.RequestId);
+    }
+
+    internal static PaidCall Paid(SignedReceipt receipt) => new(Amount.MicroUsdc(receipt.Content.AmountMicro), receipt.PaidAt, receipt.Bytes.ToArray());
+
+    internal static SignedReceipt ReceiptOf(PeerIdentity payee, PeerIdentity payer, string requestId, DateTimeOffset at) =>
         Ratings.ReadReceipt(
             Ratings.SealReceipt(payee, payer.PeerId, requestId, "echo", Amount.MicroUsdc(250_000), new HybridTime((ulong)at.ToUnixTimeMilliseconds(), 0)).Bytes,
             out _
         )!;
 
-    private static VerifiedReceipt Receipt() => ReceiptOf(Payee, Payer, "r-1", Now);
+    private static SignedReceipt Receipt() => ReceiptOf(Payee, Payer, "r-1", Now);
 
     private static HybridTime Time(uint counter) => new((ulong)Now.ToUnixTimeMilliseconds(), counter);
 

@@ -17,5 +17,5 @@ public class ReceiptHistoryTests
         Assert.Equal(Enumerable.Range(1, ReputationLimits.MaxReceipts).Select(request => $"{request}"), held.OldestFirst.Select(r => r.Content.RequestId));
     }
 
-    private static VerifiedReceipt Receipt(string payee, int request) => new(payee, default, new ServiceReceipt { RequestId = $"{request}" }, default);
+    private static SignedReceipt Receipt(string payee, int request) => new(payee, default, new ServiceReceipt { RequestId = $"{request}" }, default);
 }

@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Reputation;
 public class ReputationJournalTests
 {
     private static readonly DateTimeOffset At = DateTimeOffset.FromUnixTimeSeconds(1_800_000_000);
-    private static readonly VerifiedReceipt Receipt = RatingsTests.ReceiptOf(GoldenKeys.CreateIdentity(2), GoldenKeys.CreateIdentity(1), "r-1", At) with
+    private static readonly SignedReceipt Receipt = RatingsTests.ReceiptOf(GoldenKeys.CreateIdentity(2), GoldenKeys.CreateIdentity(1), "r-1", At) with
     {
         SessionId = "s",
     };
