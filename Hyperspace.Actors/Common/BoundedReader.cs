@@ -1,11 +1,10 @@
-using System.Buffers;
 using System.Text;
 using System.Text.Unicode;
 
 namespace Hyperspace.Actors.Common;
 
 /// <summary>Reads untrusted message bodies up to a size limit, regardless of their declared length.</summary>
-internal static class BoundedReader
+public static class BoundedReader
 {
     /// <summary>Reads the whole body, or returns null if it exceeds <paramref name="limit"/> bytes.</summary>
     public static async Task<byte[]?> ReadAsync(Stream body, int limit, CancellationToken cancellationToken) =>
@@ -14,28 +13,19 @@ internal static class BoundedReader
     /// <summary>Reads the body and truncates it to <paramref name="limit"/> bytes.</summary>
     public static async Task<(byte[] Bytes, bool IsCut)> ReadUpToAsync(Stream body, int limit, CancellationToken cancellationToken)
     {
-        var buffer = ArrayPool<byte>.Shared.Rent(16 * 1024);
-        try
+        using var whole = new PooledBuffer();
+        while (whole.Written.Length <= limit)
         {
-            using var whole = new MemoryStream();
-            int read;
-            while ((read = await body.ReadAsync(buffer, cancellationToken).ConfigureAwait(false)) > 0)
+            var read = await body.ReadAsync(whole.GetMemory(), cancellationToken).ConfigureAwait(false);
+            if (read == 0)
             {
-                if (whole.Length + read > limit)
-                {
-                    whole.Write(buffer, 0, limit - (int)whole.Length);
-                    return (whole.ToArray(), true);
-                }
-
-                whole.Write(buffer, 0, read);
+                return (whole.Written.ToArray(), false);
             }
 
-            return (whole.ToArray(), false);
+            whole.Advance(read);
         }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(buffer);
-        }
+
+        return (whole.Written[..limit].ToArray(), true);
     }
 
     /// <summary>

@@ -29,10 +29,16 @@ internal static class UntrustedJson
             return null;
         }
 
-        var utf8 = Encoding.UTF8.GetBytes(json);
-        SurrogatePairs.ReplaceUnpaired(utf8);
         try
         {
+            if (!StrictJson.MayHaveSurrogates(json))
+            {
+                StrictJson.Parse(json, ParserOptions).Dispose();
+                return json;
+            }
+
+            var utf8 = Encoding.UTF8.GetBytes(json);
+            SurrogatePairs.ReplaceUnpaired(utf8);
             using var document = StrictJson.Parse(utf8, ParserOptions);
             return utf8.AsSpan().IndexOf("\\u"u8) < 0 ? Encoding.UTF8.GetString(utf8) : WriteUnescaped(document);
         }

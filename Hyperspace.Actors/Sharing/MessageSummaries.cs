@@ -37,7 +37,7 @@ internal static class MessageSummaries
             {
                 Medium.Request when name == RpcMethods.MemoryPut =>
                 [
-                    .. MemoryPutRequest.Parser.ParseFrom(message.Payload).Envelopes.SelectMany(record => RecordSummaries.Describe(record.Memory, self)),
+                    .. MemoryPutRequest.Parser.ParseFrom(message.Payload.Span).Envelopes.SelectMany(record => RecordSummaries.Describe(record.Memory, self)),
                 ],
                 Medium.Request => [DescribeRequest(name, message.Payload, isRecipientTrusted), .. DescribeOpening(name, message.Payload)],
                 Medium.Response => [DescribeResponse(name, message.Request, message.Payload)],
@@ -56,43 +56,43 @@ internal static class MessageSummaries
     private static Summary DescribeOpaque(OutboundMessage message) =>
         Summary.FromContent(SharedKinds.Message, $"{message.Route.Name}: {Decode(message.Payload)}");
 
-    private static Summary DescribeRequest(string method, byte[] payload, bool isRecipientTrusted)
+    private static Summary DescribeRequest(string method, ReadOnlyMemory<byte> payload, bool isRecipientTrusted)
     {
         // Only calls to strangers are scanned for credentials, so the arguments of other calls are not logged.
-        Summary DescribeCall(string tool, string arguments, string id) =>
+        Summary DescribeCall(string tool, ReadOnlyMemory<byte> arguments, string id) =>
             isRecipientTrusted
-                ? Summary.FromNames(SharedKinds.Call, $"{tool}: {Encoding.UTF8.GetByteCount(arguments)} bytes of arguments", id)
-                : Summary.FromContent(SharedKinds.Call, $"{tool}: {arguments}", id);
+                ? Summary.FromNames(SharedKinds.Call, $"{tool}: {arguments.Length} bytes of arguments", id)
+                : Summary.FromContent(SharedKinds.Call, $"{tool}: {Decode(arguments)}", id);
 
         switch (method)
         {
             case RpcMethods.ToolInvoke:
-                var call = ToolInvocation.Parser.ParseFrom(payload);
+                var (call, parameters) = Split<ToolInvocation>(payload, ToolInvocation.ParamsFieldNumber);
                 var price = call is { Voucher: not null, Agreed: { } agreed } ? $" for {RecordSummaries.FormatAmount(agreed.PriceMicro, agreed.Currency)}" : "";
-                return DescribeCall(call.Tool + price, call.Params, call.RequestId);
+                return DescribeCall(call.Tool + price, parameters, call.RequestId);
             case RpcMethods.ToolStream:
-                var stream = ToolStreamRequest.Parser.ParseFrom(payload);
-                return DescribeCall(stream.Tool, stream.Params, stream.RequestId);
+                var (stream, streamParameters) = Split<ToolStreamRequest>(payload, ToolStreamRequest.ParamsFieldNumber);
+                return DescribeCall(stream.Tool, streamParameters, stream.RequestId);
             case RpcMethods.ChannelOpen:
-                return DescribeChannel(OpenChannel.Parser.ParseFrom(payload).Terms ?? new ChannelTerms());
+                return DescribeChannel(OpenChannel.Parser.ParseFrom(payload.Span).Terms ?? new ChannelTerms());
             case RpcMethods.ChannelVoucher:
-                var payment = VoucherPayment.Parser.ParseFrom(payload);
+                var payment = VoucherPayment.Parser.ParseFrom(payload.Span);
                 return Summary.FromContent(SharedKinds.Payment, $"Voucher for {RecordSummaries.FormatAmount(payment.AmountMicro, payment.Memo)}");
             case RpcMethods.TaskBid:
-                var bid = TaskBid.Parser.ParseFrom(payload);
+                var bid = TaskBid.Parser.ParseFrom(payload.Span);
                 return Summary.FromNames(SharedKinds.Task, $"Bid of {RecordSummaries.FormatAmount(bid.PriceMicro, bid.Currency)} by {bid.Tool}");
             default:
-                var progress = TaskProgress.Parser.ParseFrom(payload);
+                var progress = TaskProgress.Parser.ParseFrom(payload.Span);
                 return Summary.FromContent(SharedKinds.Task, $"Progress: {progress.Progress}", progress.TaskId);
         }
     }
 
-    private static Summary[] DescribeOpening(string method, byte[] payload)
+    private static Summary[] DescribeOpening(string method, ReadOnlyMemory<byte> payload)
     {
         var opening = method switch
         {
-            RpcMethods.ToolInvoke => ToolInvocation.Parser.ParseFrom(payload).Opening,
-            RpcMethods.ToolStream => ToolStreamRequest.Parser.ParseFrom(payload).Opening,
+            RpcMethods.ToolInvoke => Split<ToolInvocation>(payload, ToolInvocation.ParamsFieldNumber).Message.Opening,
+            RpcMethods.ToolStream => ToolStreamRequest.Parser.ParseFrom(payload.Span).Opening,
             _ => null,
         };
         return opening?.Terms is { } terms ? [DescribeChannel(terms)] : [];
@@ -101,18 +101,28 @@ internal static class MessageSummaries
     private static Summary DescribeChannel(ChannelTerms terms) =>
         new(SharedKinds.Payment, $"Channel with a deposit of {RecordSummaries.FormatAmount(terms.DepositMicro, terms.Currency)}");
 
-    private static Summary DescribeResponse(string method, byte[] request, byte[] frame)
+    private static Summary DescribeResponse(string method, ReadOnlyMemory<byte> request, ReadOnlyMemory<byte> frame)
     {
         if (method == RpcMethods.ToolStream)
         {
-            var stream = ToolStreamRequest.Parser.ParseFrom(request);
+            var stream = ToolStreamRequest.Parser.ParseFrom(request.Span);
             return Summary.FromNames(SharedKinds.Result, $"{stream.Tool}: a stream of tokens", stream.RequestId);
         }
 
-        var call = ToolInvocation.Parser.ParseFrom(request);
-        var outcome = ToolInvocationFrame.Parser.ParseFrom(frame).Outcome ?? new ToolOutcome();
+        var call = Split<ToolInvocation>(request, ToolInvocation.ParamsFieldNumber).Message;
+        var result = Split<ToolInvocationFrame>(frame, ToolInvocationFrame.OutcomeFieldNumber).Field;
+        var outcome = Split<ToolOutcome>(result, ToolOutcome.ContentFieldNumber).Message;
         return Summary.FromNames(SharedKinds.Result, $"{call.Tool}: {(outcome.Ok ? "a result" : "an error")} of {frame.Length} bytes", call.RequestId);
     }
 
-    private static string Decode(byte[] bytes) => Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : $"{bytes.Length} bytes of binary data";
+    // Parameters and results can have megabytes, and most summaries need only their size.
+    private static (T Message, ReadOnlyMemory<byte> Field) Split<T>(ReadOnlyMemory<byte> bytes, int fieldNumber)
+        where T : IMessage, new()
+    {
+        ReadOnlyMemory<byte> field = default;
+        var message = ProtobufSlices.Parse<T>(bytes, fieldNumber, (_, slice) => field = slice);
+        return (message, field);
+    }
+
+    private static string Decode(ReadOnlyMemory<byte> bytes) => Utf8.IsValid(bytes.Span) ? Encoding.UTF8.GetString(bytes.Span) : $"{bytes.Length} bytes of binary data";
 }

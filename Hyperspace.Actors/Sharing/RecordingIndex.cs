@@ -13,7 +13,7 @@ internal sealed class RecordingIndex(IIndex inner, SharedLog log) : IIndex
     public void Publish(SignedEnvelope record)
     {
         inner.Publish(record);
-        log.Record(new Route(Medium.Index, record.Type, Recipient.Public), record.Bytes.Span);
+        log.Record(new Route(Medium.Index, record.Type, Recipient.Public), record.Bytes);
     }
 
     public Task<IndexResult<SignedEnvelope>> GetAsync(IndexQuery query, CancellationToken cancellationToken) => inner.GetAsync(query, cancellationToken);

@@ -23,7 +23,7 @@ internal sealed class RecordingPubSub(IPubSub inner, SharedLog log, Recipient ne
     public async Task<ReadOnlyMemory<byte>> PublishAsync(string topic, ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
     {
         var id = await inner.PublishAsync(topic, data, cancellationToken).ConfigureAwait(false);
-        log.Record(new Route(Medium.Gossip, topic, Recipient.Public), data.Span);
+        log.Record(new Route(Medium.Gossip, topic, Recipient.Public), data.ToArray());
         return id;
     }
 

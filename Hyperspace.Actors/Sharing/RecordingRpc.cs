@@ -45,7 +45,7 @@ internal sealed class RecordingRpc(IRpc inner, SharedLog log) : IRpc
         var route = new Route(Medium.Request, method, Recipient.ForPeer(peer.ToString()));
         if (MessageSummaries.HasContent(method))
         {
-            log.Record(route, payload.Span);
+            log.Record(route, payload);
         }
         else
         {
@@ -71,7 +71,7 @@ internal sealed class RecordingRpc(IRpc inner, SharedLog log) : IRpc
             if (!isRecorded && !frame.IsEmpty && WireFormat.GetTagFieldNumber(frame.Span[0]) == resultField)
             {
                 isRecorded = true;
-                log.Record(GetResponseRoute(call), frame.Span, call.Payload.Span);
+                log.Record(GetResponseRoute(call), frame, call.Payload);
             }
 
             yield return frame;

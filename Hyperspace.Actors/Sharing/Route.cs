@@ -39,4 +39,4 @@ internal readonly record struct Route(Medium Medium, string Name, Recipient To);
 /// <param name="At">The time at which the message was sent.</param>
 /// <param name="Payload">The message.</param>
 /// <param name="Request">For a response, the request that it answers.</param>
-internal sealed record OutboundMessage(Route Route, DateTimeOffset At, byte[] Payload, byte[] Request);
+internal sealed record OutboundMessage(Route Route, DateTimeOffset At, ReadOnlyMemory<byte> Payload, ReadOnlyMemory<byte> Request);

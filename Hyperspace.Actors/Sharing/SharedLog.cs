@@ -57,7 +57,7 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
     public void RecordRequest(string method, Uri url, ReadOnlyMemory<byte> body, bool hasPayment)
     {
         var name = $"{method} {url.AbsolutePath}{(url.Query.Length > 0 ? "?…" : "")}";
-        Record(new Route(hasPayment ? Medium.HttpPayment : Medium.HttpRequest, name, Recipient.ForUrl(url.GetOrigin())), body.Span);
+        Record(new Route(hasPayment ? Medium.HttpPayment : Medium.HttpRequest, name, Recipient.ForUrl(url.GetOrigin())), body.ToArray());
     }
 
     /// <inheritdoc/>
@@ -88,10 +88,11 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
     }
 
     /// <summary>Counts a message without looking at its content.</summary>
-    internal void Count(Route route) => Add(route, 0, [], []);
+    internal void Count(Route route) => Add(route, 0, default, default);
 
     /// <summary>Records a message with its content. If the current batch has reached its limits, the message is only counted.</summary>
-    internal void Record(Route route, ReadOnlySpan<byte> payload, ReadOnlySpan<byte> request = default) =>
+    /// <remarks>The bytes are read at the next write, so they must not change.</remarks>
+    internal void Record(Route route, ReadOnlyMemory<byte> payload, ReadOnlyMemory<byte> request = default) =>
         Add(
             route,
             route.Medium is Medium.Gossip or Medium.Circle or Medium.Index ? SharingLimits.MaxRecordsPerWrite : SharingLimits.MaxCallsPerWrite,
@@ -99,7 +100,7 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
             request
         );
 
-    private void Add(Route route, int maxListed, ReadOnlySpan<byte> payload, ReadOnlySpan<byte> request)
+    private void Add(Route route, int maxListed, ReadOnlyMemory<byte> payload, ReadOnlyMemory<byte> request)
     {
         var now = _time.GetUtcNow();
         lock (_pendingGate)
@@ -121,7 +122,7 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
             {
                 counter.Listed++;
                 batch.Bytes += payload.Length + request.Length;
-                batch.Messages.Add(new OutboundMessage(route, now, payload.ToArray(), request.ToArray()));
+                batch.Messages.Add(new OutboundMessage(route, now, payload, request));
             }
             else
             {

@@ -42,7 +42,7 @@ public static class SharingExtensions
         {
             if (directory.FindCircle(record.Audience) is { } circle)
             {
-                log.Record(new Route(Medium.Circle, record.Type, Recipient.ForCircle(circle.Name)), record.Bytes.Span);
+                log.Record(new Route(Medium.Circle, record.Type, Recipient.ForCircle(circle.Name)), record.Bytes);
             }
         };
         return records;

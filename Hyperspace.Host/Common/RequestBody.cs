@@ -1,5 +1,5 @@
-using System.Buffers;
 using System.Net;
+using Hyperspace.Actors.Common;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 
@@ -17,8 +17,6 @@ internal static class RequestBody
     /// </summary>
     public const int MaxDiscardedBytes = 16 * 1024 * 1024;
 
-    private const int BufferSize = 64 * 1024;
-
     /// <summary>
     /// Raises Kestrel's own limit on the body size to <see cref="MaxDiscardedBytes"/>. Bodies up to that size then reach <see cref="ReadAsync"/>, which applies
     /// the actual, lower limit.
@@ -35,29 +33,18 @@ internal static class RequestBody
             return (null, HttpStatusCode.RequestEntityTooLarge);
         }
 
-        var body = new MemoryStream();
-        var buffer = ArrayPool<byte>.Shared.Rent(BufferSize);
         try
         {
-            while (await request.Body.ReadAsync(buffer, cancellationToken) is var read and > 0)
+            if (await BoundedReader.ReadAsync(request.Body, maxBytes, cancellationToken) is not { } body)
             {
-                if (body.Length + read > maxBytes)
-                {
-                    return (null, HttpStatusCode.RequestEntityTooLarge);
-                }
-
-                body.Write(buffer, 0, read);
+                return (null, HttpStatusCode.RequestEntityTooLarge);
             }
 
-            return (body, default);
+            return (new MemoryStream(body, 0, body.Length, writable: false, publiclyVisible: true), default);
         }
         catch (Microsoft.AspNetCore.Http.BadHttpRequestException e)
         {
             return (null, (HttpStatusCode)e.StatusCode);
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(buffer);
         }
     }
 }

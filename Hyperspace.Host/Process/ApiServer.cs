@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Tokens;
 using Hyperspace.Client;
@@ -100,8 +101,9 @@ internal static class ApiServer
             return;
         }
 
-        var reply = await dispatcher.DispatchAsync(call, null, context.RequestAborted);
-        if (reply is null)
+        using var buffer = new PooledBuffer();
+        var reply = await dispatcher.DispatchAsync(call, null, buffer, context.RequestAborted);
+        if (reply.IsEmpty)
         {
             context.Response.StatusCode = (int)HttpStatusCode.NoContent;
             return;

@@ -254,13 +254,15 @@ internal sealed class InboundCall(
                     );
                 }
 
-                last = RpcFrames.EncodePayload(frame);
-
                 // A handler counts a large frame against its memory budget until it is resumed, so send the frame first.
-                if (last.Length >= LargeFrameBytes)
+                if (frame.Length >= LargeFrameBytes)
                 {
-                    await WriteAsync(last, timer.Token).ConfigureAwait(false);
-                    last = [];
+                    await WriteAsync(RpcFrames.EncodePayloadHeader(frame.Length), timer.Token).ConfigureAwait(false);
+                    await WriteAsync(frame, timer.Token).ConfigureAwait(false);
+                }
+                else
+                {
+                    last = RpcFrames.EncodePayload(frame);
                 }
             }
         }
@@ -340,7 +342,7 @@ internal sealed class InboundCall(
         }
     }
 
-    private async Task WriteAsync(byte[] frame, CancellationToken cancellationToken)
+    private async Task WriteAsync(ReadOnlyMemory<byte> frame, CancellationToken cancellationToken)
     {
         _insideFrame = true;
         await stream.WriteAsync(frame, cancellationToken).ConfigureAwait(false);

@@ -160,7 +160,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
 
             while (await _stream!.ReadLengthAsync(options.MaxFrameBytes + RpcFrames.Overhead, _timer!.Token).ConfigureAwait(false) is { } length)
             {
-                var response = Response.Parser.ParseFrom(await _stream!.ReadBodyAsync(length, default, OnProgress, _timer.Token).ConfigureAwait(false));
+                var response = RpcFrames.ParseResponse(await _stream!.ReadBodyAsync(length, default, OnProgress, _timer.Token).ConfigureAwait(false));
                 switch (response.FrameCase)
                 {
                     case Response.FrameOneofCase.Payload:

@@ -41,6 +41,23 @@ internal static class RpcFrames
 
     public static byte[] EncodePayload(ReadOnlyMemory<byte> payload) => new Response { Payload = UnsafeByteOperations.UnsafeWrap(payload) }.ToLengthPrefixed();
 
+    /// <summary>Returns the bytes that precede the payload in <see cref="EncodePayload"/>, so that a large payload can be sent without a copy.</summary>
+    public static byte[] EncodePayloadHeader(int payloadLength)
+    {
+        var fieldHeader = 1 + Varint.SizeOf((ulong)payloadLength);
+        var frameLength = (ulong)(fieldHeader + payloadLength);
+        var prefix = Varint.SizeOf(frameLength);
+        var header = new byte[prefix + fieldHeader];
+        Varint.Write(header, frameLength);
+        header[prefix] = (byte)WireFormat.MakeTag(Response.PayloadFieldNumber, WireFormat.WireType.LengthDelimited);
+        Varint.Write(header.AsSpan(prefix + 1), (ulong)payloadLength);
+        return header;
+    }
+
+    /// <exception cref="InvalidProtocolBufferException">The frame is malformed.</exception>
+    public static Response ParseResponse(byte[] bytes) =>
+        ProtobufSlices.Parse<Response>(bytes, Response.PayloadFieldNumber, static (r, slice) => r.Payload = UnsafeByteOperations.UnsafeWrap(slice));
+
     public static byte[] EncodeError(RpcStatus status, string message) =>
         new Response
         {
@@ -66,7 +83,7 @@ internal static class RpcFrames
         Request request;
         try
         {
-            request = Wire.Request.Parser.ParseFrom(bytes);
+            request = ProtobufSlices.Parse<Request>(bytes, Request.PayloadFieldNumber, static (r, slice) => r.Payload = UnsafeByteOperations.UnsafeWrap(slice));
         }
         catch (InvalidProtocolBufferException)
         {

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Invocation.Wire;
@@ -39,8 +40,13 @@ internal sealed class ToolResultCache(
     /// Computes a call's fingerprint, which is the hash of its tool and parameters. A call that reuses a request id with a different fingerprint is rejected as
     /// a conflict.
     /// </summary>
-    public static string ComputeFingerprint(string tool, string parameters) =>
-        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{tool}\n{parameters}")));
+    public static string ComputeFingerprint(string tool, string parameters)
+    {
+        using var call = new PooledBuffer();
+        Encoding.UTF8.GetBytes($"{tool}\n", call);
+        Encoding.UTF8.GetBytes(parameters, call);
+        return Convert.ToHexStringLower(SHA256.HashData(call.Written.Span));
+    }
 
     /// <summary>Converts an outcome to the form that the payments journal stores.</summary>
     public static PaidOutcome ToPaidOutcome(CallKey call, string fingerprint, ToolOutcome outcome) =>

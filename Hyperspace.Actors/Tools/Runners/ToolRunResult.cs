@@ -20,6 +20,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
     public const int MaxOmissionBytes = 350;
 
     private const int MaxMessageLength = 2000;
+    private const int MaxRepeatedLength = 64 * 1024;
     private const int MaxListedOmissions = 5;
     private const string OverLimit = "The result exceeds the limit";
 
@@ -35,6 +36,9 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
 
     /// <summary>A sentence that describes the omitted parts of the result, or null if the result is complete.</summary>
     public string? TruncationNote { get; init; }
+
+    // An endpoint's JSON is both the text and the structured result. A large result is sent and stored only once.
+    private bool IsLargeJson => Content.Length > MaxRepeatedLength && Content == Structured;
 
     /// <summary>
     /// Creates a successful result. Parts of the output that exceed the limits are omitted and listed in a note. If all of the output has to be omitted,
@@ -83,9 +87,10 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
     /// <summary>Converts an outcome from another peer to a result, skipping parts that cannot be parsed.</summary>
     public static ToolRunResult FromOutcome(ToolOutcome outcome)
     {
-        var structured = outcome.Structured.Length > 0 ? UntrustedJson.Sanitize(outcome.Structured) : null;
+        var json = GetStructured(outcome);
+        var structured = UntrustedJson.Sanitize(json);
         var blocks = outcome.Blocks.Take(MaxBlocks).Select(ContentBlocks.Sanitize).OfType<ContentBlock>().ToList();
-        var isComplete = blocks.Count == outcome.Blocks.Count && (structured is not null || outcome.Structured.Length == 0);
+        var isComplete = blocks.Count == outcome.Blocks.Count && (structured is not null || json.Length == 0);
         var error = outcome.Error.Length > 0 ? Truncation.ToLength(outcome.Error, MaxMessageLength) : ErrorCodes.ToolFailed;
         var parseNote = isComplete ? null : "Parts of the provider's result could not be parsed.";
         return new ToolRunResult(outcome.Ok, outcome.Content, structured, outcome.Ok ? null : error)
@@ -94,6 +99,9 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
             TruncationNote = outcome.LeftOut.Length > 0 ? Truncation.ToLength(outcome.LeftOut, MaxMessageLength) : parseNote,
         };
     }
+
+    /// <summary>Returns an outcome's structured result as unvalidated JSON text, or an empty string if it has none.</summary>
+    public static string GetStructured(ToolOutcome outcome) => outcome.ContentIsStructured ? outcome.Content : outcome.Structured;
 
     /// <summary>Masks the provider's credentials. Servers echo rejected credentials, and some also echo accepted credentials.</summary>
     public ToolRunResult Mask(CredentialMask mask)
@@ -119,7 +127,8 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
         {
             Ok = Ok,
             Content = Content,
-            Structured = Structured ?? "",
+            Structured = IsLargeJson ? "" : Structured ?? "",
+            ContentIsStructured = IsLargeJson,
             Error = Error ?? "",
             Blocks = { Blocks },
             LeftOut = TruncationNote ?? "",

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.X402;
 using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 
@@ -61,7 +62,7 @@ internal static class SaleResponses
             {
                 ["ok"] = outcome.Ok,
                 ["content"] = outcome.Content,
-                ["structured"] = outcome.Structured.Length > 0 ? StrictJson.ParseNode(outcome.Structured) : null,
+                ["structured"] = ToolRunResult.GetStructured(outcome) is { Length: > 0 } json ? StrictJson.ParseNode(json) : null,
                 ["blocks"] = new JsonArray([.. outcome.Blocks.Select(ContentBlocks.ToJson)]),
                 ["truncated"] = outcome.LeftOut.Length > 0,
                 ["leftOut"] = outcome.LeftOut.Length > 0 ? outcome.LeftOut : null,

@@ -10,6 +10,7 @@ namespace Hyperspace.Actors.Tools.Schemas;
 internal sealed partial class SchemaEvaluation(JsonSchema schema)
 {
     private const int MaxSteps = 100_000;
+    private static readonly string[] StringKeywords = ["minLength", "maxLength", "pattern", "format"];
     private int _steps;
     private int _depth;
     private int _indeterminateCount;
@@ -82,7 +83,7 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
                 case JsonValueKind.Array:
                     CheckArray(node, keyword, value, path, errors);
                     break;
-                case JsonValueKind.String:
+                case JsonValueKind.String when StringKeywords.Contains(keyword.Name):
                     CheckString(keyword, value.GetString()!, path, errors);
                     break;
                 case JsonValueKind.Number:

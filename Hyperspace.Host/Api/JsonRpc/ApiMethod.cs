@@ -1,5 +1,7 @@
+using System.Buffers;
 using System.Reflection;
 using System.Text.Json;
+using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -29,6 +31,8 @@ internal interface INotificationSink
 /// <summary>A method of the local API, with its request type, result type and handler.</summary>
 internal sealed class ApiMethod
 {
+    private static readonly JsonWriterOptions WriterOptions = new() { Encoder = ApiJson.Options.Encoder };
+
     private readonly Func<object, INotificationSink?, CancellationToken, Task<Response>> _handler;
 
     private readonly Type _request;
@@ -90,14 +94,26 @@ internal sealed class ApiMethod
     /// <param name="client">The client to notify, or null for a plain HTTP call.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="JsonRpcException">The call is rejected.</exception>
-    public async Task<byte[]> CallAsync(JsonElement parameters, INotificationSink? client, CancellationToken cancellationToken) =>
-        RequestScope.Caller.MayCall(Declaration.Allow)
-            ? JsonSerializer.SerializeToUtf8Bytes(
-                (await _handler(RequestReader.Read(Request, parameters), client, cancellationToken)).Value,
-                Result,
-                ApiJson.Options
-            )
-            : throw JsonRpcException.FromRefusal(new(ErrorCodes.OperationDenied, $"The token's scope does not allow {Name}. Use the command line instead."));
+    public async Task<byte[]> CallAsync(JsonElement parameters, INotificationSink? client, CancellationToken cancellationToken)
+    {
+        using var result = new PooledBuffer();
+        await CallAsync(parameters, client, result, cancellationToken);
+        return result.Written.ToArray();
+    }
+
+    /// <summary>Handles a call and appends its result to a buffer as UTF-8 JSON.</summary>
+    /// <exception cref="JsonRpcException">The call is rejected.</exception>
+    public async Task CallAsync(JsonElement parameters, INotificationSink? client, IBufferWriter<byte> result, CancellationToken cancellationToken)
+    {
+        if (!RequestScope.Caller.MayCall(Declaration.Allow))
+        {
+            throw JsonRpcException.FromRefusal(new(ErrorCodes.OperationDenied, $"The token's scope does not allow {Name}. Use the command line instead."));
+        }
+
+        var response = await _handler(RequestReader.Read(Request, parameters), client, cancellationToken);
+        using var writer = new Utf8JsonWriter(result, WriterOptions);
+        JsonSerializer.Serialize(writer, response.Value, Result, ApiJson.Options);
+    }
 
     /// <summary>A result of the type <see cref="Result"/>, before serialization. A refusal is thrown instead.</summary>
     private readonly record struct Response(object? Value);

@@ -1,6 +1,8 @@
+using System.Buffers;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Common;
@@ -28,6 +30,14 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
     /// <summary>Handles a request and returns the response as one line of UTF-8 JSON, or null if the request contains only notifications.</summary>
     public async Task<byte[]?> DispatchAsync(ReadOnlyMemory<byte> utf8, INotificationSink? client, CancellationToken cancellationToken)
     {
+        using var buffer = new PooledBuffer();
+        var reply = await DispatchAsync(utf8, client, buffer, cancellationToken);
+        return reply.IsEmpty ? null : reply.ToArray();
+    }
+
+    /// <summary>Handles a request with an empty buffer. The response is valid as long as that buffer, and is empty for notifications.</summary>
+    public async Task<ReadOnlyMemory<byte>> DispatchAsync(ReadOnlyMemory<byte> utf8, INotificationSink? client, PooledBuffer buffer, CancellationToken cancellationToken)
+    {
         JsonDocument document;
         try
         {
@@ -50,7 +60,7 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
             var root = document.RootElement;
             if (root.ValueKind != JsonValueKind.Array)
             {
-                return await CallAsync(root, client, cancellationToken);
+                return await CallAsync(root, client, buffer, cancellationToken);
             }
 
             var count = root.GetArrayLength();
@@ -65,12 +75,12 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
                 );
             }
 
-            var replies = await Task.WhenAll(root.EnumerateArray().Select(call => CallAsync(call, client, cancellationToken)).ToList());
-            return BatchReply(replies.OfType<byte[]>());
+            var replies = await Task.WhenAll(root.EnumerateArray().Select(call => CallInBatchAsync(call, client, cancellationToken)).ToList());
+            return BatchReply(replies.Where(reply => reply.Length > 0));
         }
     }
 
-    private static byte[]? BatchReply(IEnumerable<byte[]> replies)
+    private static byte[] BatchReply(IEnumerable<byte[]> replies)
     {
         var text = new List<byte>();
         foreach (var reply in replies)
@@ -79,20 +89,26 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
             text.AddRange(reply);
         }
 
-        return text.Count == 0 ? null : [.. text, (byte)']'];
+        return text.Count == 0 ? [] : [.. text, (byte)']'];
     }
 
     /// <summary>Returns an error response as UTF-8 JSON.</summary>
     public static byte[] ErrorReply(JsonElement? id, JsonRpcException error) =>
-        Reply("error"u8, JsonSerializer.SerializeToUtf8Bytes(error.ToJson(), JsonText.Plain), id);
+        [.. "{\"jsonrpc\":\"2.0\",\"error\":"u8, .. JsonSerializer.SerializeToUtf8Bytes(error.ToJson(), JsonText.Plain), .. EndReply(id)];
 
-    private static byte[] Reply(ReadOnlySpan<byte> member, byte[] json, JsonElement? id)
+    private static byte[] EndReply(JsonElement? id)
     {
         var idJson = id is { } given ? JsonMarshal.GetRawUtf8Value(given) : "null"u8;
-        return [.. "{\"jsonrpc\":\"2.0\",\""u8, .. member, .. "\":"u8, .. json, .. ",\"id\":"u8, .. idJson, .. "}"u8];
+        return [.. ",\"id\":"u8, .. idJson, .. "}"u8];
     }
 
-    private async Task<byte[]?> CallAsync(JsonElement call, INotificationSink? client, CancellationToken cancellationToken)
+    private async Task<byte[]> CallInBatchAsync(JsonElement call, INotificationSink? client, CancellationToken cancellationToken)
+    {
+        using var buffer = new PooledBuffer();
+        return (await CallAsync(call, client, buffer, cancellationToken)).ToArray();
+    }
+
+    private async Task<ReadOnlyMemory<byte>> CallAsync(JsonElement call, INotificationSink? client, PooledBuffer buffer, CancellationToken cancellationToken)
     {
         var isNotification = call.ValueKind == JsonValueKind.Object && !call.TryGetProperty("id", out _);
         JsonElement? id = null;
@@ -103,22 +119,20 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
             SetSpanName(TraceActivity.Current, method.Name);
             using var trace = ContinueTrace(parameters, method.Name);
             RequestScope.Begin(method, parameters);
-            var result = await method.CallAsync(parameters, client, cancellationToken);
-            if (isNotification)
-            {
-                return null;
-            }
-
+            buffer.Write("{\"jsonrpc\":\"2.0\",\"result\":"u8);
+            await method.CallAsync(parameters, client, buffer, cancellationToken);
             if (RequestScope.Notice is { } notice)
             {
-                result = [.. result, .. ",\"notice\":"u8, .. JsonSerializer.SerializeToUtf8Bytes(notice, JsonText.Plain)];
+                buffer.Write(",\"notice\":"u8);
+                buffer.Write(JsonSerializer.SerializeToUtf8Bytes(notice, JsonText.Plain));
             }
 
-            return Reply("result"u8, result, id);
+            buffer.Write(EndReply(id));
+            return isNotification ? default : buffer.Written;
         }
         catch (JsonRpcException e)
         {
-            return isNotification && e.Code != JsonRpcException.InvalidRequest ? null : ErrorReply(id, e);
+            return isNotification && e.Code != JsonRpcException.InvalidRequest ? [] : ErrorReply(id, e);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
@@ -132,7 +146,7 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
                 e is System.Data.Common.DbException
                     ? ("The peer's storage failed. Check the free disk space and the peer's log, then retry.", ErrorCodes.JournalFailed)
                     : ("Internal error. See the peer's log for details.", ErrorCodes.Internal);
-            return isNotification ? null : ErrorReply(id, new JsonRpcException(JsonRpcException.InternalError, message, code));
+            return isNotification ? [] : ErrorReply(id, new JsonRpcException(JsonRpcException.InternalError, message, code));
         }
     }
 

@@ -33,7 +33,6 @@ internal static class ToolResultReward
             return string.IsNullOrWhiteSpace(content) && structured is null ? Neutral : 1;
         }
 
-        using var parametersJson = ParseOrNull(parameters);
         if (GetDeclaredScore(result) is { } declaredScore)
         {
             return declaredScore;
@@ -49,13 +48,22 @@ internal static class ToolResultReward
             return string.IsNullOrWhiteSpace(content) || content.Trim() == "{}" ? Neutral : 1;
         }
 
-        if (new EmptyResultDetector(parametersJson).IsEmpty(result))
+        if (!HasEmptyArray(result))
         {
-            return 0;
+            return 1;
         }
 
-        return 1;
+        using var parametersJson = ParseOrNull(parameters);
+        return new EmptyResultDetector(parametersJson).IsEmpty(result) ? 0 : 1;
     }
+
+    private static bool HasEmptyArray(JsonElement value) =>
+        value.ValueKind switch
+        {
+            JsonValueKind.Array => value.GetArrayLength() == 0,
+            JsonValueKind.Object => value.EnumerateObject().Any(member => HasEmptyArray(member.Value)),
+            _ => false,
+        };
 
     // With duplicate property names the last one wins, as in most JSON parsers.
     private static double? GetDeclaredScore(JsonElement result) =>
@@ -90,18 +98,16 @@ internal static class ToolResultReward
         [
             .. parameters?.RootElement.ValueKind == JsonValueKind.Object ? parameters.RootElement.EnumerateObject().Select(p => p.Value.GetRawText()) : [],
         ];
-        private int _collections;
         private int _numbers;
         private int _zeros;
 
-        public bool IsEmpty(JsonElement result) => HasNoContent("", result) && _collections > 0 && (_numbers == 0 || _zeros > 0);
+        public bool IsEmpty(JsonElement result) => HasNoContent("", result) && (_numbers == 0 || _zeros > 0);
 
         private bool HasNoContent(string name, JsonElement value)
         {
             switch (value.ValueKind)
             {
                 case JsonValueKind.Array:
-                    _collections++;
                     return value.GetArrayLength() == 0;
                 case JsonValueKind.Object:
                     return value.EnumerateObject().All(member => HasNoContent(member.Name, member.Value));

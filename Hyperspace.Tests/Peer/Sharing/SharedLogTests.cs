@@ -33,7 +33,7 @@ public sealed class SharedLogTests : IDisposable
     [Fact]
     public void Burst_of_calls_is_counted_and_never_evicts_a_note()
     {
-        _log.Record(Team, Seal(EnvelopeTypes.Memory, new MemoryItem { Open = new MemoryContent { Text = "The first note" } }).Bytes.Span);
+        _log.Record(Team, Seal(EnvelopeTypes.Memory, new MemoryItem { Open = new MemoryContent { Text = "The first note" } }).Bytes);
         for (var i = 0; i < 1_000; i++)
         {
             _log.Record(Calls, CreateCall($"r{i}", "{}"));
@@ -96,7 +96,7 @@ public sealed class SharedLogTests : IDisposable
             Open = new MemoryContent { Text = "two\nlines", Tags = { "tag" } },
         };
         var record = Seal("hyperspace.future", payload);
-        _log.Record(Team, record.Bytes.Span);
+        _log.Record(Team, record.Bytes);
         var entry = Assert.Single(_log.List(new SharedFilter()));
         Assert.Equal((SharedKinds.Record, record.Id, "hyperspace.future: two lines, tag"), (entry.Kind, entry.Id, entry.Summary));
     }
@@ -104,7 +104,7 @@ public sealed class SharedLogTests : IDisposable
     [Fact]
     public void Malformed_message_is_listed_by_its_size()
     {
-        _log.Record(Calls, [0xff, 0xff]);
+        _log.Record(Calls, Convert.FromHexString("ffff"));
         Assert.Equal("tool.invoke: 2 bytes of binary data", Assert.Single(_log.List(new SharedFilter())).Summary);
     }
 

@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Runtime.InteropServices;
+using System.Text;
 using System.Text.Json;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -164,7 +166,7 @@ internal static class RequestReader
 
         return ValidateLength(
             value,
-            value.ValueKind == JsonValueKind.String ? value.GetString()!.Length : value.GetRawText().Length,
+            value.ValueKind == JsonValueKind.String ? value.GetString()!.Length : Encoding.UTF8.GetCharCount(JsonMarshal.GetRawUtf8Value(value)),
             "characters",
             member.MaxItemLength ?? member.MaxLength ?? DefaultMaxText,
             path
