@@ -26,7 +26,7 @@ internal static class CompareScenario
     {
         var (ours, theirs) = (new List<IReadOnlyList<Figure>>(), new List<IReadOnlyList<Figure>>());
         var all = parts.Count == 0 ? LoopScenario.PartNames : parts;
-        var alternatingParts = all.Where(part => part is not (LoopScenario.Gossip or LoopScenario.Idle)).ToList();
+        var alternatingParts = all.Where(part => part is not (LoopScenario.ToolCalls or LoopScenario.Gossip or LoopScenario.Idle)).ToList();
         for (var round = 0; round < rounds && alternatingParts.Count > 0; round++)
         {
             // Alternate the order, because the second build runs with warm disk caches and sometimes a throttled CPU.
@@ -46,6 +46,13 @@ internal static class CompareScenario
         }
 
         var figures = Compare(ours, theirs);
+        if (all.Contains(LoopScenario.ToolCalls))
+        {
+            progress($"{rounds} rounds, both builds: {LoopScenario.ToolCalls}");
+            var calls = await CallFigures.MeasureAsync([program, baseline], rounds, duration, cancellationToken);
+            figures = figures.Concat(Compare([calls[0]], [calls[1]]));
+        }
+
         if (all.Contains(LoopScenario.Gossip))
         {
             var gossip = new List<IReadOnlyList<IReadOnlyList<Figure>>>();
@@ -101,11 +108,11 @@ internal static class CompareScenario
     private static IEnumerable<Figure> Compare(List<IReadOnlyList<Figure>> ours, List<IReadOnlyList<Figure>> theirs) =>
         ours.Count == 0
             ? []
-            : ours[0].Select(figure => figure with { Value = GetMedian(ours, figure.Name), Peer = GetMedian(theirs, figure.Name), PeerName = "baseline" });
+            : ours[0].DistinctBy(figure => figure.Name).Select(figure => figure with { Value = GetMedian(ours, figure.Name), Peer = GetMedian(theirs, figure.Name), PeerName = "baseline" });
 
     private static double GetMedian(IEnumerable<IReadOnlyList<Figure>> rounds, string name)
     {
-        var sorted = rounds.Select(figures => figures.Single(figure => figure.Name == name).Value).Order().ToList();
+        var sorted = rounds.SelectMany(figures => figures).Where(figure => figure.Name == name).Select(figure => figure.Value).Order().ToList();
         return (sorted[(sorted.Count - 1) / 2] + sorted[sorted.Count / 2]) / 2;
     }
 }

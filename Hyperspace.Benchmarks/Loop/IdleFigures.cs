@@ -1,4 +1,5 @@
 using System.Globalization;
+using Hyperspace.Benchmarks.Speed;
 using Hyperspace.Tests;
 
 namespace Hyperspace.Benchmarks.Loop;
@@ -14,22 +15,12 @@ internal static class IdleFigures
     /// <param name="cancellationToken">Cancels the measurement.</param>
     public static async Task<IReadOnlyList<Figure>> MeasureAsync(string? program, CancellationToken cancellationToken)
     {
-        var directory = Directory.CreateTempSubdirectory("hyperspace-bench-");
-        ChildPeerOptions Options(string name, string? bootstrap) => new(name, Path.Combine(directory.FullName, name), bootstrap) { Program = program };
-        try
-        {
-            await using var provider = await ChildPeer.StartAsync(Options("provider", null), cancellationToken);
-            await using var caller = await ChildPeer.StartAsync(Options("caller", provider.Listen), cancellationToken);
-            await BenchmarkCircle.FormAsync(provider.Api, caller.Api);
-            var afterStart = await MeasureAfterStartAsync(caller, cancellationToken);
-            await LoopScenario.MeasureCallsAsync(provider, caller, directory, cancellationToken);
-            await Task.Delay(DelayAfterCalls, cancellationToken);
-            return [.. afterStart, .. MeasureMemory(caller, "the caller four minutes after 10,000 calls")];
-        }
-        finally
-        {
-            directory.Delete(recursive: true);
-        }
+        await using var pair = await PeerPair.StartAsync(cancellationToken, program: program);
+        var afterStart = await MeasureAfterStartAsync(pair.Caller, cancellationToken);
+        var tool = await pair.RegisterSearchAsync(pair.Provider, cancellationToken, price: 0.0001m);
+        await LoopScenario.MeasurePaidThroughputAsync(pair.Caller, tool, callsPerCaller: 160, cancellationToken);
+        await Task.Delay(DelayAfterCalls, cancellationToken);
+        return [.. afterStart, .. MeasureMemory(pair.Caller, "the caller four minutes after 10,240 paid calls")];
     }
 
     /// <summary>

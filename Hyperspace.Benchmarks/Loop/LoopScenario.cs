@@ -13,27 +13,28 @@ internal static class LoopScenario
     /// <summary>The name of the idle part, which mostly waits and can therefore run for two builds concurrently.</summary>
     public const string Idle = "idle";
 
+    /// <summary>The name of the part that <see cref="CallFigures"/> measures.</summary>
+    public const string ToolCalls = "calls";
+
     private const int Warmup = 200;
     private const int Calls = 1000;
     private const int ConcurrentPaidCallers = 64;
-    private const int PaidCallsPerCaller = 100;
 
-    // Older builds wait a second in every search, during which the JIT compiler catches up. Every build gets the same pause.
-    private static readonly TimeSpan DiscoveryPause = TimeSpan.FromSeconds(1);
-
-    /// <summary>The names of the parts that can be measured individually. Startup time is always measured.</summary>
-    public static readonly IReadOnlyList<string> PartNames = [Idle, "calls", "sessions", Gossip];
+    /// <summary>The names of the parts that can be measured individually. The part "start" measures startup time and memory.</summary>
+    public static readonly IReadOnlyList<string> PartNames = [Idle, "start", ToolCalls, "sessions", Gossip];
 
     public static async Task<FigureReport> RunAsync(TimeSpan duration, Action<string> progress, CancellationToken cancellationToken)
     {
         var figures = await MeasureAsync(program: null, [], duration, progress, cancellationToken);
+        progress(ToolCalls);
+        var calls = await CallFigures.MeasureAsync([null], rounds: 1, duration, cancellationToken);
         progress(Idle);
         var idle = await IdleFigures.MeasureAsync(program: null, cancellationToken);
         progress("signatures");
-        return new FigureReport([.. figures, .. idle, SignatureFigures.MeasureEnvelope(duration)]);
+        return new FigureReport([.. figures, .. calls[0], .. idle, SignatureFigures.MeasureEnvelope(duration)]);
     }
 
-    /// <summary>Measures the peers of one build, excluding <see cref="IdleFigures"/>.</summary>
+    /// <summary>Measures the peers of one build, excluding <see cref="CallFigures"/> and <see cref="IdleFigures"/>.</summary>
     /// <param name="program">The build's <c>hyperspace.dll</c>, or null for the current build.</param>
     /// <param name="parts">A subset of <see cref="PartNames"/>, or an empty collection for all parts.</param>
     /// <param name="duration">The duration of each throughput measurement.</param>
@@ -70,14 +71,14 @@ internal static class LoopScenario
                 new ChildPeerOptions("caller", Path.Combine(directory.FullName, "caller"), provider.Listen) { Program = program },
                 cancellationToken
             );
-            figures.Add(new Figure("startup time, new data directory", (provider.StartUp + caller.StartUp).TotalMilliseconds / 2, "ms"));
             await BenchmarkCircle.FormAsync(provider.Api, caller.Api);
 
             // Measure memory before the time-limited parts. A faster build does more work in them and would retain more data.
-            if (BeginPart("calls"))
+            if (BeginPart("start"))
             {
-                figures.AddRange(await MeasureCallsAsync(provider, caller, directory, cancellationToken));
-                figures.AddRange(IdleFigures.MeasureMemory(caller, "the caller after 10,000 calls"));
+                figures.Add(new Figure("start to ready, new data directory", (provider.StartUp + caller.StartUp).TotalMilliseconds / 2, "ms"));
+                await UseLessonsAsync(caller, cancellationToken);
+                figures.AddRange(IdleFigures.MeasureMemory(caller, "a peer that searches lessons"));
             }
 
             if (BeginPart("sessions"))
@@ -103,32 +104,14 @@ internal static class LoopScenario
         }
     }
 
-    /// <summary>Measures 10,000 calls, consisting of free local calls, free remote calls and paid calls.</summary>
-    public static async Task<IReadOnlyList<Figure>> MeasureCallsAsync(
-        ChildPeer provider,
-        ChildPeer caller,
-        DirectoryInfo directory,
-        CancellationToken cancellationToken
-    )
+    // The pauses give the embedding model time to load in the background.
+    private static async Task UseLessonsAsync(ChildPeer peer, CancellationToken cancellationToken)
     {
-        var documents = directory.CreateSubdirectory("documents").FullName;
-        await File.WriteAllTextAsync(Path.Combine(documents, "page.md"), "# Page\n\nA quick brown fox jumps over the lazy dog.\n", cancellationToken);
-        var local = await RegisterAsync(caller, "local-search", documents, 0, cancellationToken);
-        var figures = new List<Figure>(await MeasureInvokeAsync(caller, "tool.invoke, local, free", local, cancellationToken));
-        var free = await RegisterAsync(provider, "free-search", documents, 0, cancellationToken);
-        await Task.WhenAll(DiscoverAsync(caller, free, cancellationToken), Task.Delay(DiscoveryPause, cancellationToken));
-        figures.AddRange(await MeasureRemoteAsync("tool.invoke, remote, free", free));
-        var priced = await RegisterAsync(provider, "priced-search", documents, 0.0001m, cancellationToken);
-        await Task.WhenAll(DiscoverAsync(caller, priced, cancellationToken), Task.Delay(DiscoveryPause, cancellationToken));
-        figures.AddRange(await MeasureRemoteAsync("tool.invoke, remote, paid by voucher", priced));
-        figures.Add(await MeasurePaidThroughputAsync(caller, priced, PaidCallsPerCaller, cancellationToken));
-        return figures;
-
-        async Task<IReadOnlyList<Figure>> MeasureRemoteAsync(string name, string tool)
+        for (var i = 0; i < 20; i++)
         {
-            var before = GetCpuMs(caller) + GetCpuMs(provider);
-            var latencies = await MeasureInvokeAsync(caller, name, tool, cancellationToken);
-            return [.. latencies, new Figure(name + ", CPU time of both peers", (GetCpuMs(caller) + GetCpuMs(provider) - before) / (Warmup + Calls), "ms")];
+            await peer.Api.CallAsync("lessons.add", new JsonObject { ["text"] = $"Set TZ=UTC for the tests of service{i}." }, cancellationToken);
+            await peer.Api.CallAsync("learning.recall", new JsonObject { ["query"] = $"service{i} fails in another time zone" }, cancellationToken);
+            await Task.Delay(TimeSpan.FromMilliseconds(100), cancellationToken);
         }
     }
 
@@ -181,7 +164,13 @@ internal static class LoopScenario
         return (counts.Sum() / clock.Elapsed.TotalSeconds, (GetCpuMs(peer) - before) / counts.Sum());
     }
 
-    public static async Task<string> RegisterAsync(ChildPeer peer, string name, string folder, decimal price, CancellationToken cancellationToken)
+    public static Task<string> RegisterAsync(ChildPeer peer, string name, string folder, decimal price, CancellationToken cancellationToken)
+    {
+        var search = new JsonObject { ["type"] = "builtin", ["tool"] = "docs-search", ["folder"] = folder };
+        return RegisterAsync(peer, name, search, price, cancellationToken);
+    }
+
+    public static async Task<string> RegisterAsync(ChildPeer peer, string name, JsonObject provider, decimal price, CancellationToken cancellationToken)
     {
         var registered = await peer.Api.CallAsync(
             "tool.register",
@@ -192,12 +181,7 @@ internal static class LoopScenario
                 ["capabilities"] = new JsonArray(name),
                 ["inputSchema"] = JsonNode.Parse("""{"type":"object","required":["query"],"properties":{"query":{"type":"string"}}}"""),
                 ["price"] = price,
-                ["provider"] = new JsonObject
-                {
-                    ["type"] = "builtin",
-                    ["tool"] = "docs-search",
-                    ["folder"] = folder,
-                },
+                ["provider"] = provider,
                 ["audience"] = "public",
             },
             cancellationToken
@@ -248,7 +232,7 @@ internal static class LoopScenario
         return (await peer.Api.CallAsync("state.begin", budget, cancellationToken))!["id"]!.GetValue<string>();
     }
 
-    private static async Task InvokeOnceAsync(ChildPeer peer, string toolId, string session, int number, CancellationToken cancellationToken)
+    public static async Task InvokeOnceAsync(ChildPeer peer, string toolId, string session, int number, CancellationToken cancellationToken)
     {
         var call = new JsonObject
         {

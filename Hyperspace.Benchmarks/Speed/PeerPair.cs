@@ -26,11 +26,12 @@ internal sealed class PeerPair : IAsyncDisposable
 
     /// <param name="cancellationToken">Cancels the startup.</param>
     /// <param name="environment">The environment variables for both processes.</param>
-    public static async Task<PeerPair> StartAsync(CancellationToken cancellationToken, IReadOnlyDictionary<string, string>? environment = null)
+    /// <param name="program">The program of another build, or null for the current build.</param>
+    public static async Task<PeerPair> StartAsync(CancellationToken cancellationToken, IReadOnlyDictionary<string, string>? environment = null, string? program = null)
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-speed-");
         ChildPeerOptions Options(string name, string? bootstrap) =>
-            new(name, Path.Combine(directory.FullName, name), bootstrap) { Environment = environment ?? new Dictionary<string, string>() };
+            new(name, Path.Combine(directory.FullName, name), bootstrap) { Environment = environment ?? new Dictionary<string, string>(), Program = program };
         var provider = await ChildPeer.StartAsync(Options("provider", null), cancellationToken);
         var callerOptions = Options("caller", provider.Listen);
         var pair = new PeerPair(directory, provider, await ChildPeer.StartAsync(callerOptions, cancellationToken), callerOptions);
