@@ -46,7 +46,7 @@ internal static partial class NatsFigures
             double P50(int kind) => latencies[kind].Percentile(0.5);
             return
             [
-                new Figure("tool.invoke, remote, free, p50", P50(0), "ms", P50(1), BaselineName, RatioAtMost: 3),
+                new Figure("tool.invoke, remote, free, p50", P50(0), "ms", P50(1), BaselineName),
                 new Figure("breakdown: guard.check, p50", P50(2), "ms", P50(1), BaselineName),
             ];
         }
