@@ -65,6 +65,19 @@ public class ToolRunResultTests
     }
 
     [Fact]
+    public void Large_json_is_sent_once_and_arrives_as_text_and_structure()
+    {
+        var json = $"[\"{new string('x', 100_000)}\"]";
+        var outcome = ToolRunResult.Success(json, json).ToOutcome(default);
+        Assert.InRange(outcome.CalculateSize(), json.Length, json.Length + 100);
+        var received = ToolRunResult.FromOutcome(outcome);
+        Assert.Equal((json, json, null), (received.Content, received.Structured, received.TruncationNote));
+
+        outcome.Content = "[not JSON]";
+        Assert.Null(ToolRunResult.FromOutcome(outcome).Structured);
+    }
+
+    [Fact]
     public void Complete_text_succeeds_even_if_its_structured_copy_is_too_large()
     {
         var text = new string('x', 2_500_000);
