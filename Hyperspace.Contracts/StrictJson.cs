@@ -79,7 +79,8 @@ public static class StrictJson
         MayHaveSurrogates(json) ? Parse(GetUtf8Bytes(json), options) : JsonDocument.Parse(json, options);
 
     /// <summary>Returns whether JSON text contains a surrogate or a Unicode escape. All strings of other text are valid.</summary>
-    public static bool MayHaveSurrogates(ReadOnlySpan<char> json) => json.ContainsAnyInRange('\ud800', '\udfff') || json.Contains("\\u", StringComparison.Ordinal);
+    public static bool MayHaveSurrogates(ReadOnlySpan<char> json) =>
+        json.ContainsAnyInRange('\ud800', '\udfff') || json.Contains("\\u", StringComparison.Ordinal);
 
     /// <summary>
     /// Validates all strings, then parses the input with <see cref="JsonNode.Parse(ReadOnlySpan{byte}, JsonNodeOptions?, JsonDocumentOptions)"/>.

@@ -12,7 +12,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>A payee's receipt. The payer checks the signature only before it publishes a rating, which most receipts never back.</summary>
+/// <summary>A payee's receipt. In a burst of calls, the payer checks only some signatures until a rating needs the receipt.</summary>
 /// <param name="Payee">The id of the peer that was paid and signed the receipt.</param>
 /// <param name="PaidAt">The time of payment, according to the payee's clock.</param>
 /// <param name="Content">The receipt's payload.</param>
@@ -117,13 +117,7 @@ public static class Ratings
     /// The timestamp, which must be later than that of any earlier rating for the receipt. The new rating replaces the earlier ratings.
     /// </param>
     /// <param name="scope">Whether the rating is automatic or from an agent, and which calls it applies to.</param>
-    internal static SignedEnvelope Seal(
-        PeerIdentity payer,
-        SignedReceipt receipt,
-        double value,
-        HybridTime time,
-        RatingScope scope = RatingScope.Automatic
-    ) =>
+    internal static SignedEnvelope Seal(PeerIdentity payer, SignedReceipt receipt, double value, HybridTime time, RatingScope scope = RatingScope.Automatic) =>
         SignedEnvelope.Seal(
             payer.Keys,
             EnvelopeTypes.Rating,
@@ -146,7 +140,11 @@ public static class Ratings
         receipt.PaidAt >= startedAt - MaxSkew && receipt.PaidAt <= endedAt + MaxSkew && !HasExpiry(receipt.Bytes);
 
     /// <summary>Returns true if other peers will still accept a rating that is backed by this receipt.</summary>
-    internal static bool CanRate(SignedReceipt receipt, DateTimeOffset now) => now - receipt.PaidAt <= MaxAgeToRate && !HasExpiry(receipt.Bytes) && ReadReceipt(receipt.Bytes, out _) is not null;
+    internal static bool CanRate(SignedReceipt receipt, DateTimeOffset now) =>
+        now - receipt.PaidAt <= MaxAgeToRate && !HasExpiry(receipt.Bytes) && IsAuthentic(receipt);
+
+    /// <summary>Returns true if a receipt's signature is its payee's.</summary>
+    internal static bool IsAuthentic(SignedReceipt receipt) => ReadReceipt(receipt.Bytes, out _) is not null;
 
     /// <summary>
     /// Reads a receipt from an untrusted envelope, regardless of its age. Returns null and sets a reason if the receipt fails verification or exceeds a limit.
@@ -155,10 +153,12 @@ public static class Ratings
         Open(data, MaxReceiptBytes, EnvelopeTypes.ServiceReceipt, out reason) is { } envelope ? ToReceipt(envelope, out reason) : null;
 
     /// <summary>
-    /// Reads a receipt that this peer received from its payee, and leaves the signature to <see cref="CanRate"/>. Returns null if the receipt is malformed.
+    /// Reads a receipt that this peer received from its payee, and leaves the signature to <see cref="IsAuthentic"/>. Returns null if the receipt is malformed.
     /// </summary>
     internal static SignedReceipt? ReadOwnReceipt(ReadOnlyMemory<byte> data) =>
-        data.Length <= MaxReceiptBytes && SignedEnvelope.ReadUnverified(data, out _) is { Type: EnvelopeTypes.ServiceReceipt } envelope && HasValidPayload(envelope)
+        data.Length <= MaxReceiptBytes
+        && SignedEnvelope.ReadUnverified(data, out _) is { Type: EnvelopeTypes.ServiceReceipt } envelope
+        && HasValidPayload(envelope)
             ? ToReceipt(envelope, out _)
             : null;
 

@@ -227,8 +227,9 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     {
         _exchange.Follow(Ratings.Kind, provider);
         _currentTrust.PrefetchRatings([provider]);
-        var rated = calls.FirstOrDefault(call => call.Receipt is { } held && (_share != ShareMode.None || !held.Audience.IsPublic) && Ratings.CanRate(held, call.At));
-        if (rated is { Receipt: { } receipt } && _autoRatingLimiter.TryTake(provider, rated.At))
+        var shareable = calls.Where(call => call.Receipt is { } held && (_share != ShareMode.None || !held.Audience.IsPublic)).ToList();
+        var isDue = shareable.Count > 0 && _autoRatingLimiter.TryTake(provider, shareable[0].At);
+        if (isDue && shareable.Find(call => Ratings.IsAuthentic(call.Receipt!)) is { Receipt: { } receipt } rated)
         {
             TryPublishAsync(receipt, rated.Ok ? 1 : -1, _clock.Next(), RatingScope.Automatic).LogFailure(Log, "publish a rating");
         }

@@ -152,7 +152,17 @@ internal sealed class ReputationState
             }
         }
 
-        return calls;
+        return WithoutBadSignatures(calls);
+    }
+
+    // Each payee's newest receipt is verified, and the others only if it fails. A payee can therefore displace receipts only by adding one that backs a rating.
+    private static List<CallRecorded> WithoutBadSignatures(List<CallRecorded> calls)
+    {
+        var newest = calls.Select(call => call.Receipt).OfType<SignedReceipt>().Reverse().DistinctBy(receipt => receipt.Payee);
+        var suspects = newest.Where(receipt => !Ratings.IsAuthentic(receipt)).Select(receipt => receipt.Payee).ToHashSet();
+        return calls.ConvertAll(call =>
+            call.Receipt is { } receipt && suspects.Contains(receipt.Payee) && !Ratings.IsAuthentic(receipt) ? call with { Receipt = null } : call
+        );
     }
 
     /// <summary>
@@ -198,8 +208,11 @@ internal sealed class ReputationState
         var receipts = Receipts
             .Where(r => command.PeerId is { } peer ? r.Payee == peer : IsInScope(r, GetScope(command), command.SessionId?.Value ?? command.RequestId))
             .GroupBy(r => r.Payee, StringComparer.Ordinal)
+            .Where(ofPayee => ofPayee.Any(Ratings.IsAuthentic))
             .ToList();
-        var peers = command.PeerId is { } named ? [named] : receipts.Select(ofPayee => ofPayee.Key).Union(command.Workers.Where(worker => worker != Self)).ToList();
+        var peers = command.PeerId is { } named
+            ? [named]
+            : receipts.Select(ofPayee => ofPayee.Key).Union(command.Workers.Where(worker => worker != Self)).ToList();
         return peers.Count == 0
             ? Refused("No receipt was found for this session or request. Rate the provider by its peerId instead.")
             : (

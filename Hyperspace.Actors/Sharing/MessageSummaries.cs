@@ -124,5 +124,6 @@ internal static class MessageSummaries
         return (message, field);
     }
 
-    private static string Decode(ReadOnlyMemory<byte> bytes) => Utf8.IsValid(bytes.Span) ? Encoding.UTF8.GetString(bytes.Span) : $"{bytes.Length} bytes of binary data";
+    private static string Decode(ReadOnlyMemory<byte> bytes) =>
+        Utf8.IsValid(bytes.Span) ? Encoding.UTF8.GetString(bytes.Span) : $"{bytes.Length} bytes of binary data";
 }

@@ -104,7 +104,12 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
     private TimeSpan IdleTimeout => _state is null ? UnstartedTimeout : _options.IdleTimeout;
 
-    protected override void ReplyWriteFailed() => _commits.Fail(WriteFailedReply);
+    protected override void ReplyWriteFailed()
+    {
+        _commits.Fail(WriteFailedReply);
+        _pendingRecalls.ForEach(waiting => waiting.ReplyTo.Tell(WriteFailedReply));
+        _pendingRecalls.Clear();
+    }
 
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {

@@ -108,7 +108,9 @@ internal static class CompareScenario
     private static IEnumerable<Figure> Compare(List<IReadOnlyList<Figure>> ours, List<IReadOnlyList<Figure>> theirs) =>
         ours.Count == 0
             ? []
-            : ours[0].DistinctBy(figure => figure.Name).Select(figure => figure with { Value = GetMedian(ours, figure.Name), Peer = GetMedian(theirs, figure.Name), PeerName = "baseline" });
+            : ours[0]
+                .DistinctBy(figure => figure.Name)
+                .Select(figure => figure with { Value = GetMedian(ours, figure.Name), Peer = GetMedian(theirs, figure.Name), PeerName = "baseline" });
 
     private static double GetMedian(IEnumerable<IReadOnlyList<Figure>> rounds, string name)
     {

@@ -166,7 +166,12 @@ internal static class LoopScenario
 
     public static Task<string> RegisterAsync(ChildPeer peer, string name, string folder, decimal price, CancellationToken cancellationToken)
     {
-        var search = new JsonObject { ["type"] = "builtin", ["tool"] = "docs-search", ["folder"] = folder };
+        var search = new JsonObject
+        {
+            ["type"] = "builtin",
+            ["tool"] = "docs-search",
+            ["folder"] = folder,
+        };
         return RegisterAsync(peer, name, search, price, cancellationToken);
     }
 

@@ -27,7 +27,11 @@ internal sealed class PeerPair : IAsyncDisposable
     /// <param name="cancellationToken">Cancels the startup.</param>
     /// <param name="environment">The environment variables for both processes.</param>
     /// <param name="program">The program of another build, or null for the current build.</param>
-    public static async Task<PeerPair> StartAsync(CancellationToken cancellationToken, IReadOnlyDictionary<string, string>? environment = null, string? program = null)
+    public static async Task<PeerPair> StartAsync(
+        CancellationToken cancellationToken,
+        IReadOnlyDictionary<string, string>? environment = null,
+        string? program = null
+    )
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-speed-");
         ChildPeerOptions Options(string name, string? bootstrap) =>

@@ -36,7 +36,12 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
     }
 
     /// <summary>Handles a request with an empty buffer. The response is valid as long as that buffer, and is empty for notifications.</summary>
-    public async Task<ReadOnlyMemory<byte>> DispatchAsync(ReadOnlyMemory<byte> utf8, INotificationSink? client, PooledBuffer buffer, CancellationToken cancellationToken)
+    public async Task<ReadOnlyMemory<byte>> DispatchAsync(
+        ReadOnlyMemory<byte> utf8,
+        INotificationSink? client,
+        PooledBuffer buffer,
+        CancellationToken cancellationToken
+    )
     {
         JsonDocument document;
         try

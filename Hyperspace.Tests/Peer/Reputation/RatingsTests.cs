@@ -268,12 +268,14 @@ public sealed class RatingsTests
         forged.Signature = ByteString.CopyFrom(new byte[64]);
         PaidCall[] calls = [Paid(Receipt()), Paid(Receipt()) with { Receipt = forged.ToByteArray() }];
         var state = ReputationState.Empty(Payer.PeerId.ToString(), 2);
+        var batch = state.Decide(calls.Select(paid => new ReputationCommands.CallCompleted(Payee.PeerId.ToString(), true, paid)), Now);
+        Assert.Equal([true, false], batch.Select(call => call.Receipt is not null));
         foreach (var paid in calls)
         {
             state = state.Apply(state.Decide(new ReputationCommands.CallCompleted(Payee.PeerId.ToString(), true, paid, new("s")), Now)!);
         }
 
-        Assert.Empty(state.Decide(new ReputationCommands.Rate(null, null, "forged", -1), 7, Now).Receipts);
+        Assert.NotNull(state.Decide(new ReputationCommands.Rate(null, null, "forged", 1), 7, Now).Refusal);
         Assert.Equal("r-1", Assert.Single(state.Decide(new ReputationCommands.Rate(null, new("s"), null, -1), 7, Now).Receipts).Content.RequestId);
     }
 

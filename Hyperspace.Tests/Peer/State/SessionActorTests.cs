@@ -332,10 +332,12 @@ public class SessionActorTests
     {
         await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions());
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
+        await Ask<Reserved>(engine, new SessionCommands.Reserve(Id, "running", Micro(1), "tool", null, "hash") { IdempotencyKey = "key" });
+        var retry = Ask<Refusal>(engine, new SessionCommands.LookUpIdempotencyKey(Id, "key", "tool", "hash"));
         engine.SetDiskFull("journal.db", true);
 
         // A repeated reservation has no event of its own, and must not be confirmed from unwritten state.
-        var refusals = await Task.WhenAll(Enumerable.Range(0, 40).Select(i => Ask<Refusal>(engine, Reserve($"r{i / 2}", 10))));
+        var refusals = await Task.WhenAll(Enumerable.Range(0, 40).Select(i => Ask<Refusal>(engine, Reserve($"r{i / 2}", 10))).Append(retry));
         Assert.All(refusals, refusal => Assert.Equal(ErrorCodes.JournalFailed, refusal.Code));
     }
 
