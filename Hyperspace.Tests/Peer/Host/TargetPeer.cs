@@ -25,7 +25,9 @@ public sealed class TargetPeer : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        Peer = await ChildPeer.StartAsync(new ChildPeerOptions("target", Path.Combine(_directory.FullName, "target")), CancellationToken.None);
+        // Measure memory with the runtime's default allocation budget instead of the one in tests.runsettings.
+        var environment = new Dictionary<string, string> { ["DOTNET_GCgen0size"] = "0" };
+        Peer = await ChildPeer.StartAsync(new("target", Path.Combine(_directory.FullName, "target")) { Environment = environment }, CancellationToken.None);
         await Peer.Api.CallAsync("learning.follow", new JsonObject { ["taskType"] = TaskType });
         await Eventually.TrueAsync(async () => (await InfoAsync())["topics"]!.AsArray().Any(t => t!.GetValue<string>() == "hyperspace/trajectories/hostile"));
         await SnapshotAsync();
