@@ -15,7 +15,6 @@ namespace Hyperspace.Client;
 /// <summary>A function that is offered as a tool. The peer calls it through a loopback endpoint. Disposing the offer withdraws the tool.</summary>
 public sealed class FunctionOffer : IAsyncDisposable
 {
-    private const int MaxBindAttempts = 10;
     private const string BlocksMediaType = "application/vnd.hyperspace.blocks+json";
 
     private static readonly JsonSerializerOptions JsonOptions = new(ApiJson.Options)
@@ -26,7 +25,7 @@ public sealed class FunctionOffer : IAsyncDisposable
 
     private readonly IHyperspaceApi _api;
     private readonly Delegate _function;
-    private readonly HttpListener _listener = Listen();
+    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly CancellationTokenSource _withdrawn = new();
     private readonly string _authorization = $"Bearer {RandomNumberGenerator.GetHexString(32)}";
     private readonly Task _accepting;
@@ -35,6 +34,7 @@ public sealed class FunctionOffer : IAsyncDisposable
     {
         _api = api;
         _function = function;
+        _listener.Start();
         _accepting = AcceptAsync();
     }
 
@@ -63,7 +63,7 @@ public sealed class FunctionOffer : IAsyncDisposable
         {
             await _withdrawn.CancelAsync().ConfigureAwait(false);
             await _accepting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _listener.Close();
+            _listener.Dispose();
             _withdrawn.Dispose();
         }
     }
@@ -82,7 +82,7 @@ public sealed class FunctionOffer : IAsyncDisposable
         {
             var provider = new ToolProvider(
                 "http",
-                offer._listener.Prefixes.Single(),
+                $"http://{offer._listener.LocalEndpoint}/",
                 new Dictionary<string, string> { ["Authorization"] = offer._authorization }
             );
             (offer.ToolId, _, offer.Access) = await api.CallAsync(createRegistration(schema, provider), cancellationToken).ConfigureAwait(false);
@@ -92,30 +92,6 @@ public sealed class FunctionOffer : IAsyncDisposable
         {
             await offer.DisposeAsync().ConfigureAwait(false);
             throw;
-        }
-    }
-
-    // HttpListener cannot choose a port, and another process can take a free port first.
-    private static HttpListener Listen()
-    {
-        for (var attempt = 1; ; attempt++)
-        {
-            using var probe = new TcpListener(IPAddress.Loopback, 0);
-            probe.Start();
-            var port = ((IPEndPoint)probe.LocalEndpoint).Port;
-            probe.Stop();
-
-            // Without administrator rights, Windows allows only the name "localhost".
-            var listener = new HttpListener { Prefixes = { $"http://{(OperatingSystem.IsWindows() ? "localhost" : "127.0.0.1")}:{port}/" } };
-            try
-            {
-                listener.Start();
-                return listener;
-            }
-            catch (HttpListenerException) when (attempt < MaxBindAttempts)
-            {
-                listener.Close();
-            }
         }
     }
 
@@ -149,39 +125,46 @@ public sealed class FunctionOffer : IAsyncDisposable
         var withdrawn = _withdrawn.Token;
         while (true)
         {
-            var context = await _listener.GetContextAsync().WaitAsync(withdrawn).ConfigureAwait(false);
-            _ = Task.Run(() => RespondAsync(context, withdrawn), CancellationToken.None);
+            var socket = await _listener.AcceptSocketAsync(withdrawn).ConfigureAwait(false);
+            _ = Task.Run(() => RespondAsync(socket, withdrawn), CancellationToken.None);
         }
     }
 
-    private async Task RespondAsync(HttpListenerContext context, CancellationToken withdrawn)
+    private async Task RespondAsync(Socket socket, CancellationToken withdrawn)
     {
-        using var response = context.Response;
-        var given = Encoding.UTF8.GetBytes(context.Request.Headers["Authorization"] ?? "");
-        var (status, (mediaType, body)) = CryptographicOperations.FixedTimeEquals(given, Encoding.UTF8.GetBytes(_authorization))
-            ? await RunAsync(context.Request.InputStream, withdrawn).ConfigureAwait(false)
-            : (HttpStatusCode.Unauthorized, Serialize("Only the peer can call this function."));
-        var bytes = Encoding.UTF8.GetBytes(body);
-        response.Headers["Hyperspace-Function"] = "true";
+        using var connection = new FunctionConnection(socket);
+        await connection.ReadHeadersAsync(withdrawn).ConfigureAwait(false);
+        if (!CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(connection.GetHeader("Authorization")), Encoding.UTF8.GetBytes(_authorization)))
+        {
+            await connection.RespondAsync(HttpStatusCode.Unauthorized, Serialize(null), withdrawn).ConfigureAwait(false);
+            await connection.WaitForCloseAsync(withdrawn).ConfigureAwait(false);
+            return;
+        }
 
-        // Under load, HttpListener on Linux drops some reused connections, and the next call on such a connection fails.
-        response.KeepAlive = false;
-        response.StatusCode = (int)status;
-        response.ContentType = $"{mediaType}; charset=utf-8";
-        response.ContentLength64 = bytes.Length;
-        await response.OutputStream.WriteAsync(bytes, withdrawn).ConfigureAwait(false);
+        var request = await connection.ReadBodyAsync(withdrawn).ConfigureAwait(false);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(withdrawn);
+        var canceled = stop.Token;
+        var running = Task.Run(() => RunAsync(request, canceled), CancellationToken.None);
+        if (await Task.WhenAny(running, connection.WaitForCloseAsync(withdrawn)).ConfigureAwait(false) != running)
+        {
+            await stop.CancelAsync().ConfigureAwait(false);
+            return;
+        }
+
+        var (status, content) = await running.ConfigureAwait(false);
+        await connection.RespondAsync(status, content, withdrawn).ConfigureAwait(false);
     }
 
-    private async Task<(HttpStatusCode, (string, string))> RunAsync(Stream request, CancellationToken withdrawn)
+    private async Task<(HttpStatusCode, (string, string))> RunAsync(byte[] request, CancellationToken canceled)
     {
         try
         {
-            using var given = await JsonDocument.ParseAsync(request, cancellationToken: withdrawn).ConfigureAwait(false);
+            using var given = JsonDocument.Parse(request);
             object? Bind(ParameterInfo parameter)
             {
                 if (parameter.ParameterType == typeof(CancellationToken))
                 {
-                    return withdrawn;
+                    return canceled;
                 }
 
                 return given.RootElement.TryGetProperty(parameter.Name!, out var value)
@@ -204,7 +187,7 @@ public sealed class FunctionOffer : IAsyncDisposable
         {
             return (HttpStatusCode.UnprocessableEntity, Serialize(e.Message));
         }
-        catch (Exception e) when (!withdrawn.IsCancellationRequested)
+        catch (Exception e) when (!canceled.IsCancellationRequested)
         {
             // An unexpected exception can contain secrets, so it stays on this machine.
             await Console.Error.WriteLineAsync($"Tool {ToolId} failed: {e}").ConfigureAwait(false);

@@ -55,6 +55,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     private const int MaxAttempts = 3;
     private const string SessionNotFound = "SESSION_NOT_FOUND";
     private const string ToolFailedPrefix = "TOOL_FAILED: ";
+    private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
 
     private readonly string _id = Guid.NewGuid().ToString("N");
@@ -84,6 +85,11 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
                 var reply = await SendAsync(peer, call, cancellationToken).ConfigureAwait(false);
                 return PreparedCall.GetResult(reply).Deserialize<TResult>(ApiJson.Options)!;
             }
+            catch (OperationCanceledException) when (request is ToolInvoke canceled && cancellationToken.IsCancellationRequested)
+            {
+                await CancelAsync(new ToolCancel(canceled.SessionId, call.Key!)).ConfigureAwait(false);
+                throw;
+            }
             catch (HttpRequestException e) when (attempt < MaxAttempts && (call.IsRepeatable || e.HttpRequestError == HttpRequestError.ConnectionError))
             {
                 // The peer has restarted or is still starting. The next attempt reads its address again.
@@ -106,7 +112,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     /// <param name="tool">The tool's ID, or the name of a tool of this peer, a circle member or a trusted peer.</param>
     /// <param name="parameters">An object that is serialized as the tool's parameters.</param>
     /// <param name="maxPrice">The maximum price of the call. Defaults to the tool's last discovered price.</param>
-    /// <param name="cancellationToken">Cancels waiting for the result.</param>
+    /// <param name="cancellationToken">Stops the tool, and has its price refunded.</param>
     /// <exception cref="HyperspaceException">The tool was not found, the peer rejected the call, or the tool failed.</exception>
     public async Task<ToolResult> CallToolAsync(string tool, object? parameters = null, decimal? maxPrice = null, CancellationToken cancellationToken = default)
     {
@@ -177,6 +183,15 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
 
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
+
+    // If this request fails, the peer cancels the call when no retry arrives.
+    private async Task CancelAsync(ToolCancel cancel)
+    {
+#pragma warning disable RS0030 // The client waits for another process.
+        using var timeout = new CancellationTokenSource(CancelTimeout);
+#pragma warning restore RS0030
+        await ((Task)CallAsync(cancel, timeout.Token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
     // The idempotency key determines the session's ID, so concurrent calls share one session.
     private async Task<string> BeginSessionAsync(CancellationToken cancellationToken) =>

@@ -72,6 +72,9 @@ public static class ErrorCodes
     /// <summary>A concurrency limit or rate limit was exceeded.</summary>
     public const string RateLimited = "RATE_LIMITED";
 
+    /// <summary>Too many of the buyer's calls to a tool failed, so the seller refuses further calls for now. Nothing was charged.</summary>
+    public const string RefundLimitReached = "REFUND_LIMIT_REACHED";
+
     /// <summary>The operation is not permitted, for example because of this peer's allow and deny lists.</summary>
     public const string OperationDenied = "OPERATION_DENIED";
 
@@ -86,7 +89,7 @@ public static class ErrorCodes
     /// </summary>
     public const string BadEnvelope = "BAD_ENVELOPE";
 
-    /// <summary>This peer could not start or reach an MCP server, or could not call an A2A agent.</summary>
+    /// <summary>A tool's MCP server, HTTP endpoint or A2A agent is unavailable.</summary>
     public const string BridgeFailed = "BRIDGE_FAILED";
 
     /// <summary>An MCP server is still starting. Retry after a short delay.</summary>

@@ -67,8 +67,15 @@ public static class MicropaymentsExtensions
                         PaidStreams.For(system),
                         options.RefundsFailedCalls,
                         async (payer, stop) => !quotas.IsStranger(payer.Value) || getOffers is null || (await getOffers(stop).ConfigureAwait(false)).HasPrices,
+                        PaidOutcomes.For(system),
                         resolver.GetService<TimeProvider>()
                     ).Register(resolver.GetService<IRpc>());
+                    system.Scheduler.ScheduleTellOnce(
+                        ChannelLimits.LostCallCheckDelay,
+                        registry.Get<ActorKeys.Channels>(),
+                        new ChannelListActor.WakePayers(),
+                        ActorRefs.NoSender
+                    );
                     new EscrowRelayRpc(Escrows.Get(resolver), resolver.GetService<DailyQuotas>(), resolver.GetService<TimeProvider>()).Register(
                         resolver.GetService<IRpc>()
                     );

@@ -34,6 +34,10 @@ internal sealed partial class SessionActor
             PollRecoveredCalls();
         }
 
+        // A second crash can end the wait for a retry before the refund is claimed.
+        foreach (var lost in _state.GetLostOperations())
+            AbandonIfOrphaned(lost);
+
         foreach (var paid in _state.Refundable.Keys)
             Self.Tell(new PollPayment(paid, _options.InitialResolveDelay));
     }
@@ -176,8 +180,8 @@ internal sealed partial class SessionActor
             _ => "the stream broke, and its lost output was refunded",
         };
         var step = CreateRecoveredStep(reservation, reason);
-        if (step.Kind == StepKinds.Payment)
-            step = step with { Ok = true, Error = null };
+        if (step.Kind == StepKinds.Payment || payment.RecoveredOutput is not null)
+            step = step with { Ok = true, Error = null, Output = payment.RecoveredOutput };
         var commit = new SessionCommands.Commit(_state.Begun.Id, reservation.ReservationId, payment.Cost, step) { MayBeRefunded = payment.MayBeRefunded };
         var decision = SessionState.Decide(_state, commit, _options.Guard, _time.GetUtcNow());
         if (!payment.MayBeRefunded)

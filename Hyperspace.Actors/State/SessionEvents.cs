@@ -49,7 +49,11 @@ internal static class SessionEvents
     }
 
     /// <summary>An event that records how much of a completed operation's cost was refunded. An amount of zero means that nothing was refunded.</summary>
-    public sealed record Refunded(string ReservationId, Amount Amount) : ISessionEvent;
+    public sealed record Refunded(string ReservationId, Amount Amount) : ISessionEvent
+    {
+        /// <summary>The lost result that the provider returned instead of a refund, or null.</summary>
+        public string? Output { get; init; }
+    }
 
     /// <summary>A refund was claimed for a completed operation that had not been marked as refundable.</summary>
     public sealed record RefundClaimed(string IdempotencyKey) : ISessionEvent;

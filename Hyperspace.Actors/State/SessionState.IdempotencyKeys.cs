@@ -98,6 +98,12 @@ internal sealed partial record SessionState
             ? new SessionEvents.RefundClaimed(idempotencyKey)
             : null;
 
+    /// <summary>Returns the completed operations that are charged although their results were lost.</summary>
+    public IEnumerable<SessionEvents.AmountReserved> GetLostOperations() =>
+        IdempotentOperations
+            .Values.Where(known => known is { Answer: null, Step: { } step } && Trace[step] is { Ok: false, Cost.IsZero: false })
+            .Select(known => known.Reserved);
+
     private SessionState AwaitRefund(IdempotentOperation operation) =>
         this with
         {
@@ -127,13 +133,13 @@ internal sealed partial record SessionState
     private SessionState Restore(SessionEvents.Restored restored)
     {
         var at = IdempotentOperations[restored.IdempotencyKey].Step!.Value;
-        return (
-            this with
-            {
-                Trace = Trace.SetItem(at, restored.Step with { Index = at }),
-                TraceTextBytes = TraceTextBytes - SessionLimits.GetTextBytes(Trace[at]) + SessionLimits.GetTextBytes(restored.Step),
-            }
-        ).CacheResult(restored.IdempotencyKey, at, restored.Answer);
+        return ReplaceStep(at, restored.Step).CacheResult(restored.IdempotencyKey, at, restored.Answer);
+    }
+
+    private SessionState ReplaceStep(int index, TraceStep step)
+    {
+        var otherBytes = TraceTextBytes - SessionLimits.GetTextBytes(Trace[index]);
+        return this with { Trace = Trace.SetItem(index, step with { Index = index }), TraceTextBytes = otherBytes + SessionLimits.GetTextBytes(step) };
     }
 
     /// <summary>

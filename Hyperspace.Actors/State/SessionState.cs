@@ -138,7 +138,7 @@ internal sealed partial record SessionState
         && Refundable.TryGetValue(payment.RequestId, out var refundable)
         && GetRefund(payment, refundable.ChannelKey, Trace[refundable.Step].Cost) is var amount
         && (amount.IsZero || (amount.Currency == Spent.Currency && amount <= Trace[refundable.Step].Cost))
-            ? new SessionEvents.Refunded(payment.RequestId, amount.IsZero ? Amount.Zero(Spent.Currency) : amount)
+            ? new SessionEvents.Refunded(payment.RequestId, amount.IsZero ? Amount.Zero(Spent.Currency) : amount) { Output = payment.RecoveredOutput }
             : null;
 
     /// <summary>Returns the change that an event, which is not yet applied, makes to a scoped token's spending. Returns null if there is none.</summary>
@@ -418,6 +418,12 @@ internal sealed partial record SessionState
     {
         var rest = Refundable.Remove(refunded.ReservationId);
         var index = Refundable[refunded.ReservationId].Step;
+        if (refunded.Output is { } output)
+        {
+            var recovered = Trace[index] with { Ok = true, Error = null, Output = output };
+            return ReplaceStep(index, SessionLimits.TruncateStep(recovered, SessionLimits.MaxTraceTextBytes - TraceTextBytes)) with { Refundable = rest };
+        }
+
         if (refunded.Amount.IsZero)
             return this with { Refundable = rest };
         var step = Trace[index];

@@ -1,14 +1,17 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Tools.A2a;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
@@ -20,10 +23,11 @@ namespace Hyperspace.Actors.Tools;
 /// The registry of this peer's tools. For each command, the actor persists the events that <see cref="ToolRegistryState"/> produces and then replies.
 /// <see cref="RegistryProjections"/> publishes the state to the rest of the peer, and a <see cref="McpConnectorActor"/> manages the MCP server connections.
 /// </summary>
-internal sealed class ToolRegistryActor : JournaledActor
+internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
 {
     private const int SnapshotInterval = 200;
 
+    private readonly Seller _seller;
     private readonly ToolCatalog _catalog;
     private readonly McpServerPool _servers;
     private readonly RegistryProjections _projections;
@@ -32,10 +36,11 @@ internal sealed class ToolRegistryActor : JournaledActor
     private IActorRef _connector = ActorRefs.Nobody;
 
     /// <summary>Creates the registry actor.</summary>
-    public ToolRegistryActor(ToolCatalog catalog, McpServerPool servers, RegistryProjections projections, AgentCardReader cards)
+    public ToolRegistryActor(Seller seller, McpServerPool servers, RegistryProjections projections, AgentCardReader cards)
         : base("tool-registry", Journals.Default)
     {
-        _catalog = catalog;
+        _seller = seller;
+        _catalog = seller.Catalog;
         _servers = servers;
         _projections = projections;
         _cards = cards;
@@ -50,7 +55,9 @@ internal sealed class ToolRegistryActor : JournaledActor
         Command<ToolCommands.RegisterCapability>(command => RequireFullProfile(() => PersistAndReply(_state.Decide(command), CreateRegisteredReply)));
         Command<ToolCommands.UnregisterCapability>(command => PersistAndReply(_state.Decide(command), CreateRegisteredReply));
         Command<ToolCommands.List>(_ => Sender.Tell(List()));
-        Command<ToolCommands.CheckMcpServers>(_ => CheckServersAsync(_state.Servers.Select(s => (s.Key, s.Value.Prefix)).ToList()).PipeTo(Sender));
+        Command<ToolCommands.CheckBackends>(_ => CheckBackendsAsync(_state).PipeTo(Sender));
+        Command<BackendChanged>(OnBackendChanged);
+        Command<RecheckBackends>(_ => Recheck());
 
         Command<AddModels>(command => RequireFullProfile(() => PersistAndReply(_state.Decide(command), names => ListModels(_state, names))));
         Command<ModelCommands.Remove>(Remove);
@@ -75,6 +82,8 @@ internal sealed class ToolRegistryActor : JournaledActor
             ErrorCodes.JournalFailed,
             "Could not write the tool registry's journal. Nothing was changed. Check the disk that holds the data directory, then try again."
         );
+
+    public ITimerScheduler Timers { get; set; } = null!;
 
     protected override object WriteFailedReply => JournalFailed;
 
@@ -105,7 +114,7 @@ internal sealed class ToolRegistryActor : JournaledActor
 
     private ToolList List() =>
         new([
-            .. _state.Tools.Values.Select(t => new DiscoveredTool(
+            .. _catalog.State.Tools.Values.Select(t => new DiscoveredTool(
                 ToolDefinitionValidation.CreateId(_catalog.Self, t.Definition.Name),
                 t.Definition,
                 _catalog.Self.ToString(),
@@ -118,12 +127,70 @@ internal sealed class ToolRegistryActor : JournaledActor
             }),
         ]);
 
-    private async Task<McpServerList> CheckServersAsync(IReadOnlyList<(string Key, string Name)> servers) =>
-        new(await Task.WhenAll(servers.Select(server => _servers.CheckAsync(server.Key, server.Name))));
+    private async Task<BackendList> CheckBackendsAsync(ToolRegistryState state) =>
+        new(
+            await Task.WhenAll(state.Servers.Select(server => _servers.CheckAsync(server.Key, server.Value.Prefix))),
+            [.. state.Tools.Values.Where(tool => tool.Provider.Type != McpRunner.TypeName).Select(_seller.Backends.Describe).OfType<FailingTool>()]
+        );
+
+    /// <summary>Returns the state as buyers see it, with each tool's availability and refund policy.</summary>
+    private ToolRegistryState GetOffered()
+    {
+        var tools = _state.Tools;
+        foreach (var (name, tool) in _state.Tools)
+        {
+            var hasNoRefunds = !_seller.Peer.Options.RefundsFailedCalls && !tool.Definition.Price.IsZero;
+            var definition = tool.Definition with { IsUnavailable = _seller.Backends.IsDown(tool), HasNoRefunds = hasNoRefunds };
+            tools = tools.SetItem(name, tool with { Definition = definition });
+        }
+
+        return _state with
+        {
+            Tools = tools,
+        };
+    }
+
+    private void OnBackendChanged(BackendChanged change)
+    {
+        if (!_state.Tools.TryGetValue(change.Tool, out var tool))
+        {
+            return;
+        }
+
+        if (!change.IsDown)
+        {
+            Log.Info("Tool {0} is available again", change.Tool);
+        }
+        else if (_seller.Backends.Describe(tool) is { IsUnavailable: true } failing)
+        {
+            Log.Warning("Tool {0} is unavailable until its backend recovers. {1}", change.Tool, failing.Error);
+        }
+        else
+        {
+            // Another process saw the outage, which may affect only its machine.
+            _seller
+                .Backends.RecordFailureAsync(tool, caller: null, "A cluster member could not reach the backend.", ToolLimits.FailuresBeforeOutage)
+                .LogFailure(Log, "probe a tool's backend");
+        }
+
+        _projections.OnChanged(GetOffered());
+        Recheck();
+    }
+
+    private void Recheck()
+    {
+        if (_state.Tools.Values.Where(_seller.Backends.IsDown).ToList() is { Count: > 0 } down)
+        {
+            Task.WhenAll(down.Select(_seller.Backends.RecheckAsync)).LogFailure(Log, "probe a tool's backend");
+            Timers.StartSingleTimer(nameof(RecheckBackends), new RecheckBackends(), ToolLimits.OutageCheckInterval);
+        }
+    }
 
     private void Start()
     {
-        _projections.OnRecovered(_state);
+        Context.System.EventStream.Subscribe<BackendChanged>(Self);
+        _projections.OnRecovered(GetOffered());
+        Recheck();
         _connector = Context.ActorOf(ActorProps.Create(() => new McpConnectorActor(_catalog, _servers)), "mcp-connector");
     }
 
@@ -229,7 +296,7 @@ internal sealed class ToolRegistryActor : JournaledActor
 
         PersistAllFor(replyTo, decision.Events, Apply, () =>
         {
-            _projections.OnChanged(_state);
+            _projections.OnChanged(GetOffered());
             decision.Events.ToList().ForEach(NotifyConnector);
             decision.Events.ToList().ForEach(LogEvent);
             _projections.ReplyWhenDelivered(replyTo, reply(decision.Names));
@@ -260,6 +327,10 @@ internal sealed class ToolRegistryActor : JournaledActor
         _state = _state.Apply(evt);
         SaveSnapshotEvery(SnapshotInterval, () => _state);
         _projections.Apply(evt);
+        if (evt is ToolRemoved removed)
+        {
+            _seller.Backends.Clear(removed.Name);
+        }
     }
 
     private void NotifyConnector(IToolRegistryEvent evt)
@@ -273,4 +344,6 @@ internal sealed class ToolRegistryActor : JournaledActor
             _connector.Tell(new McpConnectorCommands.Remove(removed.Key));
         }
     }
+
+    private sealed record RecheckBackends;
 }

@@ -28,6 +28,7 @@ internal sealed class ToolsActor : HandlerActor
             Start(
                 new(s.ToolId, s.Params, s.SessionId, s.Timeout)
                 {
+                    CallId = s.CallId,
                     MaxPrice = s.MaxPrice,
                     Scope = s.Scope,
                     Traceparent = s.Traceparent,

@@ -220,7 +220,7 @@ public static class ToolsExtensions
         var projections = new RegistryProjections(catalog, cluster?.Tools.Publish(system, () => ReplicatedTools.ToEntries(catalog.State)), feed, publisher);
         var tools = Supervision.RestartAfterStop(
             system,
-            ActorProps.Create(() => new ToolRegistryActor(catalog, servers, projections, new AgentCardReader(agents))),
+            ActorProps.Create(() => new ToolRegistryActor(seller, servers, projections, new AgentCardReader(agents))),
             "tools",
             ToolRegistryActor.JournalFailed
         );

@@ -80,7 +80,7 @@ public sealed record MicropaymentsChannelGet([MaxLength(66)] string ChannelId) :
 /// The idempotency key. If omitted, a key is generated and returned. After a PAYMENT_PENDING error, retry with the same key. The retry resends the same payment
 /// and never signs a new one.
 /// </param>
-/// <param name="TimeoutMs">The deadline for each HTTP request, in milliseconds. By default, a request fails after 30 s without progress.</param>
+/// <param name="TimeoutMs">The deadline for each HTTP request, in milliseconds. Defaults to 10 minutes.</param>
 [Method("micropayments.fetch", Allow.Owner, ResultText.Web)]
 public sealed record MicropaymentsFetch(
     [MaxLength(4096)] string Url,
@@ -105,7 +105,7 @@ public sealed record MicropaymentsFetch(
 /// <param name="Url">
 /// A URL to request with GET and pay for instead: an https:// URL, or an http:// URL on this machine.
 /// </param>
-/// <param name="TimeoutMs">The deadline for each HTTP request, in milliseconds. By default, a request fails after 30 s without progress.</param>
+/// <param name="TimeoutMs">The deadline for each HTTP request, in milliseconds. Defaults to 10 minutes.</param>
 /// <param name="IdempotencyKey">The idempotency key. A retry with the same key returns the same response and does not pay again.</param>
 [Method("bridge.settleMPP", Allow.Owner, ResultText.Web)]
 public sealed record BridgeSettleMpp(

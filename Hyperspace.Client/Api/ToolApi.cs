@@ -163,7 +163,7 @@ public sealed record ToolDiscover(
 /// An idempotency key of 1 to 256 characters, unique within the session. A retry with the same key, tool and params returns the same result without running or
 /// paying again, even after this peer restarts. If the result is no longer stored, the retry fails with ALREADY_SERVED.
 /// </param>
-/// <param name="TimeoutMs">The deadline for the call, in milliseconds. By default, the call fails after 30 s without progress, or after 10 minutes.</param>
+/// <param name="TimeoutMs">The deadline for the call, in milliseconds. Defaults to 10 minutes.</param>
 /// <param name="Folder">
 /// The absolute path of the folder that this peer's local tools may read during the call. Relative paths are resolved against this folder. Defaults to the
 /// folders that the peer is configured to allow. The path is never sent to other peers.
@@ -187,6 +187,19 @@ public sealed record ToolInvoke(
     [MaxLength(256)] string? ProgressId = null,
     [MaxLength(1024)] string? Fallback = null
 ) : IRequest<ToolResult>;
+
+/// <summary>
+/// Cancels a tool.invoke call: the tool is stopped and the price is refunded. A call that has already finished stays paid, and its key still returns its
+/// result. Closing the connection is not enough, because the call then waits 20 s for a retry. The SDKs send this request when a call is canceled.
+/// </summary>
+/// <param name="SessionId">The ID of the call's session.</param>
+/// <param name="IdempotencyKey">The idempotency key of the call.</param>
+[Method("tool.cancel", Allow.Agent, ResultText.Trusted), Repeatable]
+public sealed record ToolCancel([MaxLength(128)] string SessionId, [MaxLength(256)] string IdempotencyKey) : IRequest<ToolCancellation>;
+
+/// <summary>Confirms a cancellation. The session's trace shows the call's final cost.</summary>
+/// <param name="Found">Whether the call was running or waiting for a retry.</param>
+public sealed record ToolCancellation(bool Found);
 
 /// <summary>
 /// Calls a local or remote streaming tool. As the stream proceeds, upcoming tokens are paid for in advance from the session's budget. Over the WebSocket (/ws)
@@ -329,6 +342,8 @@ public sealed record ToolName(string ToolId);
 /// <param name="ProviderName">The provider's display name, or null unless the provider is this peer or a circle member.</param>
 /// <param name="Audience">The peers that can find and call the tool: "public", "private" or a circle's name.</param>
 /// <param name="Annotations">The annotations that the tool's MCP server declares. Absent if there are none.</param>
+/// <param name="NoRefunds">True if the provider charges for failed calls. Absent otherwise.</param>
+/// <param name="Unavailable">True if the tool's backend is down, so that a search finds it only by its exact name. Absent otherwise.</param>
 public sealed record Tool(
     string Id,
     string Name,
@@ -345,7 +360,9 @@ public sealed record Tool(
     string Trust,
     string? ProviderName,
     string Audience,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DeclaredAnnotations? Annotations = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DeclaredAnnotations? Annotations = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? NoRefunds = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? Unavailable = null
 );
 
 /// <summary>The annotations of an MCP tool. They are the provider's unverified claims. A null value means that the server declared none.</summary>

@@ -18,10 +18,22 @@ public static class PeerExtensions
     /// <param name="request">A request record of the API.</param>
     /// <param name="cancellationToken">Cancels waiting for the result. The request may still take effect.</param>
     /// <exception cref="HyperspaceException">The peer rejected the request or is unreachable, or the outcome is unknown.</exception>
-    public static Task<TResult> CallAsync<TResult>(this IActorRef peer, IRequest<TResult> request, CancellationToken cancellationToken = default) =>
+    public static async Task<TResult> CallAsync<TResult>(this IActorRef peer, IRequest<TResult> request, CancellationToken cancellationToken = default)
+    {
+        // A cancellation names its call by the key.
+        var sent = request is ToolInvoke { IdempotencyKey: null } unkeyed ? unkeyed with { IdempotencyKey = PreparedCall.NewCallKey() } : (object)request;
+        try
+        {
 #pragma warning disable RS0030 // Without a timeout, Ask reads no clock.
-        peer.Ask<TResult>(request, Timeout.InfiniteTimeSpan, cancellationToken);
+            return await peer.Ask<TResult>(sent, Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false);
 #pragma warning restore RS0030
+        }
+        catch (OperationCanceledException) when (sent is ToolInvoke call && cancellationToken.IsCancellationRequested)
+        {
+            peer.Tell(new ToolCancel(call.SessionId, call.IdempotencyKey!), ActorRefs.Nobody);
+            throw;
+        }
+    }
 
     /// <summary>
     /// Streams a tool's tokens. Each materialization is one paid call. Backpressure pauses the tool and its payments, and cancellation ends them. The source

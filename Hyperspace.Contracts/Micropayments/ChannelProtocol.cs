@@ -179,6 +179,9 @@ public sealed record PaymentStatus(string RequestId, PaymentOutcome Outcome, Amo
 
     /// <summary>Whether the payment may still be refunded. True if the payee is still serving the call, or if the payee could not be reached.</summary>
     public bool MayBeRefunded { get; init; }
+
+    /// <summary>The text of a lost result that the payee returned instead of a refund, or null.</summary>
+    public string? RecoveredOutput { get; init; }
 }
 
 /// <summary>
@@ -267,13 +270,13 @@ public static class ChannelListCommands
     public sealed record GetByPayer(string PayerPeerId, Currency Currency);
 
     /// <summary>
-    /// Requests an extra refund for a failed call. A payer's refunds are normally limited to the total that the payer has paid for successful calls. Beyond
-    /// that total, each payer gets a few extra refunds per day, and this command uses one of them. Replies with <see cref="ChannelListed"/>, or with a
-    /// RATE_LIMITED <see cref="Refusal"/>.
+    /// Counts a payer's claim that a result was lost against its daily allowance. Replies with <see cref="ChannelListed"/>, or with a RATE_LIMITED
+    /// <see cref="Refusal"/>.
     /// </summary>
-    /// <param name="PayerId">The payer whose quota is used.</param>
-    /// <param name="CallId">Identifies the call, so that a repeated request counts once, or null if the request is never repeated.</param>
-    public sealed record AdmitRefund(string PayerId, string? CallId = null);
+    /// <param name="PayerId">The payer whose allowance is used.</param>
+    /// <param name="CallId">Identifies the call, so that a repeated request counts once.</param>
+    /// <param name="AmountMicro">The claimed amount.</param>
+    public sealed record AdmitRefund(string PayerId, string CallId, ulong AmountMicro);
 }
 
 /// <summary>The current and past channels from one payer to this peer.</summary>

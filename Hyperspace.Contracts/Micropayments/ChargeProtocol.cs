@@ -96,27 +96,12 @@ public static class ChargeCommands
     }
 
     /// <summary>
-    /// Records that the tool failed for a paid request, and waives the charge. Waivers are limited, so that a payer cannot get free work by provoking failures.
-    /// Charges are waived until their total reaches what the payer has paid for successful calls. Beyond that, only a few more charges per day are waived. This
-    /// command is idempotent. Replies with <see cref="ChargeEnded"/>.
+    /// Records that the tool failed for a paid request, and waives the charge. This command is idempotent. Replies with <see cref="ChargeEnded"/>.
     /// </summary>
     /// <param name="PayerKey">The key of the payer.</param>
     /// <param name="PaymentId">The <see cref="ChargeAuthorization.PaymentId"/> of the authorization.</param>
     /// <param name="Reason">The reason for the failure.</param>
-    public sealed record Failed(PayerKey PayerKey, string PaymentId, string Reason) : IChargeMessage
-    {
-        /// <summary>
-        /// Whether the payer has already been notified that the failed call is free. This happens when the decision on the charge takes too long. If true,
-        /// the charge must be waived.
-        /// </summary>
-        public bool PayerWasNotified { get; init; }
-
-        /// <summary>The part of a Permit2 authorization to charge if the charge is not waived, in micro-units, or null to charge all of it.</summary>
-        public ulong? UsedMicro { get; init; }
-
-        /// <summary>The result to store for the payer if the failed call is not refunded. Null if there is no result to store.</summary>
-        public PaidOutcome? Outcome { get; init; }
-    }
+    public sealed record Failed(PayerKey PayerKey, string PaymentId, string Reason) : IChargeMessage;
 
     /// <summary>
     /// Starts settling all of a payer's unsettled payments on chain, however small their total is. Replies with <see cref="ChargeView"/> without waiting for

@@ -22,7 +22,6 @@ public static class FetchCommands
     /// The idempotency key: 1 to 64 characters from <c>A–Z a–z 0–9 . _ -</c>. The key is also sent to the server with the payment.
     /// </param>
     /// <param name="Timeout">The timeout for each HTTP request, including its response.</param>
-    /// <param name="IsIdleTimeout">Whether each 64 KiB of the response restarts the timeout.</param>
     public sealed record Fetch(
         SessionId SessionId,
         string Url,
@@ -31,8 +30,7 @@ public static class FetchCommands
         string? Body,
         Amount MaxPrice,
         string IdempotencyKey,
-        TimeSpan Timeout,
-        bool IsIdleTimeout = false
+        TimeSpan Timeout
     );
 
     /// <summary>

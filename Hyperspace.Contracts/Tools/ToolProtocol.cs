@@ -29,6 +29,12 @@ public sealed record ToolDefinition(string Name, string Description, IReadOnlyLi
     /// <summary>The peers that can discover and call the tool. The registry sets it from <see cref="ToolCommands.Register.Audience"/>.</summary>
     public Audience Audience { get; init; } = Audience.Public;
 
+    /// <summary>Whether the tool's backend is down. The registry sets it, and does not persist it.</summary>
+    public bool IsUnavailable { get; init; }
+
+    /// <summary>Whether the provider charges for failed calls. The registry sets it, and does not persist it.</summary>
+    public bool HasNoRefunds { get; init; }
+
     /// <summary>Whether the tool streams tokens.</summary>
     public bool Streams => PerTokens > 0;
 
@@ -68,9 +74,16 @@ public sealed record DiscoveredTool(ToolId Id, ToolDefinition Definition, string
     public bool IsTrusted => Relation is PeerRelation.Self or PeerRelation.Member or PeerRelation.Trusted;
 }
 
-/// <summary>The status of all registered MCP servers.</summary>
-/// <param name="Servers">The status of each server.</param>
-public sealed record McpServerList(IReadOnlyList<McpServerStatus> Servers);
+/// <summary>The status of the servers that run this peer's tools.</summary>
+/// <param name="Servers">The status of each MCP server.</param>
+/// <param name="FailingTools">The other tools whose backends are failing.</param>
+public sealed record BackendList(IReadOnlyList<McpServerStatus> Servers, IReadOnlyList<FailingTool> FailingTools);
+
+/// <summary>A tool whose recent calls all found its backend down.</summary>
+/// <param name="Name">The tool name.</param>
+/// <param name="Error">The last error.</param>
+/// <param name="IsUnavailable">Whether calls are refused. If false, one caller's arguments may be the cause.</param>
+public sealed record FailingTool(string Name, string Error, bool IsUnavailable);
 
 /// <summary>The status of a registered MCP server.</summary>
 /// <param name="Name">The server name, which is the prefix of its tools' names.</param>
@@ -89,7 +102,10 @@ public sealed record McpServerStatus(string Name, string? Problem = null, bool N
 /// <summary>Commands for the tool registry.</summary>
 public static class ToolCommands
 {
-    /// <summary>How long a tool keeps running after its client has given up. The call is canceled unless the client repeats it within this time.</summary>
+    /// <summary>The deadline of a call whose caller sets none, through every interface.</summary>
+    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(10);
+
+    /// <summary>How long a tool keeps running after its client has disconnected. The call is canceled unless the client repeats it within this time.</summary>
     public static readonly TimeSpan RetryWindow = TimeSpan.FromSeconds(20);
 
     /// <summary>The prefix of an idempotency key that a client library generated for its own retries.</summary>
@@ -231,8 +247,8 @@ public static class ToolCommands
     /// </summary>
     public sealed record UnregisterCapability(string Type, string Name);
 
-    /// <summary>Probes each registered MCP server for its current status. Replies with <see cref="McpServerList"/>.</summary>
-    public sealed record CheckMcpServers;
+    /// <summary>Probes each registered MCP server and lists the failing tools. Replies with <see cref="BackendList"/>.</summary>
+    public sealed record CheckBackends;
 
     /// <summary>Lists the tools that this peer offers. Replies with <see cref="ToolList"/>.</summary>
     public sealed record List;
@@ -285,10 +301,7 @@ public static class ToolCommands
         /// </summary>
         public string? IdempotencyKey { get; init; }
 
-        /// <summary>The maximum time without progress, or null if only the timeout applies. Transferred data and the tool's reports are progress.</summary>
-        public TimeSpan? IdleTimeout { get; init; }
-
-        /// <summary>The ID by which <see cref="Abort"/> finds a call that has no idempotency key.</summary>
+        /// <summary>The ID by which <see cref="Abort"/> finds a call that has no idempotency key. For a fallback, the key that the client sent.</summary>
         public string? CallId { get; init; }
 
         /// <summary>
@@ -328,6 +341,9 @@ public static class ToolCommands
     public sealed record Stream(ToolId ToolId, string Params, SessionId SessionId, Amount MaxCost, int TokensAhead, int TokensPerVoucher, TimeSpan Timeout)
         : ScopedCommand
     {
+        /// <summary>The ID by which <see cref="Abort"/> finds the stream.</summary>
+        public string? CallId { get; init; }
+
         /// <inheritdoc cref="Invoke.MaxPrice"/>
         public ToolPrice? MaxPrice { get; init; }
 

@@ -144,7 +144,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
     }
 
     [ThoroughFact]
-    public async Task Failed_batch_calls_over_the_refund_limit_are_charged()
+    public async Task Batch_calls_over_the_refund_limit_are_refused()
     {
         var buyer = await shop.CreateBuyerAsync("provoking");
         await shop.SendAsync(buyer.Deposit(Deposit, Price));
@@ -153,9 +153,7 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
             Assert.Equal(502, (await shop.SendAsync(buyer.Voucher(2 * Price), "fail")).Status);
         }
 
-        var charged = await shop.SendAsync(buyer.Voucher(2 * Price), "fail");
-        Assert.Equal("20000", charged.Summary);
-        Assert.Contains("Refund limit reached", charged.Body, StringComparison.Ordinal);
+        Assert.Equal(429, (await shop.SendAsync(buyer.Voucher(2 * Price), "fail")).Status);
     }
 
     [ThoroughFact]

@@ -15,6 +15,7 @@ internal static class ChannelJournal
         .Except<ChannelListEvents.ExternalPaymentRecorded>(nameof(ChannelListEvents.ExternalPaymentRecorded.OnChain))
         .Except<PayerChannelState>(
             nameof(PayerChannelState.Window),
+            nameof(PayerChannelState.RecentSessions),
             nameof(PayerChannelState.Problem),
             nameof(PayerChannelState.InFlight),
             nameof(PayerChannelState.InFlightMicro)

@@ -53,10 +53,25 @@ internal static class ChannelLimits
     public const int MaxVoidedPerVoucher = 1000;
 
     /// <summary>
-    /// The maximum number of extra refunds that a payer can get within <see cref="RefundWindow"/>. A refund is extra if the payer's total refunds exceed the
-    /// total that it has paid for successful calls. Other refunds do not count toward this limit.
+    /// The size of a buyer's two allowances per <see cref="RefundWindow"/>. One counts failed calls to a tool, beyond the amount paid for successful calls.
+    /// When it is used up, calls are refused before payment. The other counts claims that a result was lost. When it is used up, the result is sent instead.
     /// </summary>
     public const int RefundsPerWindow = 20;
+
+    /// <summary>The part of a refund that a trusted buyer's failed call counts as. No claim counts as less.</summary>
+    public const double MinRefundWeight = 0.125;
+
+    /// <summary>The amount from which a claim of a lost result counts as a whole refund, in micro-units. A smaller claim counts in proportion.</summary>
+    public const ulong FullClaimMicro = 50_000;
+
+    /// <summary>The ratio of a stranger's spending from a deposit to the refunds that it can claim without the allowance that strangers share.</summary>
+    public const ulong SpendingPerEarnedClaim = 10;
+
+    /// <summary>The time after a start at which a payer looks for calls that its last stop interrupted.</summary>
+    public static readonly TimeSpan LostCallCheckDelay = TimeSpan.FromSeconds(10);
+
+    /// <summary>The maximum number of lost calls, and of sessions that may have calls in flight, that a payer tracks for one payee.</summary>
+    public const int MaxLostCalls = 2048;
 
     /// <summary>The maximum number of a broken stream's tokens that are refunded as lost in transit. The payee cannot verify the loss.</summary>
     public const int MaxRefundedTokens = 512;

@@ -9,7 +9,6 @@ using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
-using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
@@ -25,8 +24,7 @@ internal sealed partial class ChannelListActor : JournaledActor
     private readonly ulong _limitMicro;
     private readonly DailyQuotas _quotas;
 
-    // Not persisted: a restart resets each payer's refund quota.
-    private readonly KeyedRateLimiter<string> _refunds = new(ChannelLimits.RefundsPerWindow, ChannelLimits.MaxChannels, ChannelLimits.RefundWindow);
+    private readonly RefundAllowances _claims;
     private readonly HashSet<ChannelListCommands.AdmitRefund> _admittedRefunds = [];
     private ChannelListState _state = new();
 
@@ -36,6 +34,7 @@ internal sealed partial class ChannelListActor : JournaledActor
         _registry = registry;
         _limitMicro = options.MaxCreditMicro;
         _quotas = quotas;
+        _claims = new(time);
         Recover<ChannelListEvents.PayerListed>(e => _state = _state.Apply(e));
         Recover<ChannelListEvents.PayeeAdmitted>(e => _state = _state.Apply(e));
         Recover<ChannelListEvents.PayeeReleased>(e => _state = _state.Apply(e));
@@ -46,15 +45,7 @@ internal sealed partial class ChannelListActor : JournaledActor
         Command<ChannelListCommands.ReleasePayee>(release => CommitAndReply((_state.Decide(release), null), release.ChannelId.Value));
         Command<ReleaseReserved>(release => Commit(_state.ReleaseReserved(release.ChannelId), () => { }));
         Command<ChannelListCommands.AdmitRefund>(admit =>
-            Sender.Tell(
-                TryAdmit(admit, time.GetUtcNow())
-                    ? new ChannelListed(admit.PayerId)
-                    : new Refusal(
-                        ErrorCodes.RateLimited,
-                        $"Refund limit reached: {ChannelLimits.RefundsPerWindow} failed calls were refunded today. "
-                            + $"Further calls are refunded only if your total refunds do not exceed your total spending on successful calls."
-                    )
-            )
+            Sender.Tell(TryAdmit(admit) ? new ChannelListed(admit.PayerId) : new Refusal(ErrorCodes.RateLimited, "Too many results were claimed as lost."))
         );
         Command<ChannelListCommands.GetByPayer>(get => Sender.Tell(new ChannelsOfPayer([.. _state.GetChannels(get.PayerPeerId, get.Currency)])));
         Command<EarningsCommands.ListOpen>(_ => Sender.Tell(new OpenIncomingChannels([.. _state.OpenPayeeIds])));
@@ -63,6 +54,13 @@ internal sealed partial class ChannelListActor : JournaledActor
                 .PipeTo(Sender, Self, failure: e => new Refusal(ErrorCodes.Timeout, $"A payment channel did not respond. Try again. Details: {e.Message}"))
         );
         Command<CanExpire>(query => Sender.Tell(new ExpiryDecision(_state.FindPayerOfClosed(query.ChannelId) is { } payer && quotas.IsStranger(payer))));
+        Command<WakePayers>(_ =>
+        {
+            foreach (var key in _state.PayerKeys)
+            {
+                registry.Get<ActorKeys.PayerChannels>().Tell(new PayerChannelActor.Wake(key), ActorRefs.NoSender);
+            }
+        });
         RegisterCreditHandlers();
         RegisterDepositHandlers(options.Deposits.TotalMicro);
         Command<StopEntity>(_ => Context.Stop(Self));
@@ -71,14 +69,20 @@ internal sealed partial class ChannelListActor : JournaledActor
     protected override object WriteFailedReply => JournalRefusals.Payments;
 
     // A refund that could not be written is requested again, and must count toward the quota only once.
-    private bool TryAdmit(ChannelListCommands.AdmitRefund refund, DateTimeOffset now)
+    private bool TryAdmit(ChannelListCommands.AdmitRefund refund)
     {
         if (_admittedRefunds.Count >= MaxAdmittedRefunds)
         {
             _admittedRefunds.Clear();
         }
 
-        return _admittedRefunds.Contains(refund) || (_refunds.TryTake(refund.PayerId, now) && (refund.CallId is null || _admittedRefunds.Add(refund)));
+        var weight = Math.Clamp((double)refund.AmountMicro / ChannelLimits.FullClaimMicro, ChannelLimits.MinRefundWeight, 1);
+        if (_claims.Covers(refund.PayerId, refund.AmountMicro, weight) && _admittedRefunds.Add(refund))
+        {
+            _claims.Spend(refund.PayerId, refund.AmountMicro, weight);
+        }
+
+        return _admittedRefunds.Contains(refund);
     }
 
     private void CommitAndReply((object? Event, Refusal? Refusal) decision, string channel)
@@ -136,6 +140,9 @@ internal sealed partial class ChannelListActor : JournaledActor
 
         return views;
     }
+
+    /// <summary>Loads the outgoing channels, so that the calls that the last stop interrupted are refunded. The message has no reply.</summary>
+    internal sealed record WakePayers;
 
     /// <summary>Asks whether a channel is a stranger's closed credit channel, whose debt this list records.</summary>
     internal sealed record CanExpire(ChannelId ChannelId);

@@ -4,6 +4,8 @@ using Google.Protobuf;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -22,6 +24,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <param name="streams">The running streams.</param>
 /// <param name="refunds">Whether failed calls are refunded.</param>
 /// <param name="acceptsNewChannels">Returns whether a payer is trusted, or can buy something from this peer.</param>
+/// <param name="outcomes">The stored results of paid calls.</param>
 /// <param name="time">The time provider.</param>
 internal sealed partial class ChannelRpc(
     IActorRef payeeChannels,
@@ -32,6 +35,7 @@ internal sealed partial class ChannelRpc(
     PaidStreams streams,
     bool refunds,
     Func<PayerId, CancellationToken, Task<bool>> acceptsNewChannels,
+    PaidOutcomes outcomes,
     TimeProvider time
 )
 {
@@ -131,7 +135,21 @@ internal sealed partial class ChannelRpc(
     private async Task<ChannelStanding> StatusAsync(ChannelQuery query, PayerId caller, CancellationToken cancellationToken)
     {
         var result = await FindStatusAsync(query, caller, cancellationToken).ConfigureAwait(false);
-        return result.Value ?? throw Unexpected(result);
+        var standing = result.Value ?? throw Unexpected(result);
+        if (
+            query.WantsOutput
+            && standing is { RequestPaid: true, RequestRefund.IsEmpty: true }
+            && await outcomes.FindAsync(caller.Value, query.RequestId).ConfigureAwait(false) is { } bytes
+            && StoredOutcome.Parser.ParseFrom(bytes) is { Outcome.Ok: true } stored
+            && stored.Fingerprint.EndsWith(ParseChannelId(query.ChannelId).Value, StringComparison.Ordinal)
+        )
+        {
+            var isWhole = stored.Outcome is { Blocks.Count: 0, Content.Length: <= Reservation.MaxTraceLength };
+            var note = isWhole ? "" : "[This is a part of the result. Repeat the call with its idempotency key to get all of it.]\n";
+            standing.RequestOutput = Truncation.ToLength(note + stored.Outcome.Content, Reservation.MaxTraceLength);
+        }
+
+        return standing;
     }
 
     /// <summary>Returns the channel's status as a <see cref="ChannelStanding"/>. If the query fails, returns the channel actor's refusal.</summary>
@@ -183,7 +201,7 @@ internal sealed partial class ChannelRpc(
             .ConfigureAwait(false);
 
         // The payer treats a status without the refund as final, but repeats a query that failed.
-        if (refund.Refusal is { Code: ErrorCodes.JournalFailed } unwritten)
+        if (refund.Refusal is { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } unwritten)
         {
             return unwritten;
         }

@@ -120,7 +120,7 @@ internal sealed class PaidStreams(IReadOnlyActorRegistry registry, TimeProvider 
             ? channels.AskEntityAsync<T>(message, timeout ?? ChannelLimits.AskTimeout, static (_, _) => TimedOut)
             : Task.FromResult<Reply<T>>(new Refusal(ErrorCodes.ChannelNotFound, "This peer has no channel with the voucher's id. Open a channel first."));
 
-    /// <summary>Asks the channel list to admit a channel or a refund. Returns a refusal, or null.</summary>
+    /// <summary>Asks the channel list to admit a channel. Returns a refusal, or null.</summary>
     public async Task<Refusal?> AdmitAsync(object command) =>
         (
             await registry

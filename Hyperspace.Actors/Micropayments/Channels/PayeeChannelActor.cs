@@ -335,9 +335,11 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
 
     private async Flow<object> RefundAsync(PayeeChannelCommands.Refund refund)
     {
-        var isExtra = State.Decide(refund).Event is not null && !State.IsRefundCovered(refund);
-        var refusal = isExtra ? await AskListAsync(new ChannelListCommands.AdmitRefund(refund.PayerId.Value, $"{refund.ChannelId}/{refund.RequestId}")) : null;
-        if (isExtra && refund.IsAbandoned && State.OnChain && _payee.Quotas.IsStranger(refund.PayerId.Value))
+        // Only the payer's claims are limited. A failure that this peer saw is always refunded.
+        var isClaim = refund.IsAbandoned && State.Decide(refund).Event is not null;
+        var admit = new ChannelListCommands.AdmitRefund(refund.PayerId.Value, $"{refund.ChannelId}/{refund.RequestId}", refund.Amount.MicroUnits);
+        var refusal = isClaim ? await AskListAsync(admit) : null;
+        if (isClaim && State.OnChain && !State.HasEarned(refund) && _payee.Quotas.IsStranger(refund.PayerId.Value))
         {
             // The payer may have the result, so the refund is credit. A call on a credit channel has already used the allowance.
             refusal ??= await AwaitAsync(_payee.Quotas.StrangerCredit.TakeAsync(refund.Amount.MicroUnits).AsTask());

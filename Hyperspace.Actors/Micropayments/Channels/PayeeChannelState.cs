@@ -81,9 +81,6 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
     /// <summary>The total refunded for failed calls. This amount is excluded from <see cref="SpentMicro"/>.</summary>
     public ulong CallRefundsMicro { get; init; }
 
-    /// <summary>The total cost of served calls and streams.</summary>
-    public ulong ServedMicro { get; init; }
-
     public PayeeEscrowState Escrow { get; init; } = PayeeEscrowState.Empty;
 
     public RecentRequests<PayeeRequest> Requests { get; init; } = new();
@@ -156,7 +153,6 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             PayeeChannelEvents.Metered e => this with
             {
                 SpentMicro = SpentMicro + e.AmountMicro,
-                ServedMicro = ServedMicro + e.AmountMicro,
                 Requests = Requests.With(
                     e.StreamId,
                     new PayeeRequest(e.TotalMicro, AcceptedMicro, IsDelivered: false)
@@ -177,7 +173,6 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             PayeeChannelEvents.Delivered e => Requests.TryGet(e.RequestId, out var request)
                 ? this with
                 {
-                    ServedMicro = ServedMicro + request.PriceMicro,
                     Requests = Requests.With(e.RequestId, request with { IsDelivered = true, Run = null }),
                 }
                 : this,
@@ -632,11 +627,8 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
         return !isClaimed && (request.ForRun || IsLostOutput(refund, request));
     }
 
-    /// <summary>
-    /// Returns whether the payer's total refunds, including the given refund, are no more than it has paid for successful calls. The refund of an abandoned
-    /// call is never covered.
-    /// </summary>
-    public bool IsRefundCovered(PayeeChannelCommands.Refund refund) => !refund.IsAbandoned && CallRefundsMicro + refund.Amount.MicroUnits <= ServedMicro;
+    /// <summary>Returns whether a channel's own spending covers a claim, which other identities therefore cannot use up.</summary>
+    public bool HasEarned(PayeeChannelCommands.Refund claim) => CallRefundsMicro + claim.Amount.MicroUnits <= SpentMicro / ChannelLimits.SpendingPerEarnedClaim;
 
     public static ulong Subtract(ulong left, ulong right) => left > right ? left - right : 0;
 
@@ -664,10 +656,8 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             return next;
         }
 
-        var wasServed = request.IsDelivered || request.MaxRefundMicro > 0;
         return next with
         {
-            ServedMicro = wasServed ? ServedMicro - Math.Min(e.AmountMicro, ServedMicro) : ServedMicro,
             Requests = Requests.With(e.RequestId, request with { IsDelivered = true, Refund = e.Record }),
         };
     }

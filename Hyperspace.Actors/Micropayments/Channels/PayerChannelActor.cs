@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
+using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
@@ -35,6 +36,12 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
         _registry = registry;
         Serve<IPayerChannelMessage>(command =>
         {
+            if (command is Wake)
+            {
+                return null;
+            }
+
+            Payer.Outcomes.StartQueries();
             if (Unanswered.Count >= 2 * ChannelLimits.MaxWaiting)
             {
                 return Machine.ReplyAsync(Busy);
@@ -52,7 +59,14 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
 
     private PayerMachine Payer => (PayerMachine)Machine;
 
-    protected override void OnRecovered() => Payer.Outcomes.Start();
+    protected override void OnRecovered()
+    {
+        Payer.Outcomes.Start();
+        if (!IsIdle || State.AwaitedRefunds.Keys.Any(State.Abandoned.Contains))
+        {
+            Payer.Outcomes.StartQueries();
+        }
+    }
 
     protected override void OnSettled()
     {
@@ -185,4 +199,7 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
             return Pending;
         }
     }
+
+    /// <summary>Loads a channel and its recent sessions. The payee is contacted only if something is unresolved. The message has no reply.</summary>
+    internal sealed record Wake(ChannelKey ChannelKey) : IPayerChannelMessage, IInternalMessage;
 }

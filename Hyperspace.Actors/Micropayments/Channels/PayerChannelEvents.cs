@@ -53,7 +53,11 @@ internal static class PayerChannelEvents
     /// The total that the payee reports as spent, if it is higher than <paramref name="Accepted"/> implies and a signed voucher covers it. Otherwise 0.
     /// </param>
     /// <param name="CostMicro">The actual cost if it is lower than the price, as for a completed stream. Otherwise 0.</param>
-    public sealed record Resolved(string RequestId, bool Accepted, ulong HeldMicro = 0, ulong CostMicro = 0);
+    public sealed record Resolved(string RequestId, bool Accepted, ulong HeldMicro = 0, ulong CostMicro = 0)
+    {
+        /// <summary>The time of the outcome, in Unix seconds, or 0 if it was not recorded.</summary>
+        public ulong At { get; init; }
+    }
 
     /// <summary>The payee refunded a failed call, so the amount is no longer owed.</summary>
     /// <param name="RequestId">The request ID of the call.</param>

@@ -40,6 +40,7 @@ internal static class PayerChannelJournal
         var m = Mapper.Write(state, new Journal.PayerSnapshot { PayeePeerId = state.Payee, Forgot = state.Requests.HasEvicted });
         m.Flying.Add(state.InFlight.Values.OrderBy(f => f.CumulativeMicro).Select(f => Mapper.Write(f, new Journal.VoucherIssued())));
         m.AwaitedRefunds.Add(state.AwaitedRefunds.Select(a => new Journal.RefundAwaited { RequestId = a.Key, SessionId = a.Value?.Value ?? "" }));
+        m.RecentSessions.Add(state.RecentSessions.ToDictionary(last => last.Key.Value, last => last.Value));
         m.LastPaid.Add(state.LastPaid.Select(paid => Mapper.Write(paid, new Journal.RefundAwaited())));
         m.Requests.Add(state.Requests.OldestFirst.Select(r => Mapper.Write(r.Value, new Journal.PayerRequest { RequestId = r.Key })));
         return m;
@@ -51,6 +52,7 @@ internal static class PayerChannelJournal
             {
                 InFlight = m.Flying.ToImmutableDictionary(f => f.RequestId, Mapper.Read<PayerChannelEvents.VoucherIssued>, StringComparer.Ordinal),
                 InFlightMicro = m.Flying.Aggregate(0UL, (sum, f) => sum + f.PriceMicro),
+                RecentSessions = m.RecentSessions.ToImmutableDictionary(last => new SessionId(last.Key), last => last.Value),
                 LastPaid = [.. m.LastPaid.Select(Mapper.Read<PayerChannelEvents.RefundAwaited>)],
                 AwaitedRefunds = m.AwaitedRefunds.ToImmutableDictionary(a => a.RequestId, a => Mapper.Read<PayerChannelEvents.RefundAwaited>(a).SessionId),
                 Requests = m.Requests.Aggregate(new RecentRequests<PayerRequest> { HasEvicted = m.Forgot }, (requests, r) =>

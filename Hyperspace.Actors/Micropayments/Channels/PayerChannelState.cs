@@ -68,6 +68,9 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
     /// </summary>
     public ImmutableArray<PayerChannelEvents.RefundAwaited> LastPaid { get; init; } = [];
 
+    /// <summary>The sessions that may have calls in flight, with the time of their last payment in Unix seconds.</summary>
+    public ImmutableDictionary<SessionId, ulong> RecentSessions { get; init; } = ImmutableDictionary<SessionId, ulong>.Empty;
+
     /// <summary>The request IDs of the most recently abandoned calls, oldest first.</summary>
     public ImmutableList<string> Abandoned { get; init; } = [];
 
@@ -185,6 +188,7 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
                 AcceptedMicro = Math.Max(e.HeldMicro, AcceptedMicro + (e.Accepted ? GetCost(e, inFlight) : 0)),
                 Contradictions = Contradictions + (e.HeldMicro > 0 ? 1 : 0),
                 LastPaid = e.Accepted && inFlight.SessionId is not null ? AppendLastPaid(new(e.RequestId, inFlight.SessionId)) : LastPaid,
+                RecentSessions = this.TrackSession(inFlight.SessionId, e),
                 Requests = Requests.With(
                     e.RequestId,
                     new PayerRequest(
@@ -205,7 +209,7 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
             },
             PayerChannelEvents.Abandoned e => this with
             {
-                Abandoned = (Abandoned.Count < ChannelLimits.MaxAwaitedRefunds ? Abandoned : Abandoned.RemoveAt(0)).Add(e.RequestId),
+                Abandoned = (Abandoned.Count < ChannelLimits.MaxLostCalls ? Abandoned : Abandoned.RemoveAt(0)).Add(e.RequestId),
             },
             PayerChannelEvents.TopUpBegun e => this with { ToppingUpMicro = e.DepositMicro, ValidBefore = e.ValidBefore, IdleSince = 0 },
             PayerChannelEvents.TopUpEnded e => this with { ToppingUpMicro = 0, DepositMicro = e.DepositMicro, Funded = Funded || e.Funded, IdleSince = 0 },

@@ -68,7 +68,7 @@ internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
             MeteringCommands.EndStream end => Outcomes.EndAsync(end.RequestId, State.Resolve(end)),
             MeteringCommands.AbandonStream abandon => ReplyAsync(State.ToView(), State.Decide(abandon)),
             PayerChannelCommands.GetVoucher get => Vouchers.GetAsync(get.RequestId),
-            PayerChannelCommands.Resolve resolve => Outcomes.GetAsync(resolve.RequestId, resolve.SessionId, includesRefunds: true),
+            PayerChannelCommands.Resolve resolve => Outcomes.ResolveAsync(resolve),
             PayerChannelCommands.ApplyRefund refund => Outcomes.ApplyAsync(refund),
             PayerChannelCommands.Abandon abandon => Outcomes.AbandonAsync(abandon),
             PayerChannelCommands.Open open => Deposits.OpenAsync(open),

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.State;
@@ -24,6 +25,7 @@ internal sealed class PayerOutcomes(PayerMachine machine)
     private Flow<Refusal?>? _reconciling;
     private Flow _sweeping = Flow.Completed;
     private bool _hasSeenRefunds;
+    private bool _hasStartedQueries;
 
     public bool IsReconciled { get; private set; }
 
@@ -38,22 +40,28 @@ internal sealed class PayerOutcomes(PayerMachine machine)
 
     private PayerChannelState State => machine.State;
 
-    /// <summary>Queries the vouchers and refunds that the journal left open. Call this method once, after recovery.</summary>
+    /// <summary>Loads the sessions that may have lost calls. Call this method once, after recovery.</summary>
     public void Start()
     {
         IsReconciled = machine.Context.Reconciled.ContainsKey(State.ChannelKey);
 
         // Only a session knows whether a crash interrupted its call, and nothing else may load that session again.
-        var recent = State.InFlight.Select(sent => (RequestId: sent.Key, sent.Value.SessionId));
-        foreach (
-            var (requestId, sessionId) in recent.Concat(State.LastPaid.Select(paid => (paid.RequestId, paid.SessionId))).DistinctBy(call => call.SessionId)
-        )
+        var recent = State.InFlight.Values.Select(sent => sent.SessionId).Concat(State.LastPaid.Select(paid => paid.SessionId)).OfType<SessionId>();
+        foreach (var session in IsReconciled ? [] : recent.Union(State.RecentSessions.Keys))
         {
-            if (!IsReconciled && sessionId is { } session)
-            {
-                machine.Effects.Enqueue(new PayerEffect.NotifySession(session, requestId));
-            }
+            machine.Effects.Enqueue(new PayerEffect.NotifySession(session, RequestId: ""));
         }
+    }
+
+    /// <summary>Queries the vouchers and refunds that the journal left open. Only the first call has an effect.</summary>
+    public void StartQueries()
+    {
+        if (_hasStartedQueries)
+        {
+            return;
+        }
+
+        _hasStartedQueries = true;
 
         // The status of the last paid call shows whether earlier calls must be queried too. Without such a call, no refund can have been missed.
         // Checking later would query calls that succeeded, and a payee that has since crashed would refund them as lost.
@@ -110,7 +118,7 @@ internal sealed class PayerOutcomes(PayerMachine machine)
 
         MustReconcile |= _runningOpenings.Remove(requestId);
         _polls.Remove(requestId);
-        machine.Append(resolved);
+        machine.Append(resolved with { At = machine.Now });
         var status = GetStatus(requestId) with { MayBeRefunded = mayBeRefunded };
 
         // An acceptance is safe to defer: the payee has persisted the payment and reports the same outcome after a crash.
@@ -139,6 +147,30 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         }
 
         return reply;
+    }
+
+    /// <summary>Returns a request's status, including any refund. If the payee does not refund a lost call, fetches the result instead.</summary>
+    public async Flow<object> ResolveAsync(PayerChannelCommands.Resolve resolve)
+    {
+        var id = resolve.RequestId;
+        var reply = await GetAsync(id, resolve.SessionId, includesRefunds: true);
+        if (
+            reply is not PaymentStatus { MayBeRefunded: false } status
+            || !State.MayBeRefunded(id)
+            || !State.Abandoned.Contains(id)
+            || State.GetTerms(id) is not { } terms
+        )
+        {
+            return reply;
+        }
+
+        var query = new ChannelQuery(State.CreateStatusQuery(terms, id)) { Abandoned = false, WantsOutput = true };
+        return (await machine.CallAsync<ChannelStanding>(query)).Value switch
+        {
+            null or { RequestRefund.IsEmpty: false } when State.MayBeRefunded(id) => status with { MayBeRefunded = true },
+            { HasRequestOutput: true } standing => status with { RecoveredOutput = Truncation.ToLength(standing.RequestOutput, Reservation.MaxTraceLength) },
+            _ => GetStatus(id),
+        };
     }
 
     public Flow<object> AbandonAsync(PayerChannelCommands.Abandon abandon)

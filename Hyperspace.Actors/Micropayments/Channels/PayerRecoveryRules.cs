@@ -1,9 +1,11 @@
+using System.Collections.Immutable;
 using Google.Protobuf;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using static Hyperspace.Actors.Micropayments.Channels.PayerChannelState;
 
@@ -60,6 +62,20 @@ internal static class PayerRecoveryRules
         }
 
         return null;
+    }
+
+    /// <summary>Returns the recent sessions after a payment. A session is dropped once all of its calls must have ended.</summary>
+    public static ImmutableDictionary<SessionId, ulong> TrackSession(this PayerChannelState state, SessionId? sessionId, PayerChannelEvents.Resolved paid)
+    {
+        var sessions = state.RecentSessions;
+        if (sessionId is not { } session || paid is not { Accepted: true, At: > 0 } || sessions.GetValueOrDefault(session) == paid.At)
+        {
+            return sessions;
+        }
+
+        var maxAge = (ulong)(ToolCommands.DefaultTimeout + ToolCommands.RetryWindow).TotalSeconds;
+        sessions = sessions.RemoveRange(sessions.Where(last => last.Value + maxAge < paid.At).Select(last => last.Key)).SetItem(session, paid.At);
+        return sessions.Count > ChannelLimits.MaxLostCalls ? sessions.Remove(sessions.MinBy(last => last.Value).Key) : sessions;
     }
 
     /// <summary>Returns whether a request was paid and has not been refunded.</summary>

@@ -58,9 +58,6 @@ internal static class ChargeJournal
         {
             PayerKey = snapshot.State.PayerKey.Value,
             SettledMicro = snapshot.State.SettledMicro,
-            ServedMicro = snapshot.State.ServedMicro,
-            GivenBackMicro = snapshot.State.RefundedMicro,
-            UncoveredUnixMs = { snapshot.State.UncoveredRefundTimes },
             Payments = { snapshot.State.Payments.Values.Select(ToMessage) },
             Keys = { snapshot.State.Keys.OldestFirst.Select(k => new Journal.ChargeKey { IdempotencyKey = k.Key, PaymentId = k.Value }) },
         };
@@ -79,9 +76,6 @@ internal static class ChargeJournal
                 UnsettledMicro = Sum(open),
                 UnsettledByToken = open.GroupBy(p => (p.Authorization.ChainId, p.Authorization.Token)).ToImmutableDictionary(g => g.Key, Sum),
                 SettledMicro = m.SettledMicro,
-                ServedMicro = m.ServedMicro,
-                RefundedMicro = m.GivenBackMicro,
-                UncoveredRefundTimes = [.. m.UncoveredUnixMs],
                 OwedMicro = Sum(payments.Where(p => p.Settlement == SettlementStatus.Failed)),
             }
         );

@@ -61,18 +61,6 @@ internal sealed record ChargeState(PayerKey PayerKey)
     /// <summary>The payments that this process has submitted to the chain. Once a payment is submitted, anyone can read its signed authorization.</summary>
     public ImmutableHashSet<string> Submitted { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
-    /// <summary>The total cost of served calls, in micro-units.</summary>
-    public ulong ServedMicro { get; init; }
-
-    /// <summary>The total refunded for failed calls, in micro-units.</summary>
-    public ulong RefundedMicro { get; init; }
-
-    /// <summary>
-    /// The times of the latest refunds that count toward the refund rate limit, in Unix milliseconds. A refund counts only if the payer's total refunds exceed
-    /// the total that it has paid for successful calls.
-    /// </summary>
-    public ImmutableList<long> UncoveredRefundTimes { get; init; } = [];
-
     private Currency Currency => Currency.Parse(PayerKey.Value[(PayerKey.Value.IndexOf(':', StringComparison.Ordinal) + 1)..]);
 
     public ChargeDecision Decide(ChargeCommands.Accept accept, PayOptions options, DateTimeOffset now) =>
@@ -192,35 +180,11 @@ internal sealed record ChargeState(PayerKey PayerKey)
         return new ChargeDecision(evt, Apply(evt).ToView());
     }
 
-    /// <summary>Decides whether to refund a failed tool call. The refund limits are the same as for payment channels.</summary>
-    public ChargeDecision Decide(ChargeCommands.Failed failed, DateTimeOffset now)
-    {
-        if (
-            !Payments.TryGetValue(failed.PaymentId, out var payment)
-            || payment.Settlement != SettlementStatus.Open
-            || (payment.IsServed && !CanReverseCharge(failed))
-        )
-        {
-            return new ChargeDecision(null, new ChargeEnded(PayerKey, failed.PaymentId, payment?.Settlement == SettlementStatus.Refunded));
-        }
-
-        var isFree =
-            failed.PayerWasNotified
-            || IsRefundCovered(payment.Micro)
-            || UncoveredRefundTimes.Count(at => at > (now - ChannelLimits.RefundWindow).ToUnixTimeMilliseconds()) < ChannelLimits.RefundsPerWindow;
-        return new ChargeDecision(
-            isFree ? new ChargeEvents.Refunded(failed.PaymentId, failed.Reason, now) : payment.Serve(failed.Outcome, failed.UsedMicro),
-            new ChargeEnded(PayerKey, failed.PaymentId, isFree)
-        );
-    }
-
-    /// <summary>
-    /// Returns whether a recorded charge can still be reversed. If the refund decision for a failed call takes too long, the response reports the call as
-    /// free. Any charge must then be reversed, which is possible only until the payment is submitted to the chain.
-    /// </summary>
-    private bool CanReverseCharge(ChargeCommands.Failed failed) => failed.PayerWasNotified && !Submitted.Contains(failed.PaymentId);
-
-    private bool IsRefundCovered(ulong micro) => RefundedMicro + micro <= ServedMicro;
+    /// <summary>Refunds a failed tool call, unless its payment was already used.</summary>
+    public ChargeDecision Decide(ChargeCommands.Failed failed, DateTimeOffset now) =>
+        Payments.TryGetValue(failed.PaymentId, out var payment) && payment is { Settlement: SettlementStatus.Open, IsServed: false }
+            ? new(new ChargeEvents.Refunded(failed.PaymentId, failed.Reason, now), new ChargeEnded(PayerKey, failed.PaymentId, IsRefunded: true))
+            : new(null, new ChargeEnded(PayerKey, failed.PaymentId, payment?.Settlement == SettlementStatus.Refunded));
 
     /// <summary>Returns the event for a settlement's outcome, or null if the settlement is pending or its outcome was already recorded.</summary>
     public object? Decide(string paymentId, Contracts.Chain.ChainIntentView intent)
@@ -312,19 +276,11 @@ internal sealed record ChargeState(PayerKey PayerKey)
                 {
                     Payments = Payments.SetItem(e.PaymentId, served),
                     InService = InService.Remove(e.PaymentId),
-                    ServedMicro = ServedMicro + served.Micro,
                 };
             case ChargeEvents.Refunded e:
                 return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Refunded, IsServed = false }).RemoveUnsettled(Payments[e.PaymentId]) with
                 {
                     InService = InService.Remove(e.PaymentId),
-                    ServedMicro = ServedMicro - (Payments[e.PaymentId].IsServed ? Payments[e.PaymentId].Micro : 0),
-                    RefundedMicro = RefundedMicro + Payments[e.PaymentId].Micro,
-                    UncoveredRefundTimes = IsRefundCovered(Payments[e.PaymentId].Micro)
-                        ? UncoveredRefundTimes
-                        : UncoveredRefundTimes
-                            .Add(e.At.ToUnixTimeMilliseconds())
-                            .RemoveRange(0, Math.Max(0, UncoveredRefundTimes.Count + 1 - ChannelLimits.RefundsPerWindow)),
                 };
             case ChargeEvents.Settled e:
                 return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Settled }).RemoveUnsettled(Payments[e.PaymentId]) with

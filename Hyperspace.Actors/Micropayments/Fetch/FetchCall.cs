@@ -147,10 +147,9 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         where T : class?
     {
         using var deadline = new TimedCancellation(command.Timeout, services.Time);
-        var watched = command.IsIdleTimeout ? call with { OnProgress = () => deadline.Restart(command.Timeout) } : call;
         try
         {
-            return (await send(watched, deadline.Token).ConfigureAwait(false), null);
+            return (await send(call, deadline.Token).ConfigureAwait(false), null);
         }
         catch (OperationCanceledException) when (deadline.TimedOut)
         {

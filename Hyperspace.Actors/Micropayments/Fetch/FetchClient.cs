@@ -53,8 +53,7 @@ internal sealed record BufferedHttpResponse(
 /// <param name="Method">The HTTP method, such as <c>GET</c>.</param>
 /// <param name="Headers">The caller's headers.</param>
 /// <param name="Body">The request body, or null if there is none.</param>
-/// <param name="OnProgress">Called after each 64 KiB of the response, or null.</param>
-internal sealed record HttpCall(Uri Url, string Method, IReadOnlyDictionary<string, string> Headers, byte[]? Body, Action? OnProgress = null);
+internal sealed record HttpCall(Uri Url, string Method, IReadOnlyDictionary<string, string> Headers, byte[]? Body);
 
 /// <summary>
 /// Sends HTTP requests that may require payment. The client connects only to public addresses, or to loopback if the URL names it explicitly. Redirects and
@@ -73,7 +72,7 @@ internal sealed class FetchClient : IDisposable
     {
         var request = CreateRequest(call);
         request.Headers.TryAddWithoutValidation("Accept-Payment", MppOffers.AcceptPaymentValue);
-        return SendAsync(_unpaid, request, call.OnProgress, cancellationToken);
+        return SendAsync(_unpaid, request, cancellationToken);
     }
 
     /// <summary>
@@ -100,7 +99,7 @@ internal sealed class FetchClient : IDisposable
         var request = CreateRequest(call);
         request.Headers.TryAddWithoutValidation("Idempotency-Key", idempotencyKey);
         request.Headers.TryAddWithoutValidation(credential.Header, credential.Value);
-        return await SendAsync(client, request, call.OnProgress, cancellationToken).ConfigureAwait(false);
+        return await SendAsync(client, request, cancellationToken).ConfigureAwait(false);
     }
 
     public void Dispose() => _unpaid.Dispose();
@@ -151,17 +150,12 @@ internal sealed class FetchClient : IDisposable
         return request;
     }
 
-    private static async Task<BufferedHttpResponse> SendAsync(
-        HttpClient client,
-        HttpRequestMessage request,
-        Action? onProgress,
-        CancellationToken cancellationToken
-    )
+    private static async Task<BufferedHttpResponse> SendAsync(HttpClient client, HttpRequestMessage request, CancellationToken cancellationToken)
     {
         using (request)
         {
             using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
-            var stream = new ProgressStream(await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false), onProgress);
+            var stream = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
             await using (stream.ConfigureAwait(false))
             {
                 var (body, isTruncated) = await BoundedReader.ReadUpToAsync(stream, FetchLimits.MaxResponseBytes, cancellationToken).ConfigureAwait(false);
@@ -170,20 +164,6 @@ internal sealed class FetchClient : IDisposable
                     .ToDictionary(h => h.Key.ToLowerInvariant(), h => string.Join(", ", h.Value), StringComparer.Ordinal);
                 var challenges = response.Headers.NonValidated.TryGetValues("WWW-Authenticate", out var lines) ? lines.ToList() : [];
                 return new BufferedHttpResponse((int)response.StatusCode, headers, challenges, body, isTruncated);
-            }
-        }
-    }
-
-    private sealed class ProgressStream(Stream inner, Action? onProgress) : CountedStream(inner)
-    {
-        private int _bytes;
-
-        protected override void Count(ReadOnlySpan<byte> read)
-        {
-            if ((_bytes += read.Length) >= 64 * 1024)
-            {
-                _bytes = 0;
-                onProgress?.Invoke();
             }
         }
     }

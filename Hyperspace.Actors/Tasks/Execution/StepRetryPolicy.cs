@@ -16,6 +16,7 @@ internal static class StepRetryPolicy
     private static readonly FrozenSet<string> DeclinedCodes = FrozenSet.ToFrozenSet(
         [
             ErrorCodes.RateLimited,
+            ErrorCodes.RefundLimitReached,
             ErrorCodes.PriceChanged,
             ErrorCodes.PaymentRequired,
             ErrorCodes.PaymentInsufficient,

@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using System.Net;
 using System.Text.Json;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
@@ -89,12 +90,19 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         {
             var response = await CallAgentAsync(agent, arguments.RootElement, cancellationToken).ConfigureAwait(false);
             var isAnswer = arguments.RootElement.GetStringOrNull("taskId") is not null;
-            return A2aResultConverter.ToResult(response, isAnswer).Mask(new CredentialMask(agent.Headers));
+            var run = A2aResultConverter.ToResult(response, isAnswer).Mask(new CredentialMask(agent.Headers));
+            return run with { IsUnavailable = response.Error is { } error && FailureReasons.IsOutage((HttpStatusCode)error.Code) };
         }
         catch (Exception e) when (IsTransportFailure(e, cancellationToken))
         {
-            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The agent is unreachable: {FailureReasons.Describe(e)}");
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The agent is unreachable: {FailureReasons.Describe(e)}") with { IsUnavailable = true };
         }
+    }
+
+    public Task<bool> ProbeAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken)
+    {
+        var agent = A2aConfiguration.Parse(configuration);
+        return HttpRunner.ProbeAsync(agent.IsForeign ? http.PublicOnly : http.Unrestricted, new Uri(agent.Interface!.Url), cancellationToken);
     }
 
     private static bool IsValidFile(JsonElement file) =>

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Net;
 using System.Net.Sockets;
 
 namespace Hyperspace.Actors.Tools.Common;
@@ -9,6 +10,10 @@ internal static class FailureReasons
     /// <summary>Returns whether an HTTP exchange failed. A damaged gzip or Brotli body does not raise an I/O exception.</summary>
     public static bool IsHttpFailure(Exception failure) =>
         failure is HttpRequestException or IOException or InvalidDataException or InvalidOperationException { Source: "System.IO.Compression.Brotli" };
+
+    /// <summary>Returns whether a status reports that a server is down, rather than that a request failed.</summary>
+    public static bool IsOutage(HttpStatusCode status) =>
+        status is HttpStatusCode.BadGateway or HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout;
 
     /// <summary>Returns the kind of a failure. The exception's own message is omitted, because it can contain the seller's paths, hosts and output.</summary>
     public static string Describe(Exception failure) =>

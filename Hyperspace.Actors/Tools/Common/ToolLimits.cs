@@ -57,6 +57,18 @@ internal static class ToolLimits
     /// <summary>The value of <see cref="MaxRunsPerCaller"/> while another caller uses the same server.</summary>
     public const int MaxRunsPerCallerWhenShared = 16;
 
+    /// <summary>The number of consecutive calls that must find a tool's backend down before the tool can be marked as unavailable.</summary>
+    public const int FailuresBeforeOutage = 3;
+
+    /// <summary>The duration from which a canceled or timed-out run causes a probe of its backend.</summary>
+    public static readonly TimeSpan SuspiciousSilence = TimeSpan.FromSeconds(20);
+
+    /// <summary>The interval at which an unavailable tool is probed, and at which it receives a trial call.</summary>
+    public static readonly TimeSpan OutageCheckInterval = TimeSpan.FromSeconds(10);
+
+    /// <summary>The time that a tool stays unavailable if its backend responds to probes.</summary>
+    public static readonly TimeSpan UnprobedOutageDuration = TimeSpan.FromMinutes(1);
+
     /// <summary>The maximum number of concurrent MCP server registrations. Each registration may download a package and start a process.</summary>
     public const int MaxMcpRegistrations = 8;
 

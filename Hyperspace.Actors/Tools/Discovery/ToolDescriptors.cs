@@ -22,6 +22,8 @@ internal static class ToolDescriptors
             Currency = definition.Price.Currency.Code,
             PerTokens = (uint)definition.PerTokens,
             Hints = definition.Hints?.ToWire(),
+            Unavailable = definition.IsUnavailable,
+            NoRefunds = definition.HasNoRefunds,
             AgentCard = definition.Card is not { } card
                 ? null
                 : new AgentCardDescriptor { Sha256 = ByteString.CopyFrom(Convert.FromHexString(card.Sha256)), Json = card.Json ?? "" },
@@ -75,6 +77,8 @@ internal static class ToolDescriptors
             {
                 Card = wire.AgentCard is { Sha256.Length: SHA256.HashSizeInBytes } card ? ToCard(card) : null,
                 Hints = wire.Hints?.ToHints(),
+                IsUnavailable = wire.Unavailable,
+                HasNoRefunds = wire.NoRefunds,
             };
         }
 

@@ -123,7 +123,7 @@ internal sealed class ToolDiscovery(
             plan.Add(
                 tier,
                 provider,
-                tools.Where(tool => command.Scope.CanCall(tool.Audience)),
+                tools.Where(tool => command.Scope.CanCall(tool.Audience) && (!tool.IsUnavailable || tool.Name == command.Query)),
                 peer.Directory.In(command.Scope).GetRelation(provider.ToString())
             );
 

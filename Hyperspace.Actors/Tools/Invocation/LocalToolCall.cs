@@ -35,9 +35,9 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
             return refused;
         }
 
-        // With an idempotency key, the tool runs past the deadline so that a retry can get the result.
+        // With the caller's own key, the tool runs past the deadline so that a retry can get the result.
         var runner = catalog.Runners.GetRunner(tool!.Provider);
-        using var limit = new TimedCancellation(runner.MaxRunDuration, Services.Peer.Time, Command.IdempotencyKey is null ? Deadline : default);
+        using var limit = new TimedCancellation(runner.MaxRunDuration, Services.Peer.Time, CallerHasKey ? default : Deadline);
         var run = RunAsync(tool, runner, limit.Token);
         if (await Task.WhenAny(run, Aborted).ConfigureAwait(false) != run)
         {
@@ -51,7 +51,7 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
     {
         var free = Amount.Zero(tool.Definition.Price.Currency);
         var parameters = Command.Params.Length == 0 ? "{}" : Command.Params;
-        var call = new PricedCall(LocalKey, new ToolPrice(free)) { OnProgress = Command.IdleTimeout is null ? OnProgress : ReportProgress };
+        var call = new PricedCall(LocalKey, new ToolPrice(free)) { OnProgress = OnProgress };
         try
         {
             var unready = await runner.PrepareAsync(tool.Definition, tool.Provider.Configuration, caller: null, limit).ConfigureAwait(false);
@@ -86,12 +86,6 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
                 ? await CommitAsync(ToolRunResult.Canceled, free).ConfigureAwait(false)
                 : await Reservation.ReleaseAsync(TimedOut(), mayHaveRun: true).ConfigureAwait(false);
         }
-    }
-
-    private void ReportProgress(ToolProgress progress)
-    {
-        Extend(Patience);
-        OnProgress?.Invoke(progress);
     }
 
     /// <summary>

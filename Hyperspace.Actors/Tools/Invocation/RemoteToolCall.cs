@@ -37,6 +37,8 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         ErrorCodes.InvalidParams,
         ErrorCodes.PriceChanged,
         ErrorCodes.PeerUnreachable,
+        ErrorCodes.BridgeFailed,
+        ErrorCodes.RefundLimitReached,
     ];
 
     private Offer? _challenge;
@@ -207,7 +209,8 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             invalid ??= Services.Catalog.Schemas.Validate(tool.InputSchema, Command.Params);
         }
 
-        return invalid ?? Services.ValidatePrice(provider, Name, price, Command.MaxPrice);
+        var unapproved = Services.ValidatePrice(provider, Name, price, Command.MaxPrice);
+        return invalid ?? (unapproved is not null && tool is { HasNoRefunds: true } ? Append(unapproved, "The provider gives no refunds.") : unapproved);
     }
 
     private bool IsDeclinedAsOutdated(Purchase purchase, Offer? offer)
@@ -346,16 +349,12 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             Cancel = IsCanceling || Command.CancelsEarlierCall,
             KeepIfCharged = Command.KeepsChargedRun,
             CompleteOnly = Command.RequiresCompleteResult,
-            WantsProgress = OnProgress is not null || Command.IdleTimeout is not null,
+            WantsProgress = OnProgress is not null,
         };
 
-        // From here on, the transport measures the progress.
-        Extend(RemainingTime);
         var (timeout, token) = IsCanceling ? (CancelTimeout, CancellationToken.None) : (RemainingTime, Deadline);
         ToolInvocationFrame? answer = null;
-        await foreach (
-            var frame in purchase.CallAsync<ToolInvocationFrame>(RpcMethods.ToolInvoke, request, timeout, Command.IdleTimeout, token).ConfigureAwait(false)
-        )
+        await foreach (var frame in purchase.CallAsync<ToolInvocationFrame>(RpcMethods.ToolInvoke, request, timeout, idle: null, token).ConfigureAwait(false))
         {
             if (frame.Progress is { } report && ProgressReports.FromWire(report) is { } progress)
             {

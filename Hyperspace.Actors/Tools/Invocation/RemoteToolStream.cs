@@ -143,7 +143,7 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
             }
         }
 
-        return (Explain(purchase.Failure), null);
+        return (Aborted.IsCompleted ? TokenRecipient.Gone : Explain(purchase.Failure), null);
     }
 
     private async Task<bool> DeliverAsync(Purchase purchase, ToolDefinition tool, ToolTokens tokens)

@@ -37,7 +37,7 @@ internal abstract class ToolCall : IDisposable
         Command = command;
         Name = name;
         _started = services.Peer.Time.GetTimestamp();
-        _timer = new TimedCancellation(Patience, services.Peer.Time);
+        _timer = new TimedCancellation(RemainingTime, services.Peer.Time);
         Deadline = _timer.Token;
         _fingerprint = ToolResultCache.ComputeFingerprint(command.ToolId.Value, command.Params);
         Reservation = new(services.Registry, services.Peer.Time, command.SessionId, StepKinds.Tool, command.ToolId.Value, _fingerprint)
@@ -70,9 +70,6 @@ internal abstract class ToolCall : IDisposable
     protected bool IsCanceling { get; set; }
 
     protected TimeSpan RemainingTime => TimeSpan.FromTicks(Math.Max(0, (Command.Timeout - Elapsed).Ticks));
-
-    /// <summary>The time that the call may wait from now without progress.</summary>
-    protected TimeSpan Patience => Command.IdleTimeout is { } idle && idle < RemainingTime ? idle : RemainingTime;
 
     protected bool CallerHasKey => ToolCommands.IsCallersKey(Command.IdempotencyKey);
 
@@ -156,11 +153,8 @@ internal abstract class ToolCall : IDisposable
     public void Dispose()
     {
         Reservation.Unlist();
-        lock (_aborted)
-        {
-            _aborted.TrySetResult();
-            _timer.Dispose();
-        }
+        _aborted.TrySetResult();
+        _timer.Dispose();
     }
 
     protected abstract Task<Reply<InvocationResult>> ExecuteAsync();
@@ -173,18 +167,6 @@ internal abstract class ToolCall : IDisposable
                 $"This call was already made and cost {earlier.Cost}, but its result is no longer stored. Make a new call to run it again."
             )
         );
-
-    /// <summary>Moves the timeout of a call that has an idle timeout. A tool may report progress from any thread, even after the call has ended.</summary>
-    protected void Extend(TimeSpan time)
-    {
-        lock (_aborted)
-        {
-            if (Command.IdleTimeout is not null && !Aborted.IsCompleted)
-            {
-                _timer.Restart(time);
-            }
-        }
-    }
 
     /// <summary>Charges the session and records the result. A lost result is not stored, so that a retry requests it from the provider.</summary>
     protected async Task<InvocationResult> CommitAsync(
@@ -231,14 +213,13 @@ internal abstract class ToolCall : IDisposable
         return stored;
     }
 
-    protected Refusal TimedOut()
-    {
-        var limit = Patience == Command.IdleTimeout ? $"{Patience.TotalMilliseconds:0} ms without progress" : $"{Command.Timeout.TotalMilliseconds:0} ms";
-        return new(
+    protected Refusal TimedOut() =>
+        new(
             ErrorCodes.Timeout,
-            Aborted.IsCompleted ? "The call was canceled." : $"The call timed out after {limit}. To wait longer, set a higher timeoutMs."
+            Aborted.IsCompleted
+                ? "The call was canceled."
+                : $"The call timed out after {Command.Timeout.TotalMilliseconds:0} ms. To wait longer, set a higher timeoutMs."
         );
-    }
 
     protected static Refusal Append(Refusal error, string advice) => error with { Message = $"{error.Message} {advice}" };
 
@@ -246,7 +227,7 @@ internal abstract class ToolCall : IDisposable
     {
         while (true)
         {
-            var found = await Reservation.LookUpAsync(Patience + GracePeriod).ConfigureAwait(false);
+            var found = await Reservation.LookUpAsync(RemainingTime + GracePeriod).ConfigureAwait(false);
             if (found.IsRefused)
             {
                 return found.Refusal.Code == ErrorCodes.PaymentPending

@@ -4,7 +4,6 @@ using Google.Protobuf;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Tools.Common;
-using Hyperspace.Actors.Tools.Invocation.Wire;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 

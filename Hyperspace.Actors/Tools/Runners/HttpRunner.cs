@@ -114,11 +114,14 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
                 run.Content,
                 run.Structured,
                 run.Blocks
-            );
+            ) with
+            {
+                IsUnavailable = FailureReasons.IsOutage(response.StatusCode),
+            };
         }
-        catch (Exception e) when (FailureReasons.IsHttpFailure(e))
+        catch (Exception e) when (FailureReasons.IsHttpFailure(e) || e is OperationCanceledException { InnerException: TimeoutException })
         {
-            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The endpoint is unreachable: {FailureReasons.Describe(e)}");
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The endpoint is unreachable: {FailureReasons.Describe(e)}") with { IsUnavailable = true };
         }
     }
 
@@ -145,7 +148,10 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
                     ErrorCodes.ToolFailed,
                     "The endpoint " + $"{(response is null ? "is unreachable." : $"returned {(int)response.StatusCode} {response.ReasonPhrase}.")}"
                 )
-            );
+            )
+            {
+                IsUnavailable = response is null || FailureReasons.IsOutage(response.StatusCode),
+            };
             yield break;
         }
 
@@ -174,6 +180,17 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
                 };
             }
         }
+    }
+
+    public Task<bool> ProbeAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
+        ProbeAsync(_client, GetEndpoint(configuration).Url, cancellationToken);
+
+    /// <summary>Returns whether a server is available. The request has no credentials, so that a server that ignores the method runs nothing.</summary>
+    public static async Task<bool> ProbeAsync(HttpClient client, Uri url, CancellationToken cancellationToken)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Head, url);
+        using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
+        return !FailureReasons.IsOutage(response.StatusCode);
     }
 
     public void Dispose() => _client.Dispose();

@@ -31,6 +31,11 @@ internal interface IToolRunner
     /// <summary>Checks that a tool can run now for a caller (a peer ID or a payer's address). Returns a refusal, or null if the tool is ready.</summary>
     ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) => default;
 
+    /// <summary>Returns whether a tool's backend is available, without running the tool.</summary>
+    /// <exception cref="HttpRequestException">The backend is unreachable.</exception>
+    async Task<bool> ProbeAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
+        await PrepareAsync(definition, configuration, caller: null, cancellationToken).ConfigureAwait(false) is null;
+
     /// <summary>Adds the caller's identity to the parameters if the tool needs it.</summary>
     /// <param name="parameters">The parameters as a JSON object.</param>
     /// <param name="caller">The calling peer, authenticated by its connection, or null if the client is not a peer.</param>
@@ -63,7 +68,11 @@ internal interface IToolRunner
 /// <summary>One chunk of a streamed result, which is charged as one token.</summary>
 /// <param name="Text">The tool's output. A token with an error is not charged.</param>
 /// <param name="Error">The error code and message if the tool failed, or null otherwise. A token with an error ends the stream.</param>
-internal sealed record ToolToken(string Text, string? Error = null);
+internal sealed record ToolToken(string Text, string? Error = null)
+{
+    /// <inheritdoc cref="ToolRunResult.IsUnavailable"/>
+    public bool IsUnavailable { get; init; }
+}
 
 /// <summary>The tool runners, keyed by provider type.</summary>
 internal sealed class ToolRunners(IEnumerable<IToolRunner> runners)

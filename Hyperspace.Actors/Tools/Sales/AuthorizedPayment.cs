@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Actors.Micropayments.Mpp;
@@ -144,20 +143,16 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
 
     public override async ValueTask<ToolOutcome> RefundAsync(FailedCall call)
     {
-        var charged = call.NotRefunded(
-            $"you have reached the limit of {ChannelLimits.RefundsPerWindow} refunds per day, and your payments for successful calls do not cover more."
-        );
-        var failed = new ChargeCommands.Failed(_payer, RequestId, call.Outcome.Error) { Outcome = call.Store(charged), UsedMicro = call.Cost.MicroUnits };
-        var reply = await AskAsync<ChargeEnded>(failed).ConfigureAwait(false);
+        var reply = await AskAsync<ChargeEnded>(new ChargeCommands.Failed(_payer, RequestId, call.Outcome.Error)).ConfigureAwait(false);
         if (reply.IsRefused)
         {
             WaiveAsync(call.Outcome.Error).LogFailure(shop.Log, "waive the charge for a failed call");
         }
 
-        return reply.Value is { IsRefunded: false } ? charged : new ToolOutcome(call.Outcome) { Refund = ByteString.CopyFromUtf8(RequestId) };
+        return reply.Value is { IsRefunded: false } ? call.Outcome : new ToolOutcome(call.Outcome) { Refund = ByteString.CopyFromUtf8(RequestId) };
     }
 
-    private Task WaiveAsync(string reason) => PersistAsync(new ChargeCommands.Failed(_payer, RequestId, reason) { PayerWasNotified = true });
+    private Task WaiveAsync(string reason) => PersistAsync(new ChargeCommands.Failed(_payer, RequestId, reason));
 
     // A request whose outcome is never persisted counts as not served.
     private async Task PersistAsync(IChargeMessage command)

@@ -95,7 +95,7 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
 
         // After a failed charge, the chain must be readable again before the tool does more unpaid work.
         var mustRead = _channel.Value is not { Open: true } || payment.Deposit is not null || CumulativeMicro > Channel.Deposit.MicroUnits;
-        if (mustRead || shop.Unpaid.GetValueOrDefault(_id).HasFailed)
+        if (mustRead || shop.HasFailedCharge.GetValueOrDefault(_id))
         {
             _channel = await AdmitChannelAsync().ConfigureAwait(false);
         }
@@ -144,7 +144,7 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
 
         // Also sent after a timeout, because the voucher may have been accepted. It is awaited under the lock, because a retry can reach another process.
         await Channels.AskChannelAsync<PayeeChannelView>(new PayeeChannelCommands.Delivered(_id, RequestId) { Outcome = result }).ConfigureAwait(false);
-        shop.Unpaid[_id] = shop.Unpaid.GetValueOrDefault(_id) with { HasFailed = reply.Value is not VoucherAccepted };
+        shop.HasFailedCharge[_id] = reply.Value is not VoucherAccepted;
         if (reply.Value is not VoucherAccepted accepted)
         {
             return reply.Refusal
@@ -157,18 +157,8 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
         return null;
     }
 
-    public override async ValueTask<ToolOutcome> RefundAsync(FailedCall call)
-    {
-        var total = shop.Unpaid.GetValueOrDefault(_id).WaivedMicro + payment.PriceMicro;
-        var refusal = total > Channel.Spent.MicroUnits ? await Channels.AdmitAsync(new ChannelListCommands.AdmitRefund(Account)).ConfigureAwait(false) : null;
-        if (refusal?.Code == ErrorCodes.RateLimited)
-        {
-            return call.NotRefunded(refusal.Message);
-        }
-
-        shop.Unpaid[_id] = (total, false);
-        return new ToolOutcome(call.Outcome) { Refund = ByteString.CopyFromUtf8(X402Settled.ToolFailed) };
-    }
+    public override ValueTask<ToolOutcome> RefundAsync(FailedCall call) =>
+        new(new ToolOutcome(call.Outcome) { Refund = ByteString.CopyFromUtf8(X402Settled.ToolFailed) });
 
     private async Task<SaleResponse> ServeAsync(ToolOrder order, CancellationToken stop)
     {

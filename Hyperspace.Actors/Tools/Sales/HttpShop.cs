@@ -46,8 +46,8 @@ internal sealed class HttpShop(
     /// <summary>The locks that order each <c>batch-settlement</c> channel's requests. In a cluster, members also take the leader's locks.</summary>
     public FairQueue Locks { get; } = new(used => used.Own == 0);
 
-    /// <summary>Each admitted channel's total of waived calls, and whether its last charge failed. The channel limit bounds this map.</summary>
-    public ConcurrentDictionary<ChannelId, (ulong WaivedMicro, bool HasFailed)> Unpaid { get; } = new();
+    /// <summary>Whether each admitted channel's last charge failed. The channel limit bounds this map.</summary>
+    public ConcurrentDictionary<ChannelId, bool> HasFailedCharge { get; } = new();
 
     /// <summary>Whether the server has closed its connections. Calls that finish afterward are not charged.</summary>
     public bool IsDisconnected { get; set; }

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Actors.Telemetry;
 using Hyperspace.Actors.Tools.Common;
@@ -12,6 +13,7 @@ using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 
@@ -35,11 +37,17 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         ErrorCodes.RateLimited,
         "This peer has reached its limit of concurrent paid calls. Nothing was charged. Try again later."
     );
+    private static readonly Refusal NoAllowance = new(
+        ErrorCodes.RefundLimitReached,
+        "Too many of your calls to this tool failed or were canceled, so the provider would not refund another. Nothing was charged. "
+            + "Check the arguments, and try again later: the allowance refills over a day."
+    );
     private static readonly Refusal Unreadable = new(ErrorCodes.PaymentPending, "The stored result is temporarily unavailable. Retry with the same payment.");
 
     private readonly string _fingerprint = order.Fingerprint + payment.ResultScope;
     private readonly TaskCompletionSource _canceled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Lazy<Task<Reply<ToolOutcome>>> _result = null!;
+    private bool _isOutage;
 
     /// <summary>Receives the tool's progress reports. A retry that joins a running sale takes them over.</summary>
     public Action<ToolProgress>? OnProgress { get; set; }
@@ -53,6 +61,8 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     private RegisteredTool Tool => order.Tool!;
     private string Parameters => order.Parameters.Length == 0 ? "{}" : order.Parameters;
     private TimeProvider Time => seller.Peer.Time;
+    private string AllowanceKey => $"{payment.Account} {order.Name}";
+    private double RefundWeight => seller.IsStranger(payment.Account) ? 1 : ChannelLimits.MinRefundWeight;
 
     /// <summary>Starts the sale and waits for its result. Cancellation stops only the wait for a paid run.</summary>
     public async Task<Reply<ToolOutcome>> RunAsync(CancellationToken cancellationToken) =>
@@ -153,6 +163,12 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             refusal ??= Full;
         }
 
+        // The allowance is enforced only here, so every accepted call that fails is refunded.
+        if (refusal is null && IsPaid && !seller.Refunds.Covers(AllowanceKey, payment.Authorized.MicroUnits, RefundWeight))
+        {
+            return NoAllowance;
+        }
+
         // An HTTP client must not mistake the tool's state for an error in its request.
         return refusal is not null && order.Caller is null ? refusal with { Code = ErrorCodes.PeerUnreachable } : refusal;
     }
@@ -232,6 +248,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     private async ValueTask<Reply<ToolOutcome>> SettleAsync(ToolOutcome outcome, CancellationToken? caller)
     {
         var cost = order.Tool is { Definition.Streams: true } ? MeteredCall.GetCost(Tool.Definition, outcome) : payment.Authorized;
+        UpdateAllowance(outcome, cost);
         if (!outcome.Ok && seller.Peer.Options.RefundsFailedCalls)
         {
             outcome = await payment.RefundAsync(new FailedCall(outcome, cost, order.Cancels || _canceled.Task.IsCompleted, Store)).ConfigureAwait(false);
@@ -245,6 +262,43 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
 
         seller.Report(order.Name, order.Parameters, payment, TimeSpan.FromMicroseconds(outcome.DurationUs), outcome.Ok ? null : outcome.Error);
         return unpaid is null ? outcome : unpaid;
+    }
+
+    private void UpdateAllowance(ToolOutcome outcome, Amount cost)
+    {
+        if (!IsPaid || _isOutage || order.Tool is null || !seller.Peer.Options.RefundsFailedCalls)
+        {
+            return;
+        }
+
+        if (outcome.Ok)
+        {
+            seller.Refunds.Earn(AllowanceKey, cost.MicroUnits);
+        }
+        else
+        {
+            seller.Refunds.Spend(AllowanceKey, payment.Authorized.MicroUnits, RefundWeight);
+        }
+    }
+
+    private void ObserveSilence(TimeSpan duration)
+    {
+        if (duration >= ToolLimits.SuspiciousSilence && Tool.Provider.Type != AgentRunner.TypeName)
+        {
+            seller.Backends.RecordSilenceAsync(Tool, payment.Account).LogFailure(seller.Peer.Log, "probe a tool's backend");
+        }
+    }
+
+    private async ValueTask ObserveBackendAsync(bool isUnavailable, string? error)
+    {
+        if (isUnavailable)
+        {
+            _isOutage = await seller.Backends.RecordFailureAsync(Tool, payment.Account, error!).ConfigureAwait(false);
+        }
+        else if (error is null || ErrorText.HasCode(error, ErrorCodes.ToolFailed))
+        {
+            seller.Backends.Clear(order.Name);
+        }
     }
 
     private PaidOutcome? Store(ToolOutcome outcome) => IsPaid && payment.IsFinal(outcome) ? ToolResultCache.ToPaidOutcome(Key, _fingerprint, outcome) : null;
@@ -271,6 +325,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
+            ObserveSilence(Time.GetElapsedTime(started));
             var when = maxDuration < seller.GetMaxDuration(order) ? "before its payment expired" : $"within {maxDuration.TotalMinutes:0} minutes";
             run =
                 limit is null || _canceled.Task.IsCompleted
@@ -293,9 +348,11 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         using var turn = await seller.EnterBackendAsync(Tool.Provider, payment.Account, stop).ConfigureAwait(false);
         var runner = seller.Catalog.Runners.GetRunner(Tool.Provider);
         var call = new PricedCall(Key, ToolPrice.From(Tool.Definition)) { OnProgress = OnProgress is null ? null : progress => OnProgress(progress) };
-        return await runner
+        var run = await runner
             .RunAsync(Tool.Definition, Tool.Provider.Configuration, runner.WithCaller(Parameters, order.Caller), call, stop)
             .ConfigureAwait(false);
+        await ObserveBackendAsync(run.IsUnavailable, run.Error).ConfigureAwait(false);
+        return run;
     }
 
     private async IAsyncEnumerable<ToolToken> ReadTokensAsync([EnumeratorCancellation] CancellationToken stop)
@@ -305,6 +362,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         var call = new PricedCall(Key, ToolPrice.From(Tool.Definition));
         await foreach (var token in runner.StreamAsync(Tool.Definition, Tool.Provider.Configuration, Parameters, call, stop).ConfigureAwait(false))
         {
+            await ObserveBackendAsync(token.IsUnavailable, token.Error).ConfigureAwait(false);
             yield return token;
         }
     }

@@ -43,12 +43,14 @@ internal sealed class Seller(
     private readonly InFlightCalls _inFlight = new();
     private readonly ConcurrentDictionary<string, FairQueue> _backends = new();
 
-    public ProviderServices Peer => peer;
-    public ToolCatalog Catalog => catalog;
+    public ProviderServices Peer { get; } = peer;
+    public ToolCatalog Catalog { get; } = catalog;
     public PaidStreams Channels => channels;
     public ToolResultCache Results => results;
     public CallLog Log => log;
     public DailyQuotas Quotas => quotas;
+    public RefundAllowances Refunds { get; } = new(peer.Time);
+    public BackendHealth Backends { get; } = new(peer, catalog);
     public FairQueue PaidRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxPaidRuns);
     public FairQueue FreeRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxFreeRuns);
     public UnsentResponseLimiter Responses { get; } = new() { IsStranger = caller => !peer.Directory.IsTrusted(caller) };
@@ -67,10 +69,12 @@ internal sealed class Seller(
     {
         var results = new ToolResultCache(PaidOutcomes.For(system));
         var log = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
-        return new(peer, catalog, PaidStreams.For(system), results, system.Report, log, resolver.GetService<DailyQuotas>())
+        var seller = new Seller(peer, catalog, PaidStreams.For(system), results, system.Report, log, resolver.GetService<DailyQuotas>())
         {
             ProcessId = PeerCluster.GetProcessId(system),
         };
+        seller.Backends.Changed += system.Report;
+        return seller;
     }
 
     /// <summary>
@@ -79,12 +83,12 @@ internal sealed class Seller(
     /// </summary>
     public async ValueTask<IDisposable?> TryBeginAsync(CancellationToken cancellationToken)
     {
-        await catalog.Loaded.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await Catalog.Loaded.WaitAsync(cancellationToken).ConfigureAwait(false);
         return _inFlight.TryBegin();
     }
 
     /// <summary>Stops accepting calls and waits briefly for in-flight calls to finish.</summary>
-    public Task StopAsync() => _inFlight.StopAsync(DrainTimeout, peer.Time);
+    public Task StopAsync() => _inFlight.StopAsync(DrainTimeout, Peer.Time);
 
     /// <summary>Returns whether this process is running a call or has cached its result.</summary>
     public bool HasCall(CallKey key) => Running.ContainsKey(key) || results.Find(key, fingerprint: "").IsConflict;
@@ -94,7 +98,7 @@ internal sealed class Seller(
         Running.GetValueOrDefault(key) is { IsPaid: false } || results.Find(key, fingerprint).Outcome is not null;
 
     /// <summary>Returns whether the limits for strangers apply to a caller.</summary>
-    public bool IsStranger(string caller) => !peer.Directory.IsTrusted(caller);
+    public bool IsStranger(string caller) => !Peer.Directory.IsTrusted(caller);
 
     /// <summary>Returns a refusal if a caller has too many unread responses, or null.</summary>
     public Refusal? CheckResponses(string caller) =>
@@ -109,34 +113,46 @@ internal sealed class Seller(
     public async ValueTask<ToolOrder> FindAsync(string name, string parameters, bool streams, PeerId? caller, CancellationToken cancellationToken)
     {
         var tool =
-            peer.Options.Profile == PeerProfile.Full
-            && catalog.FindRegistered(name) is { Definition.Audience: var audience } found
-            && (audience.IsPublic || (caller is not null && peer.Directory.IsInAudience(caller.ToString(), audience)))
+            Peer.Options.Profile == PeerProfile.Full
+            && Catalog.FindRegistered(name) is { Definition.Audience: var audience } found
+            && (audience.IsPublic || (caller is not null && Peer.Directory.IsInAudience(caller.ToString(), audience)))
                 ? found
                 : null;
         var refusal = tool switch
         {
-            _ when tool is null || !catalog.State.Tools.ContainsKey(name) => new Refusal(
+            _ when tool is null || !Catalog.State.Tools.ContainsKey(name) => new Refusal(
                 ErrorCodes.ToolNotFound,
                 $"This peer offers no tool '{(name.Length <= ToolDefinitionValidation.MaxNameLength ? name : "…")}'. Run discovery again."
             ),
             { Definition.Streams: false } when streams => new(ErrorCodes.InvalidParams, $"'{name}' is not a streaming tool. Call it with tool.invoke."),
             { Definition.Streams: true } when !streams => new(ErrorCodes.InvalidParams, $"'{name}' is a streaming tool. Call it with tool.stream."),
-            _ => catalog.Schemas.Validate(tool.Definition.InputSchema, parameters),
+            _ => Catalog.Schemas.Validate(tool.Definition.InputSchema, parameters),
         };
-        refusal = refusal is null ? null : await catalog.FindBlockAsync(tool, caller?.ToString(), cancellationToken).ConfigureAwait(false) ?? refusal;
+        refusal = refusal is null ? null : await Catalog.FindBlockAsync(tool, caller?.ToString(), cancellationToken).ConfigureAwait(false) ?? refusal;
         return new ToolOrder(name, parameters, caller, refusal is null ? tool : null, refusal);
     }
 
     /// <summary>Checks that an order is valid and its tool can run now, before any payment is accepted. Returns a refusal, or null.</summary>
-    public ValueTask<Refusal?> PrepareAsync(ToolOrder order, string? caller, CancellationToken cancellationToken) =>
-        order is { Refusal: null, Cancels: false, Tool: { } tool }
-            ? catalog.Runners.GetRunner(tool.Provider).PrepareAsync(tool.Definition, tool.Provider.Configuration, caller, cancellationToken)
-            : new(order.Refusal);
+    public async ValueTask<Refusal?> PrepareAsync(ToolOrder order, string? caller, CancellationToken cancellationToken)
+    {
+        if (order is not { Refusal: null, Cancels: false, Tool: { } tool })
+        {
+            return order.Refusal;
+        }
+
+        var runner = Catalog.Runners.GetRunner(tool.Provider);
+        var refusal = await runner.PrepareAsync(tool.Definition, tool.Provider.Configuration, caller, cancellationToken).ConfigureAwait(false);
+        if (refusal?.Code == ErrorCodes.BridgeFailed && runner.Type == McpRunner.TypeName)
+        {
+            await Backends.RecordFailureAsync(tool, caller, refusal.Message).ConfigureAwait(false);
+        }
+
+        return refusal ?? await Backends.AdmitAsync(tool, caller ?? order.Caller?.ToString()).ConfigureAwait(false);
+    }
 
     /// <summary>Returns the maximum duration of an order's run.</summary>
     public TimeSpan GetMaxDuration(ToolOrder order) =>
-        order.Tool is { } tool ? catalog.Runners.GetRunner(tool.Provider).MaxRunDuration : ToolLimits.MaxRunDuration;
+        order.Tool is { } tool ? Catalog.Runners.GetRunner(tool.Provider).MaxRunDuration : ToolLimits.MaxRunDuration;
 
     /// <summary>Waits for a caller's turn at a tool's server. A server may handle one call at a time, and its own queue would not be fair.</summary>
     public ValueTask<IDisposable?> EnterBackendAsync(ToolProvider provider, string caller, CancellationToken cancellationToken) =>
@@ -147,12 +163,12 @@ internal sealed class Seller(
     /// </summary>
     public SignedEnvelope SealReceipt(PeerId payer, string requestId, ToolDefinition? tool, Amount paid) =>
         Ratings.SealReceipt(
-            peer.Identity,
+            Peer.Identity,
             payer,
             requestId,
             tool is { Audience.IsPublic: true } ? tool.Name : Ratings.HiddenToolName,
             paid,
-            new HybridTime((ulong)peer.Time.GetUtcNow().ToUnixTimeMilliseconds(), 0)
+            new HybridTime((ulong)Peer.Time.GetUtcNow().ToUnixTimeMilliseconds(), 0)
         );
 
     /// <summary>Logs a settled request for a tool or model, and reports it to this peer's observers.</summary>
@@ -162,7 +178,7 @@ internal sealed class Seller(
         report(
             new CallServed(name, payment.Payer, payment.Charged, error is null, duration, error)
             {
-                At = peer.Time.GetUtcNow(),
+                At = Peer.Time.GetUtcNow(),
                 Arguments = Truncation.ToBytes(arguments, ToolLimits.MaxLoggedArgumentBytes),
                 InputTokens = tokens.Input,
                 OutputTokens = tokens.Output,
@@ -178,5 +194,5 @@ internal sealed class Seller(
 
     private bool HasBackendSlot(SlotUsage used) =>
         used.Own < (used.IsShared ? ToolLimits.MaxRunsPerCallerWhenShared : ToolLimits.MaxRunsPerCaller)
-        && (used.Strangers is null or < StrangerLimits.MaxRunsPerBackend || peer.Directory.Circles.Count + peer.Directory.TrustedPeers.Count == 0);
+        && (used.Strangers is null or < StrangerLimits.MaxRunsPerBackend || Peer.Directory.Circles.Count + Peer.Directory.TrustedPeers.Count == 0);
 }

@@ -72,10 +72,8 @@ public sealed class ToolSales(IHttpTrafficLog? traffic = null)
     {
         var seller = shop.Seller;
         var digest = request.Body.IsEmpty ? null : $"sha-256=:{Convert.ToBase64String(SHA256.HashData(request.Body.Span))}:";
-        var route = new ChargeRoute(request.Path, tool.Streams ? MeteredCall.GetMaxCost(tool) : tool.Price, tool.Description, digest)
-        {
-            IsMetered = tool.Streams,
-        };
+        var description = seller.Peer.Options.RefundsFailedCalls ? tool.Description : $"No refunds for failed calls. {tool.Description}";
+        var route = new ChargeRoute(request.Path, tool.Streams ? MeteredCall.GetMaxCost(tool) : tool.Price, description, digest) { IsMetered = tool.Streams };
         var session = tool.Streams ? new SessionRoute(request.Path, tool.GetCost(1), tool.GetCost(SuggestedTokens), tool.Description, request.Channel) : null;
         var checkout = new Checkout(shop, request, route, session);
         if (checkout.IsSession)

@@ -52,7 +52,7 @@ internal sealed class PeerDiagnosis(
     {
         var faults = health.ListFaultsAsync();
         var report = storage.CreateAsync(cancellationToken);
-        var servers = CheckMcpServersAsync(cancellationToken);
+        var servers = CheckBackendsAsync(cancellationToken);
         var models = ModelFindings.CheckAsync(actors, cancellationToken);
         var cluster = ClusterFindings.CheckAsync(options.Database, cancellationToken);
         var unshared = sharing.CheckAsync(cancellationToken);
@@ -139,6 +139,19 @@ internal sealed class PeerDiagnosis(
             _ => null,
         };
 
+    private static Finding DescribeFailingTool(FailingTool tool) =>
+        tool.IsUnavailable
+            ? Findings.Broken(
+                "tools",
+                $"Tool '{tool.Name}' is unavailable, so its calls are refused. {tool.Error}",
+                $"Start its backend, and the tool is offered again. Otherwise run 'hyperspace tools remove {tool.Name}'."
+            )
+            : Findings.Warning(
+                "tools",
+                $"One caller's latest calls to tool '{tool.Name}' all failed. {tool.Error}",
+                "Check the backend's log. The tool stays on offer, because the caller's arguments may be the cause."
+            );
+
     private static Finding ToFinding(string component, HealthFault fault, bool isStoreFailing)
     {
         var problem = $"Component '{component}' is {(fault.IsDown ? "down" : "degraded")}: {fault}";
@@ -220,12 +233,12 @@ internal sealed class PeerDiagnosis(
         }
     }
 
-    private async Task<IEnumerable<Finding>> CheckMcpServersAsync(CancellationToken cancellationToken)
+    private async Task<IEnumerable<Finding>> CheckBackendsAsync(CancellationToken cancellationToken)
     {
         try
         {
-            var list = await actors.AskAsync<ActorKeys.Tools, McpServerList>(new ToolCommands.CheckMcpServers(), McpCheckTimeout, cancellationToken);
-            return list.Servers.Select(ToFinding).OfType<Finding>();
+            var list = await actors.AskAsync<ActorKeys.Tools, BackendList>(new ToolCommands.CheckBackends(), McpCheckTimeout, cancellationToken);
+            return list.Servers.Select(ToFinding).OfType<Finding>().Concat(list.FailingTools.Select(DescribeFailingTool));
         }
         catch (JsonRpcException e)
         {

@@ -32,9 +32,6 @@ internal static class ApiLimits
     /// <summary>How long the result of an interrupted call is retained so that a retry can return it.</summary>
     public static readonly TimeSpan InterruptedCallRetention = TimeSpan.FromMinutes(10);
 
-    /// <summary>The time after which a tool call without an explicit deadline fails if it has made no progress.</summary>
-    public static readonly TimeSpan CallIdleTimeout = TimeSpan.FromSeconds(30);
-
     /// <summary>The maximum size of a remote actor system's request, and of each response and notification, in bytes.</summary>
     public const int MaxRemoteMessageBytes = FrameTransport.MaxBodyBytes;
 

@@ -86,7 +86,9 @@ internal static class ApiResults
             directory.GetAudienceName(tool.Definition.Audience),
             tool.Definition.Hints is { } hints
                 ? new Dto.DeclaredAnnotations(hints.Title, hints.IsReadOnly, hints.IsDestructive, hints.IsIdempotent, hints.IsOpenWorld)
-                : null
+                : null,
+            tool.Definition.HasNoRefunds ? true : null,
+            tool.Definition.IsUnavailable ? true : null
         );
 
     /// <summary>Returns the value of a result's <c>trust</c> field for a provider.</summary>

@@ -3,6 +3,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Dto = Hyperspace.Client.Api;
@@ -15,7 +16,7 @@ internal static class FetchMethods
     // A fetch sends its request up to six times and calls Stripe twice, with session and journal operations in between.
     private const int MaxRequests = 8;
     private static readonly TimeSpan TimeoutMargin = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan DefaultTransferWait = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     public static IEnumerable<ApiMethod> All(PeerActors actors, TimeProvider time) =>
@@ -31,8 +32,7 @@ internal static class FetchMethods
                         request.Body.ToText(),
                         request.MaxPrice.ToAmount(request.Currency),
                         request.IdempotencyKey ?? CreateIdempotencyKey(),
-                        ToTimeout(request.TimeoutMs),
-                        request.TimeoutMs is null
+                        ToTimeout(request.TimeoutMs)
                     );
                     return await FetchAsync(actors, fetch, ct);
                 }
@@ -40,7 +40,7 @@ internal static class FetchMethods
             ApiMethod.Create((Dto.BridgeSettleMpp request, CancellationToken ct) => SettleAsync(actors, time, request, ct)),
         ];
 
-    private static TimeSpan ToTimeout(int? milliseconds) => milliseconds is { } ms ? TimeSpan.FromMilliseconds(ms) : ApiLimits.CallIdleTimeout;
+    private static TimeSpan ToTimeout(int? milliseconds) => milliseconds is { } ms ? TimeSpan.FromMilliseconds(ms) : ToolCommands.DefaultTimeout;
 
     private static async Task<Dto.SessionSettlement> SettleAsync(PeerActors actors, TimeProvider time, Dto.BridgeSettleMpp request, CancellationToken ct)
     {
@@ -61,7 +61,7 @@ internal static class FetchMethods
         {
             var byStatus = transfers.ToLookup(transfer => ToPaymentStatus(transfer.Status));
             var status = ((string[])["pending", "refused", "paid"]).First(byStatus.Contains);
-            if (status != "pending" || time.GetElapsedTime(started) >= timeout)
+            if (status != "pending" || time.GetElapsedTime(started) >= (request.TimeoutMs is null ? DefaultTransferWait : timeout))
             {
                 return new(status, byStatus["paid"].Sum(t => t.Amount.ToDecimal()), transfers.ConvertAll(WalletTransferMethods.ToApi), null, problems);
             }
@@ -78,7 +78,7 @@ internal static class FetchMethods
             return failure is null ? new("none", 0, [], null, []) : throw JsonRpcException.FromRefusal(failure);
         }
 
-        var response = await FetchAsync(actors, fetch with { MaxPrice = max, Timeout = timeout, IsIdleTimeout = request.TimeoutMs is null }, ct);
+        var response = await FetchAsync(actors, fetch with { MaxPrice = max, Timeout = timeout }, ct);
         return new(response.Payment, response.Payment == "paid" ? response.Receipt!.Amount : 0, [], response, problems);
     }
 
@@ -91,13 +91,7 @@ internal static class FetchMethods
         };
 
     private static async Task<Dto.Fetched> FetchAsync(PeerActors actors, FetchCommands.Fetch fetch, CancellationToken cancellationToken) =>
-        ToApi(
-            await actors.AskAsync<ActorKeys.Fetches, FetchResponse>(
-                fetch,
-                (fetch.IsIdleTimeout ? MaxDuration : fetch.Timeout * MaxRequests) + TimeoutMargin,
-                cancellationToken
-            )
-        );
+        ToApi(await actors.AskAsync<ActorKeys.Fetches, FetchResponse>(fetch, (fetch.Timeout * MaxRequests) + TimeoutMargin, cancellationToken));
 
     private static string CreateIdempotencyKey() => Guid.CreateVersion7().ToString("N");
 

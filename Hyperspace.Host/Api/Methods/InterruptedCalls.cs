@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Contracts;
@@ -7,6 +8,7 @@ using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Api.Methods;
 
@@ -14,15 +16,19 @@ namespace Hyperspace.Host.Api.Methods;
 /// Executes tool calls for API clients, and tracks the calls whose result did not reach the client. A retry of such a call returns that result without
 /// paying again. A call that is not retried within <see cref="ToolCommands.RetryWindow"/> is canceled. This type is thread-safe.
 /// </summary>
-internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHostApplicationLifetime lifetime)
+internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHostApplicationLifetime lifetime, ILogger<InterruptedCalls> log)
 {
+    private static readonly TimeSpan OvertakingWindow = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(30);
 
     private readonly Lock _gate = new();
     private readonly List<Call> _interrupted = [];
 
-    // The number of clients that are waiting for each idempotency key.
-    private readonly Dictionary<(string Session, string Key), int> _waiting = [];
+    // One entry for each client that is waiting for a call with an idempotency key.
+    private readonly HashSet<Call> _waiting = [];
+
+    // A cancellation uses another connection, so it can overtake its call.
+    private readonly List<((SessionId, string) Id, long At)> _earlyCancellations = [];
 
     /// <summary>The number of interrupted calls that are waiting for a retry.</summary>
     public int Count
@@ -46,9 +52,9 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
     public async Task<InvocationResult> InvokeAsync(ToolCommands.Invoke invoke, Action<ToolProgress>? onProgress, CancellationToken cancellationToken)
     {
         var earlier = Take(invoke);
-        if (invoke.IdempotencyKey is { } key)
+        if (invoke.IdempotencyKey is not null)
         {
-            return await InvokeWithKeyAsync(invoke, (invoke.SessionId.Value, key), onProgress, cancellationToken);
+            return await InvokeWithKeyAsync(invoke, onProgress, cancellationToken);
         }
 
         if (earlier is { Result: { } pending })
@@ -68,19 +74,45 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
         return await result;
     }
 
+    /// <summary>Starts to cancel a call, without waiting for a retry. Returns whether the call was found.</summary>
+    public bool Cancel(SessionId session, string key)
+    {
+        Call? found;
+        lock (_gate)
+        {
+            found = _waiting.Concat(_interrupted).FirstOrDefault(call => call.Id == (session, key));
+            if (found is null)
+            {
+                _earlyCancellations.Add(((session, key), time.GetTimestamp()));
+                _earlyCancellations.RemoveRange(0, Math.Max(0, _earlyCancellations.Count - ApiLimits.MaxInterruptedCalls));
+            }
+        }
+
+        if (found is not null)
+        {
+            CancelAsync(found.Command with { KeepsChargedRun = false }, found.Removed.Task).LogFailure(log, "cancel a tool call");
+        }
+
+        return found is not null;
+    }
+
     private static bool IsUnresolved(JsonRpcException error) =>
         error.StableCode is ErrorCodes.Timeout or ErrorCodes.PaymentPending or ErrorCodes.PeerUnreachable;
 
     // The session stores the result of a call with a key, so only the cancellation is left to this class.
-    private async Task<InvocationResult> InvokeWithKeyAsync(
-        ToolCommands.Invoke invoke,
-        (string, string) key,
-        Action<ToolProgress>? onProgress,
-        CancellationToken cancellationToken
-    )
+    private async Task<InvocationResult> InvokeWithKeyAsync(ToolCommands.Invoke invoke, Action<ToolProgress>? onProgress, CancellationToken cancellationToken)
     {
         var mayBeRunning = true;
-        AddWaiting(key, 1);
+        var call = new Call(invoke, null);
+        lock (_gate)
+        {
+            _waiting.Add(call);
+            invoke = invoke with
+            {
+                CancelsEarlierCall = _earlyCancellations.RemoveAll(early => early.Id == call.Id && time.GetElapsedTime(early.At) < OvertakingWindow) > 0,
+            };
+        }
+
         try
         {
             var result = await AskAsync(invoke, onProgress, cancellationToken);
@@ -94,10 +126,14 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
         }
         finally
         {
-            // The tool keeps running as long as any client waits for it.
-            if (AddWaiting(key, -1) == 0 && mayBeRunning)
+            lock (_gate)
             {
-                Retain(new Call(invoke, null));
+                // The tool keeps running as long as any client waits for it.
+                _waiting.Remove(call);
+                if (mayBeRunning && !IsAwaited(call))
+                {
+                    Retain(call);
+                }
             }
         }
     }
@@ -107,7 +143,8 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
         actors.AskAsync<ActorKeys.Tools, InvocationResult>(
             onProgress is null ? invoke : new InvokeWithProgress(invoke, onProgress),
             Timeout.InfiniteTimeSpan,
-            ct
+            ct,
+            invoke.Scope
         );
 
     /// <summary>Waits until a call has ended. If the client cancels or disconnects first, retains the call for a retry and throws.</summary>
@@ -121,17 +158,11 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
         }
     }
 
-    private int AddWaiting((string, string) key, int change)
+    private bool IsAwaited(Call call)
     {
         lock (_gate)
         {
-            var count = _waiting[key] = _waiting.GetValueOrDefault(key) + change;
-            if (count == 0)
-            {
-                _waiting.Remove(key);
-            }
-
-            return count;
+            return _waiting.Any(other => other.Id == call.Id);
         }
     }
 
@@ -174,9 +205,11 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
     {
         var removed = call.Removed.Task;
         await removed.WaitAsync(ToolCommands.RetryWindow, time, Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!Stopping.IsCancellationRequested && !removed.IsCompleted)
+
+        // A repeat that arrived just before the call was retained did not find it, but is counted as waiting.
+        if (!Stopping.IsCancellationRequested && !removed.IsCompleted && !IsAwaited(call))
         {
-            await CancelAsync(call.Command, removed);
+            await CancelAsync(call.Command with { KeepsChargedRun = true }, removed);
             var retention = call.Result is null ? TimeSpan.Zero : ApiLimits.InterruptedCallRetention;
             await removed.WaitAsync(retention, time, Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -194,10 +227,9 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
         {
             (await actors.GetAsync<ActorKeys.Tools>(Stopping)).Tell(new ToolCommands.Abort(call.SessionId, call.CallId!), ActorRefs.NoSender);
         }
-        else if (AddWaiting((call.SessionId.Value, key), 0) == 0)
+        else
         {
-            // A repeat that arrived just before the call was retained did not find it, but is counted as waiting.
-            Task cancel = AskAsync(call with { CancelsEarlierCall = true, KeepsChargedRun = true, Timeout = CancelTimeout }, onProgress: null, Stopping);
+            Task cancel = AskAsync(call with { CancelsEarlierCall = true, Timeout = CancelTimeout }, onProgress: null, Stopping);
             await cancel.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (cancel.Exception?.InnerException is JsonRpcException e && IsUnresolved(e) && !repeated.IsCompleted)
             {
@@ -211,6 +243,9 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
     private sealed class Call(ToolCommands.Invoke command, Task<InvocationResult>? result)
     {
         public ToolCommands.Invoke Command => command;
+
+        /// <summary>The session and the key by which the client knows the call.</summary>
+        public (SessionId, string) Id => (command.SessionId, command.CallId ?? command.IdempotencyKey!);
 
         public Task<InvocationResult>? Result => result;
 

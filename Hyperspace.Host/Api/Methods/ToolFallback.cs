@@ -33,6 +33,7 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
         ErrorCodes.PeerUnreachable,
         ErrorCodes.ToolNotFound,
         ErrorCodes.RateLimited,
+        ErrorCodes.RefundLimitReached,
         ErrorCodes.BridgeStarting,
         ErrorCodes.BridgeFailed,
         ErrorCodes.StrangerQuotaExceeded,
@@ -53,7 +54,7 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
         var first = ranked.FirstOrDefault(tool => tool.Id == call.ToolId);
         var limit = call.MaxPrice ?? new ToolPrice(first?.Definition.Price ?? Amount.Zero(Currency.Usdc));
         var others = ranked.Where(tool => ToolPrice.From(tool.Definition).IsWithin(limit) && CanReplace(tool, first, call)).ToList();
-        return await TryInOrderAsync(call, query, new Candidates(ranked, others, limit), onProgress, ct);
+        return await TryInOrderAsync(call with { CallId = call.IdempotencyKey }, query, new Candidates(ranked, others, limit), onProgress, ct);
     }
 
     private async Task<Dto.ToolResult> TryInOrderAsync(
@@ -96,7 +97,7 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
                 await RecordFailureAsync(call, query);
             }
 
-            var isHarmless = result is { Ok: false, IsLost: false, Cost.IsZero: true } && ranked.Any(tool => tool.Id == call.ToolId && IsReadOnly(tool));
+            var isHarmless = IsFreeFailure(result) && ranked.Any(tool => tool.Id == call.ToolId && IsReadOnly(tool));
             var left = timeout - time.GetElapsedTime(started);
             if (!(isUnavailable || isHarmless) || tried.Count == MaxTries || left <= TimeSpan.Zero || others.Find(IsUntried) is not { } next)
             {
@@ -112,6 +113,10 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
 
         async Task<Dto.ToolResult> ToResultAsync(Task<InvocationResult> final) => ApiResults.From(await final, call.Params) with { Tried = tried };
     }
+
+    // A timeout also stands for a cancellation, after which no other tool may run.
+    private static bool IsFreeFailure(InvocationResult? result) =>
+        result is { Ok: false, IsLost: false, Cost.IsZero: true } && !ErrorText.HasCode(result.Error ?? "", ErrorCodes.Timeout);
 
     /// <summary>Returns the tool that already holds the idempotency key, or null if the error is no such conflict.</summary>
     private static string? FindKeyHolder(JsonRpcException? error) =>

@@ -116,6 +116,10 @@ internal static class ToolMethods
                 (Dto.ToolInvoke request, INotificationSink? client, CancellationToken ct) => InvokeAsync(request, client, actors, system, directory, calls, ct)
             ),
             ApiMethod.Create(
+                async (Dto.ToolCancel request, CancellationToken _) =>
+                    new Dto.ToolCancellation(calls.Cancel((await actors.GetSessionAsync(request.SessionId, CancellationToken.None)).Id, request.IdempotencyKey))
+            ),
+            ApiMethod.Create(
                 (Dto.ToolStream request, INotificationSink? client, CancellationToken ct) => ToolStreams.ServeAsync(request, client, actors, system, ct)
             ),
             ApiMethod.Create((Dto.BridgeRegisterMcpServer request, CancellationToken ct) => RegisterMcpServerAsync(request, actors, directory, ct)),
@@ -138,10 +142,10 @@ internal static class ToolMethods
         CancellationToken ct
     )
     {
-        var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs ?? 600_000);
+        var timeout = request.TimeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms) : ToolCommands.DefaultTimeout;
         var invoke = new ToolCommands.Invoke(new ToolId(request.ToolId), request.Params.ToText() ?? "{}", new SessionId(request.SessionId), timeout)
         {
-            IdleTimeout = request.TimeoutMs is null ? ApiLimits.CallIdleTimeout : null,
+            KeepsChargedRun = request.IdempotencyKey is not null,
             Scope = actors.Scope,
             IdempotencyKey = request.IdempotencyKey,
             Traceparent = TraceContext.Current,

@@ -56,8 +56,12 @@ internal static class ToolStreams
         }
         finally
         {
-            // If the client disconnected, keep the receiver running. It notifies the stream and stops when the stream ends.
-            if (!cancellationToken.IsCancellationRequested)
+            // If the client disconnected, keep the receiver running. It stops when the stream ends.
+            if (cancellationToken.IsCancellationRequested)
+            {
+                tools.Tell(new ToolCommands.Abort(stream.SessionId, stream.CallId!), ActorRefs.NoSender);
+            }
+            else
             {
                 system.Stop(receiver);
             }
@@ -101,6 +105,7 @@ internal static class ToolStreams
         )
         {
             Scope = scope,
+            CallId = Guid.CreateVersion7().ToString("N"),
             Traceparent = TraceContext.Current,
 
             // A default token count would only guess at the unit of the price.

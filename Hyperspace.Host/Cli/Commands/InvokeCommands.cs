@@ -46,7 +46,7 @@ internal static class InvokeCommands
                     var result = await cli.Api.CallInSessionAsync(
                         r.SessionId,
                         max.ToDecimal(),
-                        id => cli.CallAsync(call with { SessionId = id }),
+                        id => InvokeAsync(cli, call with { SessionId = id }),
                         cli.Token,
                         r.IdempotencyKey
                     );
@@ -85,6 +85,26 @@ internal static class InvokeCommands
             new ApiCommand<StateGet>("get", "Show a session and its trace.").Shows(PrintSession),
             new ApiCommand<StateEnd>("end", "End a session.").Shows(PrintSession),
         };
+
+    /// <summary>Calls a tool. After Ctrl-C, cancels the call and still returns its outcome, which shows whether it was charged.</summary>
+    private static async Task<ToolResult> InvokeAsync(CommandContext cli, ToolInvoke call)
+    {
+        // A member's tool can be called by its name, without a search that shows its terms.
+        if ((await cli.CallAsync(new ToolList(IncludeCircles: true))).Any(tool => tool.Id == call.ToolId && tool is { NoRefunds: true, Trust: not "own" }))
+        {
+            Print.Notices("The provider gives no refunds: a failed or canceled call is charged.");
+        }
+
+        var key = call.IdempotencyKey ?? $"{Contracts.Tools.ToolCommands.GeneratedKeyPrefix}{Guid.CreateVersion7():N}";
+        var running = cli.Api.CallAsync(call with { IdempotencyKey = key }, CancellationToken.None);
+        await ((Task)running).WaitAsync(cli.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!running.IsCompleted)
+        {
+            await cli.Api.CallAsync(new ToolCancel(call.SessionId, key), CancellationToken.None);
+        }
+
+        return await running;
+    }
 
     private static void PrintTools(IReadOnlyList<Tool> tools) =>
         new Table<Tool>()

@@ -44,13 +44,16 @@ internal static class ToolsCommand
         $"Offered as {toolId} {(price > 0 ? $"for {price} USDC" : "free of charge")} (audience: {audience}).";
 
     /// <summary>Formats a tool's price for a listing.</summary>
-    public static string FormatPrice(Tool tool) =>
-        tool switch
+    public static string FormatPrice(Tool tool)
+    {
+        var price = tool switch
         {
             { Price: 0 } => "free",
             { PerTokens: > 0 } => $"{Quantities.Money(tool.Price, tool.Currency)}/{tool.PerTokens} tokens",
             _ => Quantities.Money(tool.Price, tool.Currency),
         };
+        return ToolTerms.Append(price, tool);
+    }
 
     private static Task ListAsync(CommandContext cli) =>
         cli.TableAsync(

@@ -20,9 +20,9 @@ internal static class PeerNames
         {
             Current.Value = client is null ? null : await client.CallAsync(new NodeNames(), cancellationToken);
         }
-        catch (CommandException)
+        catch (Exception e) when (e is CommandException or OperationCanceledException)
         {
-            // The command has succeeded, so its result is printed with IDs if the peer has stopped since.
+            // The command has succeeded, so its result is printed with IDs if the peer has stopped since, or after Ctrl-C.
             Current.Value = null;
         }
 

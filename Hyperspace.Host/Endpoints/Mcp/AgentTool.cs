@@ -51,6 +51,9 @@ internal abstract class AgentTool : McpServerTool
     /// </summary>
     protected virtual bool IsResumable => false;
 
+    /// <summary>The network call that this request has started, or null.</summary>
+    public virtual Client.Api.ToolInvoke? Invocation => null;
+
     /// <summary>Executes a tool call within the agent's run. Exceptions are converted to error results.</summary>
     protected async Task<CallToolResult> ExecuteAsync(
         RequestContext<CallToolRequestParams> request,
@@ -84,7 +87,7 @@ internal abstract class AgentTool : McpServerTool
             Task<CallToolResult> StartAsync() =>
                 tracksCancellation
                     ? requests.RunAsync(
-                        new(Caller.Client, request.JsonRpcRequest.Id.ToString(), signature, run),
+                        new(Caller.Client, request.JsonRpcRequest.Id.ToString(), signature, run) { FindInvocation = () => Invocation },
                         canceled,
                         token => execute(run, parameters, IsResumable ? token : CancellationToken.None),
                         cancellationToken

@@ -15,13 +15,11 @@ using Tool = ModelContextProtocol.Protocol.Tool;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// The <c>call_tool</c> MCP tool, which calls a network tool and pays from the run's budget. If the client cancels, the call keeps running briefly.
+/// The <c>call_tool</c> MCP tool, which calls a network tool and pays from the run's budget. If the client disconnects, the call keeps running briefly.
 /// Repeating the call then returns its result without paying again.
 /// </summary>
 internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, caller)
 {
-    private const int TimeoutMs = 600_000;
-
     // The text of these built-in tools is their structured result in a form for models.
     private static readonly string[] ToolsWithReadableData = ["web-research", "web-fetch", "table-query", "docs-search", "docs-read", "code-review"];
 
@@ -39,12 +37,16 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     );
 
     private string _toolId = "";
+    private ToolInvoke? _invocation;
 
     /// <summary>The name of the argument that selects a part of a long result.</summary>
     public string PartArgument { get; init; } = "part";
 
     /// <inheritdoc/>
     protected override bool IsResumable => true;
+
+    /// <inheritdoc/>
+    public override ToolInvoke? Invocation => _invocation;
 
     /// <inheritdoc/>
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
@@ -147,16 +149,16 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         var call = $"{toolId} {parameters.GetRawText()}";
         var storedKey = run.GetIdempotencyKey(call);
         var isStranger = Caller.Directory.IsStrangerTool(toolId);
-        var key = storedKey ?? Caller.CallId ?? Guid.CreateVersion7().ToString("N");
+
+        // The agent cannot fetch a result by its key after a crash, so the prefix has a lost result refunded.
+        var key = storedKey ?? Contracts.Tools.ToolCommands.GeneratedKeyPrefix + (Caller.CallId ?? Guid.CreateVersion7().ToString("N"));
         run.StoreIdempotencyKey(call, key);
         var session = await run.GetSessionIdAsync(cancellationToken);
         ToolResult result;
         try
         {
-            result = await run.Api.CallAsync(
-                new ToolInvoke(toolId, session, parameters, IdempotencyKey: key, TimeoutMs: TimeoutMs, Folder: Caller.Folder),
-                cancellationToken
-            );
+            _invocation = new ToolInvoke(toolId, session, parameters, IdempotencyKey: key, Folder: Caller.Folder);
+            result = await run.Api.CallAsync(_invocation, cancellationToken);
         }
         catch (HyperspaceException e)
         {

@@ -1,7 +1,9 @@
 using System.Buffers;
 using System.Text.Json;
+using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.Common;
 using Microsoft.AspNetCore.Http;
 using ModelContextProtocol.Protocol;
@@ -12,7 +14,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// Tracks recent MCP tool calls that have side effects, so that a retry of a canceled call returns the original result. A client can cancel while the
 /// response is in transit, and then discards that response. A call is therefore tracked for a short time after it ends. This type is thread-safe.
 /// </summary>
-internal sealed class CanceledRequests(TimeProvider time)
+internal sealed class CanceledRequests(TimeProvider time, InterruptedCalls invocations)
 {
     private const int MaxNotificationBytes = 4096;
     private const string RepeatNote =
@@ -38,9 +40,9 @@ internal sealed class CanceledRequests(TimeProvider time)
         var read = await request.BodyReader.ReadAtLeastAsync(MaxNotificationBytes, request.HttpContext.RequestAborted);
         var requestId = read.Buffer.Length < MaxNotificationBytes ? ReadCanceledId(read.Buffer.ToArray()) : null;
         request.BodyReader.AdvanceTo(read.Buffer.Start);
-        if (requestId is not null)
+        if (requestId is not null && Cancel(client, requestId)?.FindInvocation() is { } invocation)
         {
-            Cancel(client, requestId);
+            invocations.Cancel(new(invocation.SessionId), invocation.IdempotencyKey!);
         }
     }
 
@@ -145,7 +147,7 @@ internal sealed class CanceledRequests(TimeProvider time)
         }
     }
 
-    private void Cancel(string client, string requestId)
+    private TrackedCall? Cancel(string client, string requestId)
     {
         lock (_gate)
         {
@@ -158,6 +160,7 @@ internal sealed class CanceledRequests(TimeProvider time)
                 _ => null,
             };
             canceled?.Canceled.TrySetResult();
+            return canceled;
         }
     }
 
@@ -183,6 +186,9 @@ internal sealed class CanceledRequests(TimeProvider time)
 
         /// <summary>The run that the call belongs to.</summary>
         public AgentRun Run => run;
+
+        /// <summary>Returns the network call that a cancellation must stop, or null.</summary>
+        public required Func<ToolInvoke?> FindInvocation { get; init; }
 
         /// <summary>Completes when the client cancels the call or disconnects.</summary>
         public TaskCompletionSource Canceled { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

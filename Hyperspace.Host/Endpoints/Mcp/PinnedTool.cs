@@ -25,6 +25,7 @@ internal sealed partial class PinnedTool : AgentTool
     private const int MaxDescriptionLength = 1024;
     private readonly Client.Api.Tool _tool;
     private readonly string? _approvedFingerprint;
+    private CallTool? _call;
 
     /// <param name="tool">The tool's current definition on the network.</param>
     /// <param name="approvedFingerprint">The approved fingerprint from <see cref="ComputeFingerprint"/>, or null to accept the current definition.</param>
@@ -43,21 +44,15 @@ internal sealed partial class PinnedTool : AgentTool
     /// <summary>Formats a tool's price for display.</summary>
     public static string FormatPrice(Client.Api.Tool tool)
     {
-        if (tool.Price == 0)
-        {
-            return "free";
-        }
-
-        if (tool.PerTokens > 0)
-        {
-            return $"{tool.Price} {tool.Currency} per {tool.PerTokens} tokens";
-        }
-
-        return $"{tool.Price} {tool.Currency} per call";
+        var unit = tool.PerTokens > 0 ? $"{tool.PerTokens} tokens" : "call";
+        return ToolTerms.Append(tool.Price == 0 ? "free" : $"{tool.Price} {tool.Currency} per {unit}", tool);
     }
 
     /// <inheritdoc/>
     protected override bool IsResumable => true;
+
+    /// <inheritdoc/>
+    public override Client.Api.ToolInvoke? Invocation => _call?.Invocation;
 
     /// <inheritdoc/>
     protected override Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
@@ -85,8 +80,8 @@ internal sealed partial class PinnedTool : AgentTool
             part = requested;
         }
 
-        var tool = new CallTool(Caller) { PartArgument = name };
-        return tool.GetPartAsync(run, _tool.Id, _tool.PerTokens > 0, JsonSerializer.SerializeToElement(parameters, JsonText.Plain), part, cancellationToken);
+        _call = new CallTool(Caller) { PartArgument = name };
+        return _call.GetPartAsync(run, _tool.Id, _tool.PerTokens > 0, JsonSerializer.SerializeToElement(parameters, JsonText.Plain), part, cancellationToken);
     }
 
     /// <inheritdoc/>

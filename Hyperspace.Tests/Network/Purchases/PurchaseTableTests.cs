@@ -91,7 +91,7 @@ public sealed class PurchaseTableTests : VirtualTimeTest
 
         var orders = await Task.WhenAll(market.BuyAsync(Product.Tool), market.BuyAsync(Product.KeyedTool));
 
-        Assert.InRange(Network.Time.GetElapsedTime(started).TotalSeconds, 30, 33);
+        Assert.InRange(Network.Time.GetElapsedTime(started).TotalSeconds, 600, 603);
         Assert.All(orders, order => Assert.StartsWith("TIMEOUT", order.Error, StringComparison.Ordinal));
         Assert.All(orders, order => Assert.DoesNotMatch("[a-z][A-Z]", Contracts.ErrorText.WithoutApiAdvice(order.Error!)));
         await AssertSettledAsync(market, orders);
@@ -148,8 +148,8 @@ public sealed class PurchaseTableTests : VirtualTimeTest
     public async Task False_claims_of_lost_tokens_are_limited_per_stream_and_per_day()
     {
         var (buyer, seller, _) = await Network.StartTradeAsync();
-        await seller.SellTokensAsync(buyer);
-        var session = await buyer.BeginAsync(seller);
+        await seller.SellTokensAsync(buyer, price: 0.0002m);
+        var session = await buyer.BeginAsync(seller, 2);
         var refunds = new List<ulong>();
         for (var n = 0; n <= ChannelLimits.RefundsPerWindow; n++)
         {
@@ -164,8 +164,8 @@ public sealed class PurchaseTableTests : VirtualTimeTest
             Assert.Equal(refunds[n], await ClaimAsync(claim));
         }
 
-        // Two tokens cost three micro-units.
-        const ulong MaxRefund = ChannelLimits.MaxRefundedTokens * 3 / 2;
+        // A token costs 100 micro-units, so that each claim counts as a whole refund.
+        const ulong MaxRefund = ChannelLimits.MaxRefundedTokens * 100;
         Assert.Equal((MaxRefund, MaxRefund * ChannelLimits.RefundsPerWindow), (refunds[0], refunds[^1]));
 
         async Task<ulong> ClaimAsync(ChannelQuery query)

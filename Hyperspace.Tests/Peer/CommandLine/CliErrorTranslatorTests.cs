@@ -14,6 +14,7 @@ public sealed class CliErrorTranslatorTests(PeerProcessFixture peer) : IClassFix
         "bridge.announceA2AAgent",
         "node.watch",
         "rpc.discover",
+        "tool.cancel",
         "tool.stream",
     ];
 

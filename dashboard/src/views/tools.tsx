@@ -100,6 +100,8 @@ const PriceCell = ({ tool }: { tool: Tool }) => (
   <td class="number" data-name="Price">
     {tool.price === 0 ? 'free' : <Money of={tool.price} currency={tool.currency} />}
     {tool.perTokens > 0 && <small> per {number(tool.perTokens)} tokens</small>}
+    {tool.noRefunds && ', no refunds'}
+    {tool.unavailable && ', unavailable'}
   </td>
 )
 

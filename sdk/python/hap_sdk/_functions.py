@@ -7,6 +7,7 @@ import inspect
 import json
 import logging
 import secrets
+import selectors
 import types
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Thread
@@ -54,14 +55,17 @@ def _schema_of_type(hint: Any, name: str) -> Dict[str, Any]:
 class FunctionServer:
     """Serves a function on a loopback port that only the peer can call. Each call has its own thread."""
 
-    def __init__(self, name: str, run: Callable[[Dict[str, Any]], Any]) -> None:
+    def __init__(self, name: str, run: Callable[[Dict[str, Any], Callable[[], bool]], Any]) -> None:
         authorization = f"Bearer {secrets.token_hex(16)}"
 
         class Handler(BaseHTTPRequestHandler):
             def do_POST(self) -> None:
                 if not hmac.compare_digest(self.headers.get("Authorization", "").encode(), authorization.encode()):
                     return self.send_error(401)
-                status, media_type, text = _respond(name, run, self.rfile.read(int(self.headers["Content-Length"])))
+                request = self.rfile.read(int(self.headers["Content-Length"]))
+                status, media_type, text = _respond(name, lambda arguments: run(arguments, self.is_abandoned), request)
+                if self.is_abandoned():
+                    return None
                 body = text.encode(errors="replace")
                 self.send_response(status)
                 self.send_header("Content-Type", f"{media_type}; charset=utf-8")
@@ -69,6 +73,12 @@ class FunctionServer:
                 self.send_header("Hyperspace-Function", "true")
                 self.end_headers()
                 self.wfile.write(body)
+
+            def is_abandoned(self) -> bool:
+                """Return whether the peer has closed the connection. It sends nothing else after its request."""
+                with selectors.DefaultSelector() as selector:
+                    selector.register(self.connection, selectors.EVENT_READ)
+                    return bool(selector.select(0))
 
             def log_message(self, format: str, *args: Any) -> None:
                 _log.debug(format, *args)

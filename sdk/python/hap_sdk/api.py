@@ -2453,6 +2453,17 @@ class Tool(Record):
     """The peers that can find and call the tool: "public", "private" or a circle's name."""
     annotations: Optional[DeclaredAnnotations]
     """The annotations that the tool's MCP server declares. Absent if there are none."""
+    no_refunds: Optional[bool]
+    """True if the provider charges for failed calls. Absent otherwise."""
+    unavailable: Optional[bool]
+    """True if the tool's backend is down, so that a search finds it only by its exact name. Absent otherwise."""
+
+
+class ToolCancellation(Record):
+    """Confirms a cancellation. The session's trace shows the call's final cost."""
+
+    found: bool
+    """Whether the call was running or waiting for a retry."""
 
 
 class ToolName(Record):
@@ -2852,6 +2863,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "state.list",
         "token.list",
         "tool.calls",
+        "tool.cancel",
         "tool.discover",
         "tool.list",
         "tool.price",

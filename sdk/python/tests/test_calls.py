@@ -279,8 +279,10 @@ class Cancelling(WithAsyncClient):
             self.assertTrue(await asyncio.get_running_loop().run_in_executor(None, gone.wait, 10))
 
         self.peer.responses["tool.invoke"] = wait
+        self.peer.responses["tool.cancel"] = {"found": True}
         self.wait_for(cancel())
-        self.assertEqual(1, len(self.peer.calls))
+        (invoked,) = self.peer.params("tool.invoke")
+        self.assertEqual([{"sessionId": "ses_1", "idempotencyKey": invoked["idempotencyKey"]}], self.peer.params("tool.cancel"))
 
     def test_calls_run_concurrently(self) -> None:
         both = Event()

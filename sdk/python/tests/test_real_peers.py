@@ -230,6 +230,31 @@ class RealPeers(unittest.TestCase):
             self.assertIn("unexpected error", crashed.error or "")
             self.assertIn("TypeError", logs.output[0])
 
+    def test_cancelled_call_stops_the_function(self) -> None:
+        async def run() -> None:
+            started, stopped = asyncio.Event(), asyncio.Event()
+
+            async def hang() -> None:
+                """Never returns."""
+                started.set()
+                try:
+                    await asyncio.Event().wait()
+                finally:
+                    stopped.set()
+
+            async with HAPClient(Path(self.directory.name, "provider")) as seller, HAPClient(Path(self.directory.name, "peer")) as buyer:
+                offer = await seller.tool.offer(hang, price=0.01)
+                call = asyncio.ensure_future(buyer.tool.call(offer, max_price=0.01, idempotency_key="sdk-auto-1"))
+                await started.wait()
+                with self.assertRaises(asyncio.TimeoutError):
+                    await asyncio.wait_for(call, 0.01)
+                # After a mere disconnect, this retry would resume the call.
+                with self.assertRaisesRegex(HAPError, "was stopped|was canceled"):
+                    await buyer.tool.call(offer, idempotency_key="sdk-auto-1")
+                await stopped.wait()
+
+        asyncio.run(asyncio.wait_for(run(), 120))
+
     def test_offered_function_is_called_in_one_line_and_paid(self) -> None:
         def add(a: int, b: int = 1) -> Any:
             """Adds two numbers."""

@@ -43,7 +43,8 @@ export const errorCodes = {
   "NOT_IMPLEMENTED": -32032,
   "DAILY_LIMIT_EXCEEDED": -32033,
   "STRANGER_QUOTA_EXCEEDED": -32034,
-  "LOGIN_REQUIRED": -32035
+  "LOGIN_REQUIRED": -32035,
+  "REFUND_LIMIT_REACHED": -32036
 } as const
 
 /**
@@ -184,6 +185,7 @@ export const methods = {
   "token.list": true,
   "token.revoke": false,
   "tool.calls": true,
+  "tool.cancel": true,
   "tool.discover": true,
   "tool.invoke": "idempotencyKey",
   "tool.list": true,
@@ -518,6 +520,8 @@ export interface Api {
   tool: {
     /** Lists the free and paid calls that this peer's tools, workers, agents and models served for others, newest first. */
     calls(params?: ToolCallsParams, options?: CallOptions): Promise<IncomingCall[]>
+    /** Cancels a tool.invoke call: the tool is stopped and the price is refunded. A call that has already finished stays paid, and its key still returns its result. Closing the connection is not enough, because the call then waits 20 s for a retry. The SDKs send this request when a call is canceled. */
+    cancel(params: ToolCancelParams, options?: CallOptions): Promise<ToolCancellation>
     /** Searches for tools in the local registry, this peer's circles and the cached records. The search waits for the network's index only if no suitable tool is found there. The query is matched locally and is never sent to other peers. Tools of this peer, circle members and trusted peers rank ahead of all strangers' tools, unless they match only weakly and a stranger's tool has succeeded for similar queries. */
     discover(params?: ToolDiscoverParams, options?: CallOptions): Promise<Tool[] | Discovery>
     /** Calls a local or remote tool and charges the session's budget. The maxPrice parameter limits the price. If maxPrice is omitted, the limit is the tool's last known price, from either tool.discover or an earlier payment by this peer. If the current price exceeds the limit, the call fails with PRICE_CHANGED. If the tool has a price but neither maxPrice nor a last known price exists, the call fails with PAYMENT_REQUIRED. In both cases, nothing is paid. If the provider is a stranger and the parameters contain a recognized secret, the call fails with OPERATION_DENIED and nothing is sent. */
@@ -647,7 +651,7 @@ export interface BridgeSettleMPPParams {
   currency?: string | null | undefined
   /** A URL to request with GET and pay for instead: an https:// URL, or an http:// URL on this machine. */
   url?: string | null | undefined
-  /** The deadline for each HTTP request, in milliseconds. By default, a request fails after 30 s without progress. */
+  /** The deadline for each HTTP request, in milliseconds. Defaults to 10 minutes. */
   timeoutMs?: number | null | undefined
   /** The idempotency key. A retry with the same key returns the same response and does not pay again. */
   idempotencyKey?: string | null | undefined
@@ -1369,7 +1373,7 @@ export interface MicropaymentsFetchParams {
   body?: unknown
   /** The idempotency key. If omitted, a key is generated and returned. After a PAYMENT_PENDING error, retry with the same key. The retry resends the same payment and never signs a new one. */
   idempotencyKey?: string | null | undefined
-  /** The deadline for each HTTP request, in milliseconds. By default, a request fails after 30 s without progress. */
+  /** The deadline for each HTTP request, in milliseconds. Defaults to 10 minutes. */
   timeoutMs?: number | null | undefined
 }
 
@@ -1795,6 +1799,14 @@ export interface ToolCallsParams {
   offset?: number | null | undefined
 }
 
+/** The parameters of tool.cancel. */
+export interface ToolCancelParams {
+  /** The ID of the call's session. */
+  sessionId: string
+  /** The idempotency key of the call. */
+  idempotencyKey: string
+}
+
 /** The parameters of tool.discover. */
 export interface ToolDiscoverParams {
   /** A natural-language description of the task. */
@@ -1829,7 +1841,7 @@ export interface ToolInvokeParams {
   maxPrice?: number | string | null | undefined
   /** An idempotency key of 1 to 256 characters, unique within the session. A retry with the same key, tool and params returns the same result without running or paying again, even after this peer restarts. If the result is no longer stored, the retry fails with ALREADY_SERVED. */
   idempotencyKey?: string | null | undefined
-  /** The deadline for the call, in milliseconds. By default, the call fails after 30 s without progress, or after 10 minutes. */
+  /** The deadline for the call, in milliseconds. Defaults to 10 minutes. */
   timeoutMs?: number | null | undefined
   /** The absolute path of the folder that this peer's local tools may read during the call. Relative paths are resolved against this folder. Defaults to the folders that the peer is configured to allow. The path is never sent to other peers. */
   folder?: string | null | undefined
@@ -4197,6 +4209,16 @@ export interface Tool {
   audience: string
   /** The annotations that the tool's MCP server declares. Absent if there are none. */
   annotations?: DeclaredAnnotations
+  /** True if the provider charges for failed calls. Absent otherwise. */
+  noRefunds?: boolean
+  /** True if the tool's backend is down, so that a search finds it only by its exact name. Absent otherwise. */
+  unavailable?: boolean
+}
+
+/** Confirms a cancellation. The session's trace shows the call's final cost. */
+export interface ToolCancellation {
+  /** Whether the call was running or waiting for a retry. */
+  found: boolean
 }
 
 /** Identifies a tool that was unregistered. */

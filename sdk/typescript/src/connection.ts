@@ -11,6 +11,7 @@ import { PeerAgent, ProofError } from './socket.js'
 
 // The backoff before each retry, in milliseconds. The total covers a peer restart.
 const retryDelays = [100, 300, 1000, 3000, 3000]
+const cancelTimeoutMs = 5000
 
 const protocolErrors: Record<number, string> = { [-32700]: 'REFUSED', [-32600]: 'REFUSED', [-32601]: 'METHOD_NOT_FOUND', [-32602]: 'INVALID_PARAMS' }
 
@@ -53,10 +54,20 @@ export class Connection {
   /** Calls a method. */
   async call(method: Method, params: object = {}, options: CallOptions = {}): Promise<unknown> {
     const call = new Call(method, params)
-    return this.#withRetries(call, options, async endpoint => {
-      const response = await this.#post(endpoint, call, 'application/json', options)
-      return call.resultOf(JSON.parse(await readBody(response)) as Message)
-    })
+    options.signal?.throwIfAborted()
+    try {
+      return await this.#withRetries(call, options, async endpoint => {
+        const response = await this.#post(endpoint, call, 'application/json', options)
+        return call.resultOf(JSON.parse(await readBody(response)) as Message)
+      })
+    } catch (error) {
+      if (method === 'tool.invoke' && options.signal?.aborted) {
+        // If this request fails, the peer cancels the call when no retry arrives.
+        const cancel = { sessionId: (params as { sessionId: string }).sessionId, idempotencyKey: call.key }
+        await Promise.allSettled([this.call('tool.cancel', cancel, { signal: AbortSignal.timeout(cancelTimeoutMs) })])
+      }
+      throw error
+    }
   }
 
   /** Calls a streaming method. Yields the parameters of each notification and returns the result. */
@@ -164,7 +175,7 @@ class Call {
   readonly id = randomUUID()
   readonly body: Buffer
   readonly isRetryable: boolean
-  readonly #key: string | undefined
+  readonly key: string | undefined
 
   constructor(
     readonly method: Method,
@@ -174,7 +185,7 @@ class Call {
     this.isRetryable = retryPolicy === true || typeof retryPolicy === 'string'
     const isRun = method === 'selfImproving.recordTrajectory' || method === 'selfImproving.preview'
     const named: Record<string, unknown> = isRun ? fitRun({ ...params }) : { ...params }
-    if (typeof retryPolicy === 'string') this.#key = String((named[retryPolicy] ??= method === 'tool.invoke' ? newCallKey() : randomUUID()))
+    if (typeof retryPolicy === 'string') this.key = String((named[retryPolicy] ??= method === 'tool.invoke' ? newCallKey() : randomUUID()))
     this.body = Buffer.from(replaceUnpairedSurrogates(JSON.stringify({ jsonrpc: '2.0', id: this.id, method, params: named })))
   }
 
@@ -185,7 +196,7 @@ class Call {
   }
 
   createError(code: string, advice: string, details: { data?: Record<string, unknown>; cause?: unknown } = {}): HyperspaceError {
-    return new HyperspaceError(code, advice, { ...details, method: this.method, requestId: this.id, idempotencyKey: this.#key })
+    return new HyperspaceError(code, advice, { ...details, method: this.method, requestId: this.id, idempotencyKey: this.key })
   }
 
   connectionError(cause: unknown): HyperspaceError {
@@ -194,7 +205,7 @@ class Call {
     return sent
       ? this.createError(
           'CONNECTION_LOST',
-          `No response from the peer (${reason}). The call may have been executed. ${this.#key ? 'Retry with the idempotencyKey of this error.' : 'Check its outcome before you retry.'}`,
+          `No response from the peer (${reason}). The call may have been executed. ${this.key ? 'Retry with the idempotencyKey of this error.' : 'Check its outcome before you retry.'}`,
           { cause },
         )
       : this.createError('NO_PEER', `Cannot connect to the peer (${reason}). Run 'hyperspace start', or use new Hyperspace({ autostart: true }).`, {

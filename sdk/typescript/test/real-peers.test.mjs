@@ -92,6 +92,23 @@ test('an offered function is called in one line, and a thrown error is refunded'
   assert.ok(!(await worker.tool.list()).some(tool => tool.id === offered.id))
 })
 
+test('an aborted call stops the function', { skip }, async () => {
+  const abort = new AbortController()
+  let stopped
+  const hang = (_, { signal }) => {
+    stopped = once(signal, 'abort')
+    abort.abort()
+    return stopped
+  }
+  const offered = await worker.tool.offer(hang, { description: 'Never returns.', price: 0.01 })
+  const options = { maxPrice: 0.01, idempotencyKey: 'sdk-auto-1' }
+  await assert.rejects(caller.tool.call(offered, {}, { ...options, signal: abort.signal }), { name: 'AbortError' })
+  // After a mere disconnect, this retry would resume the call.
+  await assert.rejects(caller.tool.call(offered, {}, options), /was stopped|was canceled/)
+  await stopped
+  await offered.close()
+})
+
 test('files and questions pass through tools and tasks', { skip }, async () => {
   const pdf = text => new File([text], 'a b.pdf', { type: 'application/pdf' })
   const describe = result => filesOf(result).map(({ name, mimeType, data }) => [name, mimeType, data.toString()])

@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Hyperspace.Client;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Endpoints.Mcp;
+using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 using ModelContextProtocol;
@@ -144,6 +145,48 @@ public sealed partial class McpEndpointTests() : RealTimeTest(usesTcp: true)
             await CallSuccessfullyAsync(member, "remember", shared),
             StringComparison.Ordinal
         );
+    }
+
+    [Theory]
+    [InlineData("MCP")]
+    [InlineData("CLI")]
+    [InlineData("SDK")]
+    public async Task Cancellation_reaches_an_offered_function_and_is_refunded(string door)
+    {
+        var started = new TaskCompletionSource<CancellationToken>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var seller = new HyperspaceClient(new() { DataDirectory = _seller.DataDirectory });
+        var hangOnce = (CancellationToken stop) => started.TrySetResult(stop) ? Task.Delay(Timeout.Infinite, stop) : Task.CompletedTask;
+        await using var offer = await seller.OfferAsync("slow", "Hangs once.", hangOnce, 0.01m, "public");
+        await using var client = await ConnectAsync(_run);
+        await Eventually.PollAsync(() => CallSuccessfullyAsync(client, "find_tools", new() { ["task"] = "slow" }), found => found.Contains(offer.ToolId));
+        using var buyer = new HyperspaceClient(new() { DataDirectory = _buyer.DataDirectory });
+        var invoke = new Client.Api.ToolInvoke(offer.ToolId, (await buyer.CallAsync(new Client.Api.StateBegin(1m))).Id, IdempotencyKey: "k");
+        var arguments = new Dictionary<string, object?> { ["tool"] = offer.ToolId, ["arguments"] = new { } };
+        var request = new JsonRpcRequest
+        {
+            Id = new("slow"),
+            Method = RequestMethods.ToolsCall,
+            Params = JsonSerializer.SerializeToNode(new { name = "call_tool", arguments }),
+        };
+        using var terminal = new CapturedEnvironment(Environment.CurrentDirectory, null);
+        using var cancel = new CancellationTokenSource();
+        Task call = door switch
+        {
+            "MCP" => client.SendRequestAsync(request),
+            "SDK" => buyer.CallAsync(invoke, cancel.Token),
+            _ => Task.Run(() => Hyperspace.Host.Cli.CommandRunner.RunAsync(["invoke", offer.ToolId, "--data", _buyer.DataDirectory], terminal, cancel.Token)),
+        };
+        var running = await started.Task.WaitAsync(HangGuard.Timeout);
+
+        var notification = new CancelledNotificationParams { RequestId = request.Id };
+        await (door == "MCP" ? client.SendNotificationAsync(NotificationMethods.CancelledNotification, notification) : cancel.CancelAsync());
+        await Task.WhenAny(call).WaitAsync(HangGuard.Timeout);
+
+        // After a mere disconnect, these repeats would resume the call and hang.
+        Assert.False(door == "SDK" && (await buyer.CallAsync(invoke).WaitAsync(HangGuard.Timeout)).Ok);
+        await CallSuccessfullyAsync(client, "call_tool", arguments).WaitAsync(HangGuard.Timeout);
+        await Eventually.TrueAsync(() => running.IsCancellationRequested);
+        await Eventually.PollAsync(_seller.SumChannelsAsync, sums => sums is { Spent: 0.01m, Refunds: 0.01m });
     }
 
     [Fact]

@@ -90,7 +90,7 @@ public sealed class PayFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Failed_calls_over_the_refund_limit_are_charged()
+    public async Task Calls_over_the_refund_limit_are_refused_before_payment()
     {
         _shop.Echo.Result = ToolRunResult.Failure(ErrorCodes.ToolFailed, "no");
         var statuses = new List<HttpStatusCode>();
@@ -103,9 +103,9 @@ public sealed class PayFailureTests : IAsyncLifetime
             last = await response.Content.ReadAsStringAsync();
         }
 
-        Assert.Equal([.. Enumerable.Repeat(HttpStatusCode.BadGateway, ChannelLimits.RefundsPerWindow), HttpStatusCode.OK], statuses);
-        Assert.Contains("The payment was not refunded", last, StringComparison.Ordinal);
-        Assert.Equal(1000UL, (await ViewAsync()).Unsettled.MicroUnits);
+        Assert.Equal([.. Enumerable.Repeat(HttpStatusCode.BadGateway, ChannelLimits.RefundsPerWindow), HttpStatusCode.TooManyRequests], statuses);
+        Assert.Contains("Nothing was charged", last, StringComparison.Ordinal);
+        await AssertNothingOwedAsync();
     }
 
     [Fact]
@@ -114,6 +114,7 @@ public sealed class PayFailureTests : IAsyncLifetime
         await using var strict = await PayShop.StartAsync(refunds: false);
         strict.Echo.Result = ToolRunResult.Failure(ErrorCodes.ToolFailed, "no");
         using var unpaid = await strict.PostAsync();
+        Assert.Contains("No refunds", await unpaid.Content.ReadAsStringAsync() + unpaid.Headers, StringComparison.Ordinal);
         using var response = await strict.PostAsync(mpp: _payer.Mpp(unpaid.Challenge()));
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         Assert.Contains("\"charged\":true", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);

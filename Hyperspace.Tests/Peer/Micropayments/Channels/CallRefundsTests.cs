@@ -1,10 +1,12 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Wire;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Micropayments.Channels;
 
@@ -35,7 +37,7 @@ public class CallRefundsTests
             (PayeeChannelSnapshot)ChannelJournal.Format.FromBytes("payee-snapshot:1", ChannelJournal.Format.ToBytes(new PayeeChannelSnapshot(state)))
         ).State;
         Assert.Equal([1, 2], restored.ToView("a").RequestRefund!);
-        Assert.Equal((100UL, 0UL), (restored.CallRefundsMicro, restored.ServedMicro));
+        Assert.Equal(100UL, restored.CallRefundsMicro);
     }
 
     [Fact]
@@ -57,12 +59,18 @@ public class CallRefundsTests
     [Fact]
     public void Served_calls_cover_refunds_up_to_the_same_amount()
     {
-        var state = Done(Paid, Paid.Decide(new PayeeChannelCommands.Delivered(ChannelPair.ChannelId, "a")));
-        state = Done(state, state.Decide(ChannelPair.Accept("b", 160, 60)));
-        Assert.True(state.IsRefundCovered(Refund("b", 60)));
-        state = Done(state, state.Decide(Refund("b", 60)));
-        Assert.True(state.IsRefundCovered(Refund("c", 40)));
-        Assert.False(state.IsRefundCovered(Refund("c", 41)));
+        var time = new FakeTimeProvider();
+        var allowances = new RefundAllowances(time);
+        for (var n = 0; n < 100; n++)
+        {
+            allowances.Spend("a", 100, 1);
+        }
+
+        allowances.Earn("a", 100);
+        allowances.Spend("a", 60, 1);
+        Assert.Equal((true, false, true), (allowances.Covers("a", 40, 1), allowances.Covers("a", 41, 1), allowances.Covers("b", 41, 1)));
+        time.Advance(ChannelLimits.RefundWindow * 1.1);
+        Assert.True(allowances.Covers("a", 41, 1));
     }
 
     [Fact]
@@ -110,12 +118,14 @@ public class CallRefundsTests
             .Aggregate(ChannelPair.OpenPayer, (state, n) =>
                 state
                     .Apply(new PayerChannelEvents.VoucherIssued($"{n}", 10, (ulong)n * 10, n == 1 ? null : new SessionId("s")))
-                    .Apply(new PayerChannelEvents.Resolved($"{n}", Accepted: true))
+                    .Apply(new PayerChannelEvents.Resolved($"{n}", Accepted: true) { At = 7 })
             );
         var restored = (
             (PayerChannelSnapshot)ChannelJournal.Format.FromBytes("payer-snapshot:1", ChannelJournal.Format.ToBytes(new PayerChannelSnapshot(payer)))
         ).State;
         Assert.Equal(Enumerable.Range(3, ChannelLimits.MaxLastPaid).Select(n => $"{n}"), restored.LastPaid.Select(paid => paid.RequestId));
+        Assert.Equal(7UL, restored.RecentSessions[new("s")]);
+        Assert.Equal([new("t")], restored.TrackSession(new SessionId("t"), new("x", true) { At = 700 }).Keys);
 
         var standing = new ChannelStanding { Known = true, ChannelId = ByteString.CopyFrom(ChannelIds.Compute(ChannelPair.Terms)) };
         Assert.False(restored.MayHaveMissedRefunds(standing));

@@ -15,15 +15,13 @@ public class PayeeChannelStateTests
     [InlineData(false, false, false)]
     public void Served_call_is_refunded_only_if_it_was_abandoned_and_is_unclaimed(bool isAbandoned, bool isClaimed, bool isRefunded)
     {
-        var open = ChannelPair.OpenPayee with { OnChain = true, SettledMicro = isClaimed ? 100UL : 0, ServedMicro = 1_000 };
+        var open = ChannelPair.OpenPayee with { OnChain = true, SettledMicro = isClaimed ? 100UL : 0 };
         var served = open.Apply(open.Decide(ChannelPair.Accept("r", 100, 100) with { IsForToolRun = true }).Event!)
             .Apply(new PayeeChannelEvents.Delivered("r"));
         var refund = new PayeeChannelCommands.Refund(ChannelPair.ChannelId, ChannelPair.PayerId, "r", Amount.MicroUsdc(100), [1]) { IsAbandoned = isAbandoned };
         var after = served.Decide(refund).Event is { } evt ? served.Apply(evt) : served;
-        Assert.Equal(isRefunded ? (0UL, 1_000UL) : (100UL, 1_100UL), (after.SpentMicro, after.ServedMicro));
-
-        // Each abandoned call uses the daily allowance.
-        Assert.Equal(!isAbandoned, served.IsRefundCovered(refund));
+        Assert.Equal(isRefunded ? 0UL : 100UL, after.SpentMicro);
+        Assert.Equal((false, true), (served.HasEarned(refund), (served with { SpentMicro = 1_000 }).HasEarned(refund)));
     }
 
     [Theory]

@@ -35,13 +35,9 @@ public class ChargeJournalTests
                     Keys = new RecentRequests<string>().With("k", "p"),
                     SettledMicro = 3,
                     OwedMicro = 1000,
-                    ServedMicro = 4,
-                    RefundedMicro = 5,
-                    UncoveredRefundTimes = [6],
                 }
             ),
-            "0a09307830323a55534443122c0a2408051201011a010222010328e807320455534443380640074a01045201055a016662016b"
-                + "1001280230011a060a016b1201702003280430053a0106"
+            "0a09307830323a55534443122c0a2408051201011a010222010328e807320455534443380640074a01045201055a016662016b" + "1001280230011a060a016b1201702003"
         ),
         ["charged-payers-snapshot:1"] = (new ChargedPayersState([new PayerKey("p")]), "0a0170"),
         ["charged-payer-listed:1"] = (new ChargedPayerEvents.Listed(new PayerKey("p")), "0a0170"),
@@ -65,6 +61,14 @@ public class ChargeJournalTests
     [Fact]
     public void Served_event_with_the_reserved_fields_stays_readable() =>
         Assert.Equal(new ChargeEvents.Served("p"), ChargeJournal.Format.FromBytes("charge-served:1", Convert.FromHexString("0a017010c8011a0168")));
+
+    [Fact]
+    public void Snapshot_with_the_reserved_fields_stays_readable()
+    {
+        var hex = Frozen["charge-snapshot:1"].Item2;
+        var snapshot = ChargeJournal.Format.FromBytes("charge-snapshot:1", Convert.FromHexString(hex + "280430053a0106"));
+        Assert.Equal(hex, Convert.ToHexStringLower(ChargeJournal.Format.ToBytes(snapshot)));
+    }
 
     [Fact]
     public void Every_manifest_has_frozen_bytes() =>

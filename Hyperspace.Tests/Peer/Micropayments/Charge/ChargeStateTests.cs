@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FsCheck.Xunit;
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Chain;
@@ -84,18 +83,10 @@ public class ChargeStateTests
         Assert.Equal(new ChargeAccepted(Payer.Key, Id(2), false, false), state.Decide(Accept(2, "a", "k"), Options, Now).Reply);
     }
 
-    /// <summary>The seller waits only a limited time for this actor's reply, and then reports to the payer that nothing was charged.</summary>
     [Fact]
-    public void Call_reported_to_the_payer_as_uncharged_is_refunded_unless_the_payment_is_on_chain()
+    public void Served_call_is_not_refunded()
     {
         var served = Served(Accepted(new ChargeState(Payer.Key), 1, "a", "k"), 1);
-        var notified = served.Decide(Failed(1) with { PayerWasNotified = true }, Now);
-        Assert.True(((ChargeEnded)notified.Reply).IsRefunded);
-        var state = served.Apply(notified.Event!);
-        Assert.Equal((0UL, 0UL), (state.UnsettledMicro, state.ServedMicro));
-        Assert.Empty(state.GetDue(Options, Now + TimeSpan.FromDays(1)));
-
-        Assert.Null((served with { Submitted = served.Submitted.Add(Id(1)) }).Decide(Failed(1) with { PayerWasNotified = true }, Now).Event);
         Assert.Null(served.Decide(Failed(1), Now).Event);
     }
 
@@ -114,42 +105,6 @@ public class ChargeStateTests
         var late = Accept(2, "a");
         late = late with { Authorization = late.Authorization with { ValidBefore = (ulong)over.AddDays(1).ToUnixTimeSeconds() } };
         Assert.Single(full.Apply(full.Decide(late, Options, over).Event!).Payments);
-    }
-
-    [Fact]
-    public void Refunds_are_limited_to_spending_on_served_calls_plus_a_daily_allowance()
-    {
-        var (state, nonce) = (new ChargeState(Payer.Key), 0);
-        Assert.Equal(ChannelLimits.RefundsPerWindow, FailUntilCharged(Now));
-        for (var n = 0; n < 24; n++)
-        {
-            Buy();
-            state = Served(state, nonce);
-        }
-
-        // 25 calls are paid, including the failed call that was charged, and 20 are refunded.
-        Assert.Equal(5, FailUntilCharged(Now.AddHours(23)));
-        Assert.Equal(1 + ChannelLimits.RefundsPerWindow, FailUntilCharged(Now.AddHours(25)));
-
-        // A payer that was notified that nothing was charged is always refunded.
-        Buy();
-        Assert.True(((ChargeEnded)state.Decide(Failed(nonce) with { PayerWasNotified = true }, Now.AddHours(25)).Reply).IsRefunded);
-
-        void Buy() => state = state.Apply(state.Decide(Accept(++nonce, "a"), Options with { MaxUnsettledMicro = ulong.MaxValue }, Now).Event!);
-
-        int FailUntilCharged(DateTimeOffset now)
-        {
-            for (var free = 0; ; free++)
-            {
-                Buy();
-                var ended = state.Decide(Failed(nonce), now);
-                state = state.Apply(ended.Event!);
-                if (!((ChargeEnded)ended.Reply).IsRefunded)
-                {
-                    return free;
-                }
-            }
-        }
     }
 
     [Fact]
@@ -363,7 +318,7 @@ public class ChargeStateTests
         state = state.Apply(state.Decide(new ChargeCommands.Served(Payer.Key, Id(1)) { UsedMicro = used }).Event!);
         var restored = ((ChargeSnapshot)ChargeJournal.Format.FromBytes("charge-snapshot:1", ChargeJournal.Format.ToBytes(new ChargeSnapshot(state)))).State;
         Assert.Equal(state.Payments[Id(1)], restored.Payments[Id(1)]);
-        Assert.Equal((charged, charged, charged), (state.UnsettledMicro, restored.UnsettledMicro, state.ServedMicro));
+        Assert.Equal((charged, charged), (state.UnsettledMicro, restored.UnsettledMicro));
 
         var settled = state.Apply(new ChargeEvents.Settled(Id(1), "0x1", "0"));
         Assert.Equal((0UL, charged, 0), (settled.UnsettledMicro, settled.SettledMicro, settled.UnsettledByToken.Count));

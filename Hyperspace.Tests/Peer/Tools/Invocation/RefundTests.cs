@@ -82,28 +82,22 @@ public sealed class RefundTests() : RealTimeTest(usesTcp: true)
         await cheat.DialAsync(_payee.Address);
         var (terms, _) = await cheat.OpenAsync(_payee.PeerId, _payee.GetTerms());
         var (calls, owed) = (0, 0UL);
-        for (var i = 0; i < ChannelLimits.RefundsPerWindow; i++)
+        Assert.True((await CallAsync(fail: false)).Outcome.Ok);
+        owed += HostilePeer.Price;
+        for (var i = 0; i <= ChannelLimits.RefundsPerWindow; i++)
         {
-            Assert.NotNull(Refund(await CallAsync(fail: true)));
+            Assert.NotNull(Refund((await CallAsync(fail: true)).Outcome));
         }
 
-        var charged = await CallAsync(fail: true);
-        Assert.Null(Refund(charged));
-        Assert.Contains("The payment was not refunded: Refund limit reached: 20 failed calls were refunded today", charged.Error, StringComparison.Ordinal);
-        owed += HostilePeer.Price;
+        Assert.Equal(ErrorCodes.RefundLimitReached, (await CallAsync(fail: true)).Refused.Code);
 
-        // The refunded total far exceeds the paid total, so neither a successful call nor a new channel enables more refunds.
-        Assert.True((await CallAsync(fail: false)).Ok);
-        owed += HostilePeer.Price;
-        Assert.Null(Refund(await CallAsync(fail: true)));
-        owed += HostilePeer.Price;
+        // A new channel does not renew the allowance.
         (terms, _) = await cheat.OpenAsync(_payee.PeerId, _payee.GetTerms());
-        var paid = owed;
         owed = 0;
-        Assert.Null(Refund(await CallAsync(fail: true)));
-        Assert.Equal(paid + HostilePeer.Price, (await _payee.SumChannelsAsync()).Spent * Amount.Scale);
+        Assert.Equal(ErrorCodes.RefundLimitReached, (await CallAsync(fail: true)).Refused.Code);
+        Assert.Equal(Price, (await _payee.SumChannelsAsync()).Spent);
 
-        async Task<ToolOutcome> CallAsync(bool fail)
+        async Task<ToolInvocationFrame> CallAsync(bool fail)
         {
             var request = new ToolInvocation
             {
@@ -112,7 +106,7 @@ public sealed class RefundTests() : RealTimeTest(usesTcp: true)
                 Params = fail ? """{"fail":"status"}""" : "{}",
                 Voucher = cheat.Sign(terms, owed + HostilePeer.Price),
             };
-            return (await cheat.InvokeAsync(_payee.PeerId, request))[^1].Outcome;
+            return (await cheat.InvokeAsync(_payee.PeerId, request))[^1];
         }
 
         CallRefund? Refund(ToolOutcome outcome) =>
@@ -137,10 +131,10 @@ public sealed class RefundTests() : RealTimeTest(usesTcp: true)
                 Voucher = cheat.Sign(terms, HostilePeer.Price),
                 Cancel = true,
             };
-            Assert.Equal(i == ChannelLimits.RefundsPerWindow, (await cheat.InvokeAsync(_payee.PeerId, request))[^1].Outcome.Refund.IsEmpty);
+            Assert.Equal(i == ChannelLimits.RefundsPerWindow, (await cheat.InvokeAsync(_payee.PeerId, request))[^1].Outcome is not { Refund.IsEmpty: false });
         }
 
-        Assert.Equal((served, used + ((ChannelLimits.RefundsPerWindow + 1) * Price)), (_tool.Served, await GetUsedCreditAsync()));
+        Assert.Equal((served, used + (ChannelLimits.RefundsPerWindow * Price)), (_tool.Served, await GetUsedCreditAsync()));
 
         async Task<decimal> GetUsedCreditAsync() => Money(Result(await _payee.RequestAsync("ledger.today"))["strangerCreditUsed"]);
     }

@@ -15,13 +15,14 @@ from .._http import Address, NoResponse
 from .._peer import PeerProcess
 from ..records import Record, read
 from .exchange import send_request
-from .io import sleep
+from .io import CancelledError, sleep
 from .live import Live, LiveSession
 
 T = TypeVar("T")
 Budget = Union[Amount, BudgetTermsInput, Record]
 
 _START_TIMEOUT = 60.0
+_CANCEL_TIMEOUT = 5.0
 _log = logging.getLogger("hap_sdk")
 
 
@@ -151,6 +152,17 @@ class Caller:
             return rpc.result(result)
         except (NoResponse, HAPError) as error:
             raise rpc.failure(error, method, request_id, params.get(key or "")) from error.__cause__
+        except (CancelledError, KeyboardInterrupt):
+            if method == "tool.invoke":
+                await self._cancel(params)
+            raise
+
+    async def _cancel(self, call: Mapping[str, Any]) -> None:
+        """Stop a tool call. A closed connection alone would leave it running for a retry."""
+        try:
+            await self._send("tool.cancel", {"sessionId": call.get("sessionId"), "idempotencyKey": call["idempotencyKey"]}, _CANCEL_TIMEOUT)
+        except HAPError as error:
+            _log.warning("Failed to cancel the call to %s. The peer cancels it when no retry arrives: %s", call.get("toolId"), error)
 
     def _bind(self, result: Any, version: int) -> Any:
         """Bind the sessions and channels in a result to this caller. A session that is already tracked is updated and reused."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import socket
+from concurrent.futures import wait
 from contextvars import ContextVar, copy_context
 from threading import current_thread
 from typing import Any, Awaitable, Callable, Coroutine, Optional, Tuple
@@ -12,6 +13,8 @@ from typing import Any, Awaitable, Callable, Coroutine, Optional, Tuple
 sleep = asyncio.sleep
 CancelledError = asyncio.CancelledError
 Event = asyncio.Event
+
+_POLL_INTERVAL = 0.1
 
 # Set while a plain function runs in a thread: the client's event loop and that thread.
 _handler: ContextVar[Optional[Tuple[asyncio.AbstractEventLoop, object]]] = ContextVar("handler", default=None)
@@ -46,13 +49,20 @@ def from_handler(call: Coroutine[Any, Any, None]) -> Awaitable[None]:
     return _Done()
 
 
-def thread_runner() -> Callable[[Callable[[], Any]], Any]:
-    """Return a function with which a server thread runs a user's function. A coroutine runs on the current event loop."""
+def thread_runner() -> Callable[[Callable[[], Any], Callable[[], bool]], Any]:
+    """Return a function with which a server thread runs a user's function. A coroutine runs on the current event loop until its call is abandoned."""
     loop = asyncio.get_running_loop()
 
-    def run(function: Callable[[], Any]) -> Any:
+    def run(function: Callable[[], Any], is_abandoned: Callable[[], bool]) -> Any:
         result = function()
-        return asyncio.run_coroutine_threadsafe(result, loop).result() if inspect.iscoroutine(result) else result
+        if not inspect.iscoroutine(result):
+            return result
+        running = asyncio.run_coroutine_threadsafe(result, loop)
+        while not wait([running], _POLL_INTERVAL).done:
+            if is_abandoned():
+                running.cancel()
+                return None
+        return running.result()
 
     return run
 

@@ -202,7 +202,7 @@ class BridgeMethods(Methods):
         amount: The maximum amount to pay in total. A debt or price that exceeds it is not paid.
         currency: The currency of the amount. USD and USDC are treated as equal. Default: USD.
         url: A URL to request with GET and pay for instead: an https:// URL, or an http:// URL on this machine.
-        timeout_ms: The deadline for each HTTP request, in milliseconds. By default, a request fails after 30 s without progress.
+        timeout_ms: The deadline for each HTTP request, in milliseconds. Defaults to 10 minutes.
         idempotency_key: The idempotency key. A retry with the same key returns the same response and does not pay again.
         """
         params = {
@@ -1283,7 +1283,7 @@ class MicropaymentsMethods(PayingClientMixin, Methods):
         body: The request body. A string is sent unchanged, and any other value is sent as JSON.
         idempotency_key: The idempotency key. If omitted, a key is generated and returned. After a PAYMENT_PENDING error, retry with the
             same key. The retry resends the same payment and never signs a new one.
-        timeout_ms: The deadline for each HTTP request, in milliseconds. By default, a request fails after 30 s without progress.
+        timeout_ms: The deadline for each HTTP request, in milliseconds. Defaults to 10 minutes.
         """
         params = {
             "url": url,
@@ -2072,6 +2072,17 @@ class ToolMethods(ToolMixin, Methods):
         params = {"tool": tool, "caller": caller, "limit": limit, "offset": offset}
         return await self._caller.call("tool.calls", params, api.IncomingCall)
 
+    async def cancel(self, session_id: str, idempotency_key: str) -> api.ToolCancellation:
+        """Cancels a tool.invoke call: the tool is stopped and the price is refunded. A call that has already finished stays paid, and
+        its key still returns its result. Closing the connection is not enough, because the call then waits 20 s for a retry. The SDKs
+        send this request when a call is canceled.
+
+        session_id: The ID of the call's session.
+        idempotency_key: The idempotency key of the call.
+        """
+        params = {"sessionId": session_id, "idempotencyKey": idempotency_key}
+        return await self._caller.call("tool.cancel", params, api.ToolCancellation)
+
     @overload
     async def discover(
         self,
@@ -2171,8 +2182,7 @@ class ToolMethods(ToolMixin, Methods):
         idempotency_key: An idempotency key of 1 to 256 characters, unique within the session. A retry with the same key, tool and
             params returns the same result without running or paying again, even after this peer restarts. If the result is no longer
             stored, the retry fails with ALREADY_SERVED.
-        timeout_ms: The deadline for the call, in milliseconds. By default, the call fails after 30 s without progress, or after 10
-            minutes.
+        timeout_ms: The deadline for the call, in milliseconds. Defaults to 10 minutes.
         folder: The absolute path of the folder that this peer's local tools may read during the call. Relative paths are resolved
             against this folder. Defaults to the folders that the peer is configured to allow. The path is never sent to other peers.
         progress_id: A caller-chosen ID. If set, the tool's progress is sent as tool.progress notifications with this ID. Requires the

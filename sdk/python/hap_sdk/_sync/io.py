@@ -30,9 +30,9 @@ def from_handler(call: None) -> None:
     """Do nothing, because the call has already completed. Mirrors the async client for the generated code."""
 
 
-def thread_runner() -> Callable[[Callable[[], Any]], Any]:
-    """Return a function with which a server thread runs a user's function."""
-    return run_handler
+def thread_runner() -> Callable[[Callable[[], Any], Callable[[], bool]], Any]:
+    """Return a function with which a server thread runs a user's function. A thread cannot be cancelled."""
+    return lambda function, _is_abandoned: function()
 
 
 class CancelledError(BaseException):

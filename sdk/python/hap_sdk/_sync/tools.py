@@ -110,7 +110,7 @@ class ToolMixin(Namespace):
         if not name or name == "<lambda>" or not description:
             raise TypeError("A tool needs a name and a description. Use 'def' with a docstring, or pass name and description.")
         schema, run = input_schema or schema_of(function), thread_runner()
-        server = FunctionServer(name, lambda arguments: run(lambda: function(**arguments)))
+        server = FunctionServer(name, lambda arguments, is_abandoned: run(lambda: function(**arguments), is_abandoned))
         terms = {"capabilities": capabilities, "price": price, "currency": currency, "audience": audience}
         try:
             registration = {"name": name, "description": description, "inputSchema": schema, "provider": server.provider, **terms}

@@ -55,6 +55,7 @@ internal sealed class SimulatedPayer : TimeProvider, IQuotaLease
         _context.Reconciled.Clear();
         (_machine, Unanswered) = (new(ChannelPair.Key, _context) { State = _durable }, 0);
         Run(_machine.Outcomes.Start);
+        Run(_machine.Outcomes.StartQueries);
     }
 
     public void Send(IPayerChannelMessage command, Action<object>? onReply = null) => Run(() => _ = SendAsync(command, onReply));

@@ -182,7 +182,7 @@ internal sealed partial class World
         {
             if (reply is VoucherSigned signed)
             {
-                var accept = new PayeeChannelCommands.Accept(_channelId, _payerId, signed.RequestId, signed.Voucher, signed.Price);
+                var accept = new PayeeChannelCommands.Accept(_channelId, _payerId, signed.RequestId, signed.Voucher, signed.Price) { IsForToolRun = true };
                 _sent.Add(accept);
                 Post(() =>
                 {
@@ -236,7 +236,7 @@ internal sealed partial class World
 
     private void Ask(string requestId) => _payer.Send(new PayerChannelCommands.Resolve(ChannelPair.Key, requestId));
 
-    /// <summary>Ends a running call, which is either served, or fails and is refunded.</summary>
+    /// <summary>Ends a running call, which is served or fails. It is refunded if it fails, or if the payer claims that its result was lost.</summary>
     private void EndRun()
     {
         if (_running.Count == 0)
@@ -246,10 +246,14 @@ internal sealed partial class World
 
         var ended = _running[_random.Next(_running.Count)];
         _running.Remove(ended);
+        var isAbandoned = _random.Next(3) == 0;
         if (_random.Next(2) == 0)
         {
             _payee.CommitLater(Payee.Decide(new PayeeChannelCommands.Delivered(ended.ChannelId, ended.RequestId)).Event);
-            return;
+            if (!isAbandoned)
+            {
+                return;
+            }
         }
 
         _servedMicro -= ended.Price.MicroUnits;
@@ -260,7 +264,9 @@ internal sealed partial class World
             AmountMicro = ended.Price.MicroUnits,
             Currency = "USDC",
         };
-        var decision = Payee.Decide(new PayeeChannelCommands.Refund(ended.ChannelId, _payerId, ended.RequestId, ended.Price, refund.ToByteArray()));
+        var decision = Payee.Decide(
+            new PayeeChannelCommands.Refund(ended.ChannelId, _payerId, ended.RequestId, ended.Price, refund.ToByteArray()) { IsAbandoned = isAbandoned }
+        );
         _payee.Commit(decision.Event, () =>
         {
             if (decision.Reply is CallRefunded)

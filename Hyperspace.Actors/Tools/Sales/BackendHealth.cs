@@ -1,0 +1,158 @@
+using System.Collections.Concurrent;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Actors.Tools.Sales;
+
+/// <summary>Reports that a process has found a tool's backend down, or working again.</summary>
+internal sealed record BackendChanged(string Tool, bool IsDown) : IInternalMessage;
+
+/// <summary>
+/// A circuit breaker for each tool. A buyer's arguments can make a working backend fail, so consecutive failures mark a tool as unavailable only with
+/// independent evidence: a probe fails too, or two trusted callers do. This type is thread-safe.
+/// </summary>
+internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
+{
+    private const string Strangers = "strangers";
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
+    private static readonly Refusal Unavailable = new(
+        ErrorCodes.BridgeFailed,
+        "The tool is unavailable, because its backend is down. Nothing was charged. Try again later, or use another tool."
+    );
+
+    // Only offered tools have entries.
+    private readonly ConcurrentDictionary<string, Failures> _failing = new();
+
+    /// <summary>Raised when a tool becomes unavailable or recovers.</summary>
+    public event Action<BackendChanged>? Changed;
+
+    public bool IsDown(RegisteredTool tool) => Find(tool) is { IsDown: true };
+
+    /// <summary>Returns the state of a tool whose recent calls all failed in its backend, or null.</summary>
+    public FailingTool? Describe(RegisteredTool tool) =>
+        Find(tool) is { Count: >= ToolLimits.FailuresBeforeOutage } failures ? new(tool.Definition.Name, failures.Error, failures.IsDown) : null;
+
+    /// <summary>Returns a refusal if a tool is unavailable. Each caller gets an occasional trial, because the probe can be wrong.</summary>
+    public async ValueTask<Refusal?> AdmitAsync(RegisteredTool tool, string? caller)
+    {
+        await RecheckAsync(tool).ConfigureAwait(false);
+        if (Find(tool) is not { IsDown: true } failures)
+        {
+            return null;
+        }
+
+        lock (failures)
+        {
+            var party = GetParty(caller);
+            if (failures.TriedAt.TryGetValue(party, out var tried) && peer.Time.GetElapsedTime(tried) < ToolLimits.OutageCheckInterval)
+            {
+                return Unavailable;
+            }
+
+            failures.TriedAt[party] = peer.Time.GetTimestamp();
+            return null;
+        }
+    }
+
+    /// <summary>Probes an unavailable tool, and ends its outage if the backend responds.</summary>
+    public async Task RecheckAsync(RegisteredTool tool)
+    {
+        if (Find(tool) is not { IsDown: true } failures)
+        {
+            return;
+        }
+
+        // A probe that never saw the outage cannot show its end.
+        var isConclusive = failures.HasFailedProbe || peer.Time.GetElapsedTime(failures.DownAt) >= ToolLimits.UnprobedOutageDuration;
+        if (isConclusive && await ProbeAsync(tool, failures).ConfigureAwait(false))
+        {
+            Clear(tool.Definition.Name);
+        }
+    }
+
+    /// <summary>Forgets a tool's failures, because its backend has responded or the tool was removed.</summary>
+    public void Clear(string tool)
+    {
+        if (_failing.TryRemove(tool, out var failures) && failures.IsDown)
+        {
+            Changed?.Invoke(new(tool, IsDown: false));
+        }
+    }
+
+    /// <summary>Records that a call found the backend unavailable. Returns whether the tool is now marked as unavailable.</summary>
+    public async Task<bool> RecordFailureAsync(RegisteredTool tool, string? caller, string error, int calls = 1)
+    {
+        var name = tool.Definition.Name;
+        var failures = _failing.AddOrUpdate(name, _ => new(tool.Provider), (_, known) => known.Provider == tool.Provider ? known : new(tool.Provider));
+        var isReachable = await ProbeAsync(tool, failures).ConfigureAwait(false);
+        var party = GetParty(caller);
+        lock (failures)
+        {
+            failures.Count += calls;
+            failures.Error = error;
+            failures.TriedAt[party] = peer.Time.GetTimestamp();
+            failures.HasFailedProbe = !isReachable;
+            var isConfirmed = !isReachable || failures.TriedAt.Keys.Count(witness => witness != Strangers) > 1;
+            if (isConfirmed && failures is { IsDown: false, Count: >= ToolLimits.FailuresBeforeOutage })
+            {
+                failures.IsDown = true;
+                failures.DownAt = peer.Time.GetTimestamp();
+                Changed?.Invoke(new(name, IsDown: true));
+            }
+
+            return failures.IsDown;
+        }
+    }
+
+    /// <summary>Records a call that was stopped without a response. A tool may simply be slow, so the call counts only if a probe fails.</summary>
+    public async Task RecordSilenceAsync(RegisteredTool tool, string caller)
+    {
+        if (!await ProbeOnceAsync(tool).ConfigureAwait(false))
+        {
+            await RecordFailureAsync(tool, caller, "The backend does not respond.").ConfigureAwait(false);
+        }
+    }
+
+    private string GetParty(string? caller) => caller is not null && peer.Directory.IsTrusted(caller) ? caller : Strangers;
+
+    private Failures? Find(RegisteredTool tool) =>
+        _failing.TryGetValue(tool.Definition.Name, out var failures) && failures.Provider == tool.Provider ? failures : null;
+
+    private Task<bool> ProbeAsync(RegisteredTool tool, Failures failures)
+    {
+        lock (failures)
+        {
+            return failures.Probe = failures.Probe is { IsCompleted: false } running ? running : ProbeOnceAsync(tool);
+        }
+    }
+
+    private async Task<bool> ProbeOnceAsync(RegisteredTool tool)
+    {
+        using var timeout = new CancellationTokenSource(ProbeTimeout, peer.Time);
+        try
+        {
+            return await catalog.Runners.GetRunner(tool.Provider).ProbeAsync(tool.Definition, tool.Provider.Configuration, timeout.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException || FailureReasons.IsHttpFailure(e))
+        {
+            return false;
+        }
+    }
+
+    private sealed class Failures(ToolProvider provider)
+    {
+        public ToolProvider Provider => provider;
+        public long Count { get; set; }
+        public string Error { get; set; } = "";
+        public bool HasFailedProbe { get; set; }
+        public bool IsDown { get; set; }
+        public long DownAt { get; set; }
+        public Dictionary<string, long> TriedAt { get; } = [];
+        public Task<bool>? Probe { get; set; }
+    }
+}

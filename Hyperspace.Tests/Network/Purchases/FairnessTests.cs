@@ -1,0 +1,267 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+
+namespace Hyperspace.Tests.Purchases;
+
+/// <summary>Tests that an honest buyer never pays for nothing when a backend fails, a call is canceled, the buyer is killed or other buyers cheat.</summary>
+public sealed class FairnessTests : VirtualTimeTest
+{
+    private const string GeneratedKey = Contracts.Tools.ToolCommands.GeneratedKeyPrefix;
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public async Task Failing_backend_costs_nothing_and_is_unavailable_until_it_recovers(bool dropsConnections, bool isConcurrent)
+    {
+        var (buyer, seller, _) = await Network.StartTradeAsync();
+        var isDown = true;
+        await SellAsync(seller, buyer, context =>
+        {
+            context.Response.StatusCode = isDown ? 503 : 200;
+            if (isDown && dropsConnections)
+            {
+                context.Abort();
+            }
+        });
+        var session = await buyer.BeginAsync(seller);
+
+        var errors = await CallAsync(session, 60, isConcurrent);
+
+        Assert.DoesNotContain(null, errors);
+        Assert.True(isConcurrent || errors.Count(code => code == ErrorCodes.BridgeFailed) > 50);
+        await AssertPaidAsync(buyer, seller, 0);
+        await Network.PollAsync(() => SearchAsync(buyer), tools => tools.Count == 0);
+        Assert.True(Assert.Single(await seller.CallAsync(new ToolList())).Unavailable);
+        Assert.Contains("Tool 'count' is unavailable", await DiagnoseAsync(seller), StringComparison.Ordinal);
+
+        isDown = false;
+        await Network.PollAsync(() => SearchAsync(buyer), tools => tools.Count == 1);
+        await session.BuyAsync();
+        Assert.DoesNotContain("'count'", await DiagnoseAsync(seller), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task One_buyers_failures_use_only_its_own_allowance_and_an_outage_needs_a_second_witness()
+    {
+        var (buyer, seller, tool) = await Network.StartTradeAsync(areStrangers: true);
+        await SellAsync(seller, buyer, context => context.Response.StatusCode = context.Request.Method == "POST" ? 503 : 405);
+        await seller.OfferAsync(tool.Url, "other", Trading.Price);
+        var session = await buyer.BeginAsync(seller);
+
+        var errors = await CallAsync(session, ChannelLimits.RefundsPerWindow + 1, isConcurrent: false);
+
+        Assert.Equal([.. Enumerable.Repeat(ErrorCodes.ToolFailed, ChannelLimits.RefundsPerWindow), ErrorCodes.RefundLimitReached], errors);
+        await AssertPaidAsync(buyer, seller, 0);
+        Assert.True((await session.InvokeAsync(tool: "other")).Ok);
+        Assert.All(await seller.CallAsync(new ToolList()), offered => Assert.Null(offered.Unavailable));
+        Assert.Contains("calls to tool 'count' all failed", await DiagnoseAsync(seller), StringComparison.Ordinal);
+
+        foreach (var (name, second) in new[] { ("first", ErrorCodes.ToolFailed), ("second", ErrorCodes.BridgeFailed) })
+        {
+            var member = await StartBuyerAsync(name, seller);
+            await seller.TrustAsync(member.Id);
+            Assert.Equal([ErrorCodes.ToolFailed, second], await CallAsync(await member.BeginAsync(seller), 2, isConcurrent: false));
+        }
+
+        await Network.PassAsync(2 * ToolLimits.UnprobedOutageDuration);
+        Assert.All(await seller.CallAsync(new ToolList()), offered => Assert.Null(offered.Unavailable));
+    }
+
+    [Fact]
+    public async Task Backend_that_hangs_is_marked_unavailable()
+    {
+        var (buyer, seller, _) = await Network.StartTradeAsync();
+        var site = await Network.StartSiteAsync(app =>
+            app.Map("/", (CancellationToken aborted) => Task.Delay(Timeout.InfiniteTimeSpan, Network.Time, aborted))
+        );
+        await seller.OfferAsync(new(site.Urls.First()), "count", Trading.Price);
+        await CallAsync(await buyer.BeginAsync(seller), ToolLimits.FailuresBeforeOutage, isConcurrent: true);
+        await Network.PollAsync(() => SearchAsync(buyer), tools => tools.Count == 0);
+        await AssertPaidAsync(buyer, seller, 0);
+    }
+
+    [Fact]
+    public async Task Accepted_calls_are_refunded_even_beyond_the_allowance()
+    {
+        var (buyer, seller, tool) = await Network.StartTradeAsync(areStrangers: true);
+        var session = await buyer.BeginAsync(seller);
+        using var gate = tool.Close();
+        var calls = CallAsync(session, 30, isConcurrent: true);
+        await Network.PollAsync(seller.SumChannelsAsync, sums => sums.Spent == 30 * Trading.Price);
+        tool.Break(true);
+        gate.Open();
+        await calls;
+
+        Assert.Equal(ErrorCodes.RefundLimitReached, await session.InvokeAsync().ErrorCodeAsync());
+        await AssertPaidAsync(buyer, seller, 0);
+    }
+
+    [Fact]
+    public async Task Seller_without_refunds_shows_that_before_a_purchase()
+    {
+        var (buyer, _, _) = await Network.StartTradeAsync(payee: options => options with { RefundsFailedCalls = false });
+        var tool = Assert.Single(await SearchAsync(buyer));
+        Assert.EndsWith(", no refunds", Hyperspace.Host.Cli.Commands.ToolsCommand.FormatPrice(tool), StringComparison.Ordinal);
+        Assert.EndsWith(", no refunds", Hyperspace.Host.Endpoints.Mcp.PinnedTool.FormatPrice(tool), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("own key", 0.01)]
+    [InlineData(GeneratedKey, 0.01)]
+    [InlineData(GeneratedKey, 0)]
+    public async Task Canceled_call_stops_its_tool_and_only_the_next_call_is_paid(string key, decimal price)
+    {
+        var (buyer, seller, tool) = await Network.StartTradeAsync();
+        await buyer.DiscoverAsync(await seller.OfferAsync(tool.Url, "count", price), price);
+        var session = await buyer.BeginAsync(seller);
+        using var gate = tool.Close();
+        var call = session.InvokeAsync(1, key);
+        await Network.UntilAsync(() => gate.IsReached);
+
+        Assert.True((await buyer.CallAsync(new ToolCancel(session.Id, key))).Found);
+        await Network.PassAsync(TimeSpan.FromSeconds(2));
+        Assert.StartsWith("TIMEOUT: The tool was stopped", Assert.Single(await seller.CallAsync(new ToolCalls())).Error, StringComparison.Ordinal);
+        Assert.Equal(ErrorCodes.Timeout, await call.ErrorCodeAsync());
+        gate.Open();
+
+        Assert.True((await session.InvokeAsync(1)).Ok);
+        await AssertPaidAsync(buyer, seller, price);
+    }
+
+    [Fact]
+    public async Task Cancellation_that_overtakes_its_call_prevents_the_run()
+    {
+        var (buyer, seller, tool) = await Network.StartTradeAsync();
+        var session = await buyer.BeginAsync(seller);
+        await buyer.CallAsync(new ToolCancel(session.Id, GeneratedKey));
+        Assert.Equal((ErrorCodes.NotFound, 0), (await session.InvokeAsync(1, GeneratedKey).ErrorCodeAsync(), tool.Served));
+    }
+
+    [Theory]
+    [InlineData(null, 0.01, 1, 0)]
+    [InlineData(GeneratedKey, 0.01, 2, 0)]
+    [InlineData(null, 0.1, 1, 10)]
+    [InlineData(GeneratedKey, 0.1, 1, 10)]
+    public async Task Buyer_killed_with_30_calls_in_flight_has_each_result_or_the_money(string? key, decimal price, int kills, int results)
+    {
+        var (buyer, seller, tool) = await Network.StartTradeAsync();
+        await buyer.DiscoverAsync(await seller.OfferAsync(tool.Url, "count", price), price);
+        var sessions = await Task.WhenAll(Enumerable.Range(0, 30).Select(_ => buyer.BeginAsync(seller)));
+        using var gate = tool.Close();
+        var calls = Task.WhenAll(sessions.Select(session => session.InvokeAsync(key: key).ErrorCodeAsync()));
+        await Network.PollAsync(buyer.SumChannelsAsync, sums => sums.Accepted == 30 * price);
+        for (var kill = 0; kill < kills; kill++)
+        {
+            await Network.PassAsync(TimeSpan.FromSeconds(15));
+            await buyer.KillAsync();
+            await calls;
+            gate.Open();
+            await buyer.StartAsync();
+            await buyer.ReconnectAsync(seller);
+        }
+
+        // The sessions are read last, because reading loads them.
+        await AssertPaidAsync(buyer, seller, results * price);
+        foreach (var session in sessions)
+        {
+            await Network.PollAsync(session.GetAsync, view => view.Trace is [var step] && step.Cost == ($"{step.Output}".Contains("served") ? price : 0));
+        }
+    }
+
+    [Fact]
+    public async Task False_claims_of_ten_identities_are_bounded_and_leave_an_honest_buyers_refund()
+    {
+        const decimal Price = 0.05m;
+        var (honest, seller, tool) = await Network.StartTradeAsync(areStrangers: true);
+        await SellAsync(seller, honest, _ => { }, "prize", Price);
+        using var gate = tool.Close();
+        var calls = CallAsync(await honest.BeginAsync(seller), 30, isConcurrent: true);
+        await Network.PollAsync(honest.SumChannelsAsync, sums => sums.Accepted == 30 * Trading.Price);
+        await honest.KillAsync();
+        await calls;
+        gate.Open();
+
+        for (var n = 0; n < 10; n++)
+        {
+            var cheat = await StartBuyerAsync($"cheat{n}", seller);
+            var session = await cheat.BeginAsync(seller);
+            Task<ToolResult>[] bought = [session.InvokeAsync(tool: "prize"), session.InvokeAsync(tool: "prize"), session.InvokeAsync(tool: "prize")];
+            await Task.WhenAll(bought.Select(call => call.ErrorCodeAsync()));
+            foreach (var result in await Task.WhenAll(bought.Where(call => call.IsCompletedSuccessfully)))
+            {
+                var channel = ByteString.CopyFrom(ChannelIds.ToBytes(new(result.Receipt!.ChannelId)));
+                var claim = new ChannelQuery
+                {
+                    ChannelId = channel,
+                    RequestId = result.Receipt.RequestId,
+                    Abandoned = true,
+                };
+                await Network.RunAsync(cheat.Get<IRpc>().CallUnaryAsync(seller.PeerId, RpcMethods.ChannelStatus, claim.ToByteArray(), HangGuard.Timeout));
+            }
+
+            await cheat.KillAsync();
+        }
+
+        // The cheats tried for 1.5 USDC, and all strangers share 1 USDC a day.
+        Assert.Equal(19 * Price, (await seller.SumChannelsAsync()).Refunds);
+        await honest.StartAsync();
+        await honest.ReconnectAsync(seller);
+        await AssertPaidAsync(honest, seller, 0);
+    }
+
+    [Fact]
+    public async Task Tool_that_is_silent_for_40_seconds_is_served_by_default()
+    {
+        var (buyer, seller, tool) = await Network.StartTradeAsync();
+        using var gate = tool.Close();
+        var call = buyer.CallAsync(new ToolInvoke($"{seller.Id}/count", (await buyer.BeginAsync(seller)).Id));
+        await Network.PassAsync(TimeSpan.FromSeconds(40));
+        gate.Open();
+        Assert.True((await call).Ok);
+    }
+
+    private static async Task<IReadOnlyList<string?>> CallAsync(BuyerSession session, int count, bool isConcurrent)
+    {
+        var calls = new List<Task<string?>>();
+        while (calls.Count < count)
+        {
+            calls.Add(session.InvokeAsync().ErrorCodeAsync());
+            await (isConcurrent ? Task.CompletedTask : calls[^1]);
+        }
+
+        return await Task.WhenAll(calls);
+    }
+
+    private static async Task<IReadOnlyList<Tool>> SearchAsync(TestPeer buyer) => (await buyer.CallAsync(new ToolDiscover(Capabilities: ["count"]))).List!;
+
+    private static async Task<string> DiagnoseAsync(TestPeer seller) => string.Join('\n', (await seller.CallAsync(new NodeDiagnose())).Findings);
+
+    private async Task<TestPeer> StartBuyerAsync(string name, TestPeer seller)
+    {
+        var buyer = await Network.StartAsync(name);
+        await buyer.ConnectAsync(seller);
+        return buyer;
+    }
+
+    private async Task SellAsync(TestPeer seller, TestPeer buyer, Action<HttpContext> respond, string name = "count", decimal price = 0.01m)
+    {
+        var site = await Network.StartSiteAsync(app => app.Map("/", respond));
+        await buyer.DiscoverAsync(await seller.OfferAsync(new(site.Urls.First()), name, price), price);
+    }
+
+    private async Task AssertPaidAsync(TestPeer buyer, TestPeer seller, decimal amount)
+    {
+        await Network.PollAsync(async () => (await seller.GetBalanceAsync("peer:"), await buyer.GetBalanceAsync("peer:")), debt => debt == (amount, -amount));
+        await Task.WhenAll(buyer.AuditAsync(), seller.AuditAsync());
+    }
+}
