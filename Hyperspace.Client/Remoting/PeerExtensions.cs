@@ -16,7 +16,7 @@ public static class PeerExtensions
     /// <typeparam name="TResult">The result type of the request.</typeparam>
     /// <param name="peer">The <see cref="HyperspacePeer"/> actor.</param>
     /// <param name="request">A request record of the API.</param>
-    /// <param name="cancellationToken">Cancels waiting for the result. The request may still take effect.</param>
+    /// <param name="cancellationToken">Stops and refunds a tool call. Any other request may still take effect.</param>
     /// <exception cref="HyperspaceException">The peer rejected the request or is unreachable, or the outcome is unknown.</exception>
     public static async Task<TResult> CallAsync<TResult>(this IActorRef peer, IRequest<TResult> request, CancellationToken cancellationToken = default)
     {

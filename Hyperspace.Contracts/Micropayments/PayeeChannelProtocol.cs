@@ -115,8 +115,8 @@ public static class PayeeChannelCommands
         public bool IsAbandoned { get; init; }
 
         /// <summary>
-        /// Whether the payer canceled the call. If true, the refund does not restore the daily credit allowance for strangers, because the tool may have
-        /// done most of its work.
+        /// Whether the payer canceled the call, or left before its result was sent. If true, the refund neither uses the daily credit allowance for strangers
+        /// nor restores it, because the tool may have done its work.
         /// </summary>
         public bool IsCanceled { get; init; }
     }

@@ -1,11 +1,13 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Google.Protobuf;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 
@@ -139,6 +141,43 @@ public sealed class AutomaticDepositTests(BaseChainFixture fixture) : RealTimeTe
             });
             return (await GetChannelsAsync(buyer)).Single();
         }
+    }
+
+    [ThoroughFact]
+    public async Task Ten_liars_with_deposits_cannot_use_up_the_refunds_of_a_killed_buyer()
+    {
+        var chain = await fixture.ChainAsync();
+        var (honest, seller, session) = await StartAsync(chain, Small, options => options with { StrangerCreditMicro = 3_000 });
+        for (var n = 0; n < 10; n++)
+        {
+            var liar = await Network.StartAsync($"liar{n}", options => options with { Chains = honest.Options.Chains, Deposits = Small });
+            await chain.FundAsync(liar.GetWallet().Address, FundsMicro);
+            await liar.ConnectAsync(seller);
+            var receipt = (await (await liar.BeginAsync(seller)).InvokeAsync()).Receipt!;
+            var channel = ByteString.CopyFrom(ChannelIds.ToBytes(new(receipt.ChannelId)));
+            var claim = new Contracts.Wire.ChannelQuery
+            {
+                ChannelId = channel,
+                RequestId = receipt.RequestId,
+                Abandoned = true,
+            };
+            await liar.Get<IRpc>().CallUnaryAsync(seller.PeerId, Contracts.RpcMethods.ChannelStatus, claim.ToByteArray(), HangGuard.Timeout);
+            await liar.StopAsync();
+        }
+
+        Assert.Equal(3 * Trading.Price, (await seller.SumChannelsAsync()).Refunds);
+        await chain.FundAsync(honest.GetWallet().Address, FundsMicro);
+        using var gate = (await seller.SellCountAsync()).Close();
+        var call = session.InvokeAsync().ErrorCodeAsync();
+        await gate.Reached;
+        await honest.KillAsync();
+        await call;
+        await honest.StartAsync();
+        await honest.ReconnectAsync(seller);
+        gate.Open();
+
+        await session.UntilSpentAsync(0);
+        Assert.Equal(4 * Trading.Price, (await seller.SumChannelsAsync()).Refunds);
     }
 
     private async Task<(TestPeer Buyer, TestPeer Seller, BuyerSession Session)> StartAsync(

@@ -142,6 +142,7 @@ internal sealed partial class ChannelRpc(
             && await outcomes.FindAsync(caller.Value, query.RequestId).ConfigureAwait(false) is { } bytes
             && StoredOutcome.Parser.ParseFrom(bytes) is { Outcome.Ok: true } stored
             && stored.Fingerprint.EndsWith(ParseChannelId(query.ChannelId).Value, StringComparison.Ordinal)
+            && streams.Unsent.TrySend(ParseChannelId(query.ChannelId), query.RequestId)
         )
         {
             var isWhole = stored.Outcome is { Blocks.Count: 0, Content.Length: <= Reservation.MaxTraceLength };
@@ -191,10 +192,12 @@ internal sealed partial class ChannelRpc(
         var now = new HybridTime((ulong)time.GetUtcNow().ToUnixTimeMilliseconds(), 0);
         var amount = GetRefund(view, query);
         var record = RefundRecords.Seal(identity, PeerId.Parse(view.PayerPeerId.Value), query.ChannelId, query.RequestId, amount, receipt: null, now);
+        var isUnsent = query is { Abandoned: true, HasReceivedMicro: false } && streams.Unsent.TryWithhold(view.ChannelId, query.RequestId);
         var refund = await AskAsync<CallRefunded>(
                 new PayeeChannelCommands.Refund(view.ChannelId, view.PayerPeerId, query.RequestId, amount, record.Bytes.ToArray())
                 {
                     IsAbandoned = !view.RequestLost,
+                    IsCanceled = isUnsent,
                 },
                 CancellationToken.None
             )
@@ -204,6 +207,11 @@ internal sealed partial class ChannelRpc(
         if (refund.Refusal is { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } unwritten)
         {
             return unwritten;
+        }
+
+        if (isUnsent && refund.IsRefused)
+        {
+            streams.Unsent.Release(view.ChannelId, query.RequestId);
         }
 
         var after = await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Get(view.ChannelId, query.RequestId), cancellationToken).ConfigureAwait(false);

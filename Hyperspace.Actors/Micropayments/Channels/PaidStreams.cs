@@ -28,6 +28,8 @@ internal sealed class PaidStreams(IReadOnlyActorRegistry registry, TimeProvider 
 
     public IReadOnlyActorRegistry Registry => registry;
 
+    public UnsentResults Unsent { get; } = new();
+
     /// <summary>The lock for the amounts of all streams.</summary>
     public Lock Gate { get; } = new();
 

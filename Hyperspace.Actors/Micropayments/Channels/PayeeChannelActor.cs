@@ -339,7 +339,7 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
         var isClaim = refund.IsAbandoned && State.Decide(refund).Event is not null;
         var admit = new ChannelListCommands.AdmitRefund(refund.PayerId.Value, $"{refund.ChannelId}/{refund.RequestId}", refund.Amount.MicroUnits);
         var refusal = isClaim ? await AskListAsync(admit) : null;
-        if (isClaim && State.OnChain && !State.HasEarned(refund) && _payee.Quotas.IsStranger(refund.PayerId.Value))
+        if (isClaim && !refund.IsCanceled && State.OnChain && !State.HasEarned(refund) && _payee.Quotas.IsStranger(refund.PayerId.Value))
         {
             // The payer may have the result, so the refund is credit. A call on a credit channel has already used the allowance.
             refusal ??= await AwaitAsync(_payee.Quotas.StrangerCredit.TakeAsync(refund.Amount.MicroUnits).AsTask());

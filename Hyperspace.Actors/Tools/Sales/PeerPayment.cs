@@ -88,6 +88,12 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         var delivered = new PayeeChannelCommands.Delivered(_channel, RequestId) { Outcome = result };
         if (seller.ProcessId is null)
         {
+            // Only a single process knows everything that the peer has sent.
+            if (seller.IsStranger(Account))
+            {
+                seller.Channels.Unsent.Add(_channel, RequestId);
+            }
+
             seller.Channels.Registry.Get<ActorKeys.PayeeChannels>().Tell(delivered, ActorRefs.NoSender);
         }
         else
@@ -156,6 +162,15 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         }
 
         return await base.ReplayAsync(paid is null ? null : stored).ConfigureAwait(false);
+    }
+
+    /// <summary>Records that the call's result is about to be sent. Throws if it is being refunded as lost.</summary>
+    public void BeginDelivery()
+    {
+        if (Confirmation is not null && !seller.Channels.Unsent.TrySend(_channel, RequestId))
+        {
+            throw Unknown();
+        }
     }
 
     private static ToolOutcome WithRefund(ToolOutcome failed, ReadOnlySpan<byte> record) => new(failed) { Refund = ByteString.CopyFrom(record) };

@@ -124,6 +124,11 @@ internal sealed class ToolRpc(Seller seller)
 
         var result = await running.ConfigureAwait(false);
         stop.ThrowIfCancellationRequested();
+        if (result.Value is { Refund.IsEmpty: true })
+        {
+            voucher?.BeginDelivery();
+        }
+
         var frame = result.IsRefused ? Refuse(result.Refusal, voucher?.Standing) : new ToolInvocationFrame { Outcome = result.Value }.ToByteArray();
         using var unsent = seller.Responses.Track(payment.Account, frame.Length);
         yield return frame;

@@ -139,6 +139,21 @@ public sealed class FairnessTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Canceled_stream_ends_although_its_tool_is_silent()
+    {
+        var (buyer, seller, _) = await Network.StartTradeAsync();
+        using var gate = (await seller.SellTokensAsync(buyer)).Close();
+        var session = await buyer.BeginAsync(seller);
+        using var cancel = new CancellationTokenSource();
+        var parameters = System.Text.Json.JsonSerializer.SerializeToElement(new StreamingTool.StreamRequest(4, 0, HoldAt: 0));
+        var stream = buyer.Api.CallAsync(new ToolStream($"{seller.Id}/tell", session.Id, 0.5m, parameters), cancel.Token);
+        await Network.UntilAsync(() => gate.IsReached);
+        await cancel.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => stream);
+        await session.UntilSpentAsync(0);
+    }
+
+    [Fact]
     public async Task Cancellation_that_overtakes_its_call_prevents_the_run()
     {
         var (buyer, seller, tool) = await Network.StartTradeAsync();

@@ -50,6 +50,21 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
     }
 
     [Fact]
+    public async Task Canceled_call_is_stopped_and_refunded()
+    {
+        var (peer, seller, tool) = await Network.StartTradeAsync(payer: Listen);
+        await using var app = await ConnectAsync(peer, Trading.Price);
+        var session = await app.CallAsync(new StateBegin(1m));
+        using var gate = tool.Close();
+        using var cancel = new CancellationTokenSource();
+        var call = app.Peer.CallAsync(new ToolInvoke($"{seller.Id}/count", session.Id), cancel.Token);
+        await gate.Reached;
+        await cancel.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
+        await Network.PollAsync(seller.SumChannelsAsync, sums => sums is { Spent: 0, Refunds: Trading.Price });
+    }
+
+    [Fact]
     public async Task Replies_to_Tell_are_typed_and_correlated()
     {
         await using var app = await ConnectAsync(await Network.StartAsync("peer", Listen));
