@@ -33,6 +33,9 @@ public static class RpcMethods
     /// <summary>Calls a tool. Server streaming: <c>ToolInvocation</c> → stream of <c>ToolInvocationFrame</c>.</summary>
     public const string ToolInvoke = "tool.invoke";
 
+    /// <summary>A paid <c>tool.invoke</c> at the cluster member that a <c>MemberReferral</c> named. An empty response declines the call.</summary>
+    public const string ToolPurchase = "tool.purchase";
+
     /// <summary>Calls a streaming tool. Server streaming: <c>ToolStreamRequest</c> → stream of <c>ToolStreamFrame</c>.</summary>
     public const string ToolStream = "tool.stream";
 

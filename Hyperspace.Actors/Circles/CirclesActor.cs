@@ -5,6 +5,7 @@ using Akka.Persistence;
 using Google.Protobuf;
 using Hyperspace.Actors.Circles.Membership;
 using Hyperspace.Actors.Circles.Sync;
+using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -320,7 +321,11 @@ internal sealed class CirclesActor : JournaledActor
             .PipeTo(Self, Sender, Finish, e => Refuse(JournalFailed with { Message = $"{e.Message} {JournalFailed.Message}" }));
     }
 
-    private void Execute(Reply<ICircleEvent[]> decision, Func<object> createReply) => Execute(decision, (IActorRef replyTo) => replyTo.Tell(createReply()));
+    private void Execute(Reply<ICircleEvent[]> decision, Func<object> createReply) => Execute(decision, (IActorRef replyTo) =>
+        {
+            var reply = createReply();
+            PeerCluster.WaitUntilAppliedAsync(Context.System).PipeTo(replyTo, Self, () => reply);
+        });
 
     /// <summary>
     /// Executes a membership change, and replies only after the local views and the connected members have received it. After the reply, none of
@@ -335,7 +340,7 @@ internal sealed class CirclesActor : JournaledActor
             var members = _services
                 .Network.ConnectedPeers.Union(_services.Network.LimitedPeers)
                 .Where(peer => circle is not null && _services.Circles.IsMember(circle, peer.ToString()));
-            Task.WhenAll(members.Select(peer => AnnounceAsync(circle!.Id, peer)).Append(_services.Exchange.WaitForViewsAsync()))
+            Task.WhenAll([.. members.Select(peer => AnnounceAsync(circle!.Id, peer)), _services.Exchange.WaitForViewsAsync(), PeerCluster.WaitUntilAppliedAsync(Context.System)])
                 .PipeTo(replyTo, success: () => reply);
         });
     }

@@ -41,7 +41,7 @@ internal static class ClusterExtensions
         );
         builder
             .AddSetup(cluster)
-            .AddHocon(Settings, HoconAddMode.Prepend)
+            .AddHocon(GetSettings(cluster), HoconAddMode.Prepend)
             .AddHocon(ClusterSharding.DefaultConfig(), HoconAddMode.Append)
             .AddHocon(ClusterSingleton.DefaultConfig(), HoconAddMode.Append)
             .AddHocon(DistributedData.DefaultConfig(), HoconAddMode.Append)
@@ -105,6 +105,7 @@ internal static class ClusterExtensions
             shutdown.AddTask(CoordinatedShutdown.PhaseServiceRequestsDone, "end-calls", async () =>
             {
                 await cluster.Inbound.StopAsync(shouldDrain: !akka.IsTerminated && akka.SelfMember.Status != MemberStatus.Down).ConfigureAwait(false);
+                cluster.Reporter.Tell(new ReporterActor.Flush());
                 return Akka.Done.Instance;
             });
             return;
@@ -136,7 +137,7 @@ internal static class ClusterExtensions
 
     // The cluster is small and is founded during downtime, so the delays that help a large cluster converge are shortened. The shard coordinators run on the
     // gateway and never move, so their state needs no majority.
-    private static string Settings =>
+    private static string GetSettings(PeerCluster cluster) =>
         $$"""
             akka {
               remote {
@@ -169,7 +170,8 @@ internal static class ClusterExtensions
                   # Deltas can lose entries: see findings/akka-orset-loses-what-nobody-removed.sh.
                   delta-crdt.enabled = off
                   gossip-interval = 500ms
-                  notify-subscribers-interval = 50ms
+                  # Only members subscribe.
+                  notify-subscribers-interval = {{(cluster.IsGateway ? "60s" : "50ms")}}
                 }
                 sharding {
                   state-store-mode = ddata
@@ -182,7 +184,7 @@ internal static class ClusterExtensions
                   coordinator-state { write-majority-plus = 0, read-majority-plus = 0 }
                   updating-state-timeout = 500ms
                   # Only the gateway reads this state, so members need no frequent gossip.
-                  distributed-data { durable.keys = [], majority-min-cap = 0, gossip-interval = 60s }
+                  distributed-data { durable.keys = [], majority-min-cap = 0, gossip-interval = 60s, notify-subscribers-interval = 60s }
                 }
               }
             }

@@ -1,3 +1,4 @@
+using System.Net;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Relay;
 
@@ -87,6 +88,9 @@ public sealed record PeerOptions
 
     /// <summary>The effect of coding agents' hooks. The default is <see cref="HookMode.Deny"/>.</summary>
     public HookMode Hooks { get; init; } = HookMode.Deny;
+
+    /// <summary>The address at which buyers reach this process as a cluster member, or null for a free port on the hosts of <see cref="Listen"/>.</summary>
+    public IPEndPoint? SalesAddress { get; init; }
 
     /// <summary>The multiaddrs to listen on.</summary>
     public IReadOnlyList<Multiaddr> Listen { get; init; } = [Multiaddr.Parse("/ip4/127.0.0.1/tcp/0")];

@@ -47,16 +47,16 @@ internal sealed class RegistryProjections(ToolCatalog catalog, Action? replicate
         publisher?.Tell(new PublisherCommands.Publish());
     }
 
-    /// <summary>Sends a command's reply after the neighbors have received the changed tools, so that the neighbors' next search finds those tools.</summary>
-    public void ReplyWhenDelivered(IActorRef replyTo, object reply)
+    /// <summary>Sends a command's reply after the cluster has applied the change and the neighbors, whose next search must find it, have received it.</summary>
+    public void ReplyWhenDelivered(IActorRef replyTo, object reply, Task applied)
     {
         if (publisher is null)
         {
-            replyTo.Tell(reply);
+            applied.PipeTo(replyTo, success: () => reply);
             return;
         }
 
-        publisher.Tell(new PublisherCommands.ReplyWhenDelivered(replyTo, reply));
+        applied.PipeTo(publisher, success: () => new PublisherCommands.ReplyWhenDelivered(replyTo, reply));
     }
 
     private void NotifyRunner(RegisteredTool tool)

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
+using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence.Journal;
@@ -290,7 +291,9 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
 
         if (decision.Events.Count == 0)
         {
-            replyTo.Tell(reply(decision.Names));
+            // An earlier command may have made the same change, and still be waiting for the members.
+            var unchanged = reply(decision.Names);
+            PeerCluster.WaitUntilAppliedAsync(Context.System).PipeTo(replyTo, Self, () => unchanged);
             return;
         }
 
@@ -299,7 +302,7 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
             _projections.OnChanged(GetOffered());
             decision.Events.ToList().ForEach(NotifyConnector);
             decision.Events.ToList().ForEach(LogEvent);
-            _projections.ReplyWhenDelivered(replyTo, reply(decision.Names));
+            _projections.ReplyWhenDelivered(replyTo, reply(decision.Names), PeerCluster.WaitUntilAppliedAsync(Context.System));
         });
     }
 

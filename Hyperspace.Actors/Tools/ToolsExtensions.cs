@@ -158,7 +158,6 @@ public static class ToolsExtensions
         };
         var cluster = PeerCluster.For(system);
         var status = peer.Options.Database?.Status;
-        var balancer = cluster is null ? null : new CallBalancer(cluster.Outbound);
         var mcp = new McpRunner(servers, peer.Directory, status);
         var local = peer.Options.LocalTools;
         var files = new ToolFolders(local?.Folders ?? [], peer.Options.DataDirectory);
@@ -175,7 +174,7 @@ public static class ToolsExtensions
         var runners = new ToolRunners([
             builtin,
             http,
-            cluster is null ? mcp : new BalancedMcpRunner(mcp, servers, cluster, balancer!),
+            cluster is null ? mcp : new BalancedMcpRunner(mcp, servers, cluster),
             new A2aRunner(agents, peer.Time),
             new AgentRunner(registry),
         ]);
@@ -236,7 +235,7 @@ public static class ToolsExtensions
         system.EventStream.Subscribe<CallServed>(registry.Get<ActorKeys.CallHistory>());
 
         var handler = new ToolRpc(seller);
-        var router = cluster is null ? null : new InvocationRouter(cluster, balancer!, handler, seller, status);
+        var router = cluster is null ? null : new InvocationRouter(system, cluster, handler, seller, peer.Switch);
         peer.Rpc.Handle(RpcMethods.ToolInvoke, router is null ? handler.InvokeAsync : router.InvokeAsync);
         peer.Rpc.Handle(RpcMethods.ToolStream, handler.StreamAsync);
         peer.Rpc.Handle(RpcMethods.ToolStreamPay, (call, _) => handler.PayAsync(call));

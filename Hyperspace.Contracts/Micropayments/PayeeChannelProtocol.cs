@@ -311,6 +311,9 @@ public sealed record PayeeChannelView(
     /// <summary>Whether the tool call that the query asked about is still running. If so, the call can still fail.</summary>
     public bool RequestRunning { get; init; }
 
+    /// <summary>The cluster process that accepted the payment for the queried call, or null.</summary>
+    public long? RequestProcess { get; init; }
+
     /// <summary>Whether the result of the queried request was lost. A result is lost if this peer's process exits while the tool is running.</summary>
     public bool RequestLost { get; init; }
 }

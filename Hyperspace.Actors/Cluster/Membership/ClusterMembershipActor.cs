@@ -179,8 +179,14 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
     {
         Task[] others =
         [
-            .. members.Select(member => system.ActorSelection(member.GetChildPath(Primitive.Cluster, Name)).AskAsync<object>(new Shutdown(), ShutdownTimeout)),
+            .. members.Select(member => system.ActorSelection(member.GetChildPath(Primitive.Cluster, Name)).AskAsync<object>(new Shutdown(), ShutdownTimeout * 2)),
         ];
+        if (!_cluster.IsGateway)
+        {
+            await _cluster.Inbound.StopAsync(shouldDrain: true).ConfigureAwait(false);
+            _cluster.Reporter.Tell(new ReporterActor.Flush(), ActorRefs.NoSender);
+        }
+
         Task[] local = [.. _cluster.EntitiesWithPendingEvents.Keys.Select(entity => entity.GracefulStop(ShutdownTimeout, StopEntity.Instance))];
         await Task.WhenAll(local).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _akka.Down(_akka.SelfAddress);

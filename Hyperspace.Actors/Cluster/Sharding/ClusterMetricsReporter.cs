@@ -61,7 +61,7 @@ internal static class ClusterMetricsReporter
 internal sealed class ReporterActor : HandlerActor, IWithTimers
 {
     private const int MaxBatchSize = 1000;
-    private static readonly TimeSpan FlushDelay = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan FlushDelay = TimeSpan.FromSeconds(1);
     private readonly PeerCluster _cluster;
     private readonly List<object> _events = [];
 
@@ -97,5 +97,6 @@ internal sealed class ReporterActor : HandlerActor, IWithTimers
         }
     }
 
-    private sealed record Flush;
+    /// <summary>Sends the collected events now.</summary>
+    internal sealed record Flush;
 }

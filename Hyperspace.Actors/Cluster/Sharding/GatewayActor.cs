@@ -50,6 +50,14 @@ internal sealed class GatewayActor : HandlerActor
         Receive<GatewayCommands.FindEndedCalls>(find =>
             Sender.Tell(new CallsEnded([.. find.ReservationIds.Where(id => !cluster.RunningCalls.ContainsKey(id))]))
         );
+        Receive<RenewSalesLease>(renew =>
+        {
+            if (cluster.Outbound.Members.Exists(member => member.Path.Address == Sender.Path.Address))
+            {
+                Sender.Tell(cluster.Leases.Renew(Sender, renew));
+            }
+        });
+        Receive<ReleaseSalesLease>(_ => cluster.Leases.Release(Sender));
         Receive<GatewayCommands.Report>(report => Array.ForEach(report.Events, Context.System.Report));
     }
 }

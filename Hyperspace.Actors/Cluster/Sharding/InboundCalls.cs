@@ -61,6 +61,9 @@ internal sealed class InboundCalls(TimeProvider time)
         }
     }
 
+    /// <summary>Counts a buyer's direct call, so that <see cref="StopAsync"/> drains it too. Returns null if this process is stopping.</summary>
+    public IDisposable? TryBegin() => _inFlight.TryBegin();
+
     /// <summary>Cancels all calls from a process that has left the cluster.</summary>
     public void CancelCallsFrom(Address process)
     {

@@ -9,17 +9,25 @@ namespace Hyperspace.Actors.Cluster.Sharding;
 /// A process's view of its Akka cluster (ADR-0066). The leader process creates the cluster and is called the gateway. The other processes are members. The
 /// cluster shuts down when the gateway stops being the leader. This type is thread-safe.
 /// </summary>
-/// <param name="gateway">The gateway's address, or null if this process is the gateway.</param>
-/// <param name="time">The time provider.</param>
-internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
+internal sealed class PeerCluster : Setup
 {
     private TaskCompletionSource _removal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    public PeerCluster(Address? gateway, TimeProvider time)
+    {
+        GatewayAddress = gateway;
+        Time = time;
+        Inbound = new(time);
+        Leases = new(() => Version, time);
+    }
+
+    public TimeProvider Time { get; }
+
     /// <summary>Whether this process is the gateway.</summary>
-    public bool IsGateway => gateway is null;
+    public bool IsGateway => GatewayAddress is null;
 
     /// <summary>The Akka address of the leader process, or null if this process is the leader.</summary>
-    public Address? GatewayAddress => gateway;
+    public Address? GatewayAddress { get; }
 
     /// <summary>
     /// The <see cref="GatewayActor"/>, through which cluster members reach the leader process. This property is set before any entity starts.
@@ -45,7 +53,19 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
     public OutboundCalls Outbound { get; } = new();
 
     /// <summary>The calls that this process serves for other processes.</summary>
-    public InboundCalls Inbound { get; } = new(time);
+    public InboundCalls Inbound { get; }
+
+    /// <summary>This process's versions of <see cref="Tools"/> and <see cref="Circles"/>.</summary>
+    public TermsVersion Version => new(Tools.Version, Circles.Version);
+
+    /// <summary>The leases that this process has granted as the leader.</summary>
+    public SalesLeases Leases { get; }
+
+    /// <summary>The last lease that this process received as a member.</summary>
+    public SalesLease? Lease { get; set; }
+
+    /// <summary>Whether this member may begin a sale. Read the tools and circles after this check.</summary>
+    public bool MaySell => Lease?.Permits(Version, Time) == true;
 
     /// <summary>
     /// The calls that are currently running. Each is identified by the id under which it reserved part of the session's budget. Only the leader process tracks
@@ -66,6 +86,9 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
 
     /// <summary>Returns the cluster of an actor system, or null if the process is not part of a cluster.</summary>
     public static PeerCluster? For(ActorSystem system) => system.Settings.HasCluster ? system.Settings.Setup.Get<PeerCluster>().Value : null;
+
+    /// <summary>Waits until the changes to tools and circles apply to every later sale. Call this before acknowledging such a change.</summary>
+    public static Task WaitUntilAppliedAsync(ActorSystem system) => For(system)?.Leases.WaitUntilAppliedAsync() ?? Task.CompletedTask;
 
     /// <summary>Returns the ID of this process in its cluster, or null if there is no cluster. A process gets a new ID each time it joins.</summary>
     public static long? GetProcessId(ActorSystem system) => system.Settings.HasCluster ? Akka.Cluster.Cluster.Get(system).SelfUniqueAddress.Uid : null;

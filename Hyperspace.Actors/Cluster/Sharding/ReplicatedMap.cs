@@ -40,6 +40,9 @@ internal sealed class ReplicatedMap(string name, TimeSpan batchDelay)
 
     private LWWDictionaryKey<int, byte[]>[] CreateKeys() => [.. Enumerable.Range(0, Header + 1).Select(i => new LWWDictionaryKey<int, byte[]>($"{name}-{i}"))];
 
+    /// <summary>The event that a member publishes after it has applied a change.</summary>
+    internal sealed record Applied;
+
     private sealed record Modified(long Version);
 
     private sealed record Flush;
@@ -126,6 +129,7 @@ internal sealed class ReplicatedMap(string name, TimeSpan batchDelay)
                 {
                     apply([.. _buckets.SelectMany(bucket => bucket.Values ?? [])]);
                     Volatile.Write(ref map._version, _header[Header]);
+                    Context.System.EventStream.Publish(new Applied());
                 }
             });
         }

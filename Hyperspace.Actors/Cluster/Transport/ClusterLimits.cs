@@ -26,6 +26,15 @@ internal static class ClusterLimits
     /// <summary>The number of members from which the leader passes on all work that a member can do.</summary>
     public const int MembersForDedicatedLeader = 2;
 
-    /// <summary>The minimum number of recent tool calls whose process the leader remembers, so that a retry reaches the same process.</summary>
-    public const int RememberedCalls = 16384;
+    /// <summary>How long a member may sell without contact to the leader. A change of tools or circles waits this long for a member that is cut off.</summary>
+    public static readonly TimeSpan SalesLeaseDuration = TimeSpan.FromSeconds(4);
+
+    /// <summary>How long a buyer uses a member before one of its calls involves the leader again.</summary>
+    public static readonly TimeSpan ReferralLifetime = TimeSpan.FromMinutes(1);
+
+    /// <summary>The maximum number of referrals that a buyer remembers. Without a referral, it calls the seller's leader.</summary>
+    public const int MaxReferrals = 1024;
+
+    /// <summary>The maximum number of addresses in a referral.</summary>
+    public const int MaxReferralAddresses = 4;
 }

@@ -253,6 +253,7 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             CallRefunds = ToAmount(CallRefundsMicro),
             RequestRefund = paid?.Refund?.ToByteArray(),
             RequestMaxRefundMicro = paid?.MaxRefundMicro ?? 0,
+            RequestProcess = paid?.Run?.Process,
             RequestRunning = isRunning,
             RequestLost = paid is { ForRun: true, IsDelivered: false } && !isRunning,
         };

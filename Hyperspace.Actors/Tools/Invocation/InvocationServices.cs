@@ -51,6 +51,8 @@ internal sealed class InvocationServices(
 
     public CapabilityStore Store => store;
 
+    public Referrals Referrals { get; } = new(peer.Switch, peer.Time);
+
     /// <summary>
     /// Checks a remote tool's price against the call's maximum price. If the call sets no maximum, the tool's last known price is the limit. That is the price
     /// that this peer last paid or showed to its agents. Returns a refusal, or null if the price may be paid.

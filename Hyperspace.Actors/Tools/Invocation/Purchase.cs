@@ -25,6 +25,8 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     private Refusal? _voucherFailure;
     private ByteString? _voucherReceipt;
     private bool _isConfirmed;
+    private bool _isVoucherNew;
+    private bool _mayRefer = true;
 
     public ChannelKey Channel { get; } = new(seller.ToString(), currency);
 
@@ -62,6 +64,7 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
         }
 
         First = signed.Value;
+        _isVoucherNew = !signed.IsRefused;
         Authorized = amount;
         return signed.IsRefused ? signed.Refusal with { IsUnsent = true } : null;
     }
@@ -85,7 +88,7 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     {
         var isCanceled = ct.IsCancellationRequested;
         var hasFrames = false;
-        var frames = services.Peer.Rpc.CallAsync(seller, method, request.ToByteArray(), deadline, idle ?? deadline, ct).GetAsyncEnumerator(ct);
+        var frames = SendAsync(method, request, deadline, idle ?? deadline, ct).GetAsyncEnumerator(ct);
         await using var disposal = frames.ConfigureAwait(false);
         for (IsInterrupted = false; ; hasFrames = true)
         {
@@ -101,12 +104,12 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
             }
             catch (Exception e) when (e is RpcException or InvalidProtocolBufferException or OperationCanceledException)
             {
-                var isUnread = e is RpcException { IsUnsent: true } or RpcException { Status: RpcStatus.PermissionDenied or RpcStatus.Unimplemented };
-                Failure = ToRefusal(e) with { IsUnsent = isCanceled || (isUnread && !hasFrames) };
+                Failure = ToRefusal(e) with { IsUnsent = isCanceled || (IsUnread(e) && !hasFrames) };
                 IsInterrupted = e is RpcException { Status: RpcStatus.Unavailable };
                 yield break;
             }
 
+            FollowReferral(request, frame);
             yield return frame;
         }
     }
@@ -221,6 +224,73 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
 
     /// <summary>Returns whether an error counts against the seller's reputation.</summary>
     public static bool IsSellersFault(Refusal? error) => error?.Code is ErrorCodes.Timeout or ErrorCodes.PeerUnreachable or ErrorCodes.ToolFailed;
+
+    private static bool IsUnread(Exception e) =>
+        e is RpcException { IsUnsent: true } or RpcException { Status: RpcStatus.PermissionDenied or RpcStatus.Unimplemented };
+
+    private void FollowReferral(IMessage request, IMessage frame)
+    {
+        if (_mayRefer && frame is ToolInvocationFrame { Referral: { } referral } && request is ToolInvocation { Voucher: not null } call)
+        {
+            _mayRefer = false;
+            services.Referrals.FollowAsync(seller, call.Tool, referral).LogFailure(services.Peer.Log, "follow a seller's referral");
+        }
+    }
+
+    // Only a voucher's first request goes to a member of the seller's cluster. The leader finds the process that runs a repeated call.
+    private IAsyncEnumerable<ReadOnlyMemory<byte>> SendAsync(string method, IMessage request, TimeSpan deadline, TimeSpan idle, CancellationToken ct)
+    {
+        var isFirst = _isVoucherNew;
+        _isVoucherNew = false;
+        return isFirst && request is ToolInvocation call && services.Referrals.Find(seller, call.Tool) is { } member
+            ? SendToMemberAsync(member, call, deadline, idle, ct)
+            : services.Peer.Rpc.CallAsync(seller, method, request.ToByteArray(), deadline, idle, ct);
+    }
+
+    /// <summary>Sends a call to a member, and then to the leader if the member certainly did not examine the voucher.</summary>
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> SendToMemberAsync(
+        PeerId member,
+        ToolInvocation call,
+        TimeSpan deadline,
+        TimeSpan idle,
+        [EnumeratorCancellation] CancellationToken ct
+    )
+    {
+        var payload = new ToolInvocation(call) { Seller = seller.ToString() }.ToByteArray();
+        var frames = services.Peer.Rpc.CallAsync(member, RpcMethods.ToolPurchase, payload, deadline, idle, ct).GetAsyncEnumerator(ct);
+        await using var disposal = frames.ConfigureAwait(false);
+        var hasFrame = false;
+        try
+        {
+            hasFrame = await frames.MoveNextAsync().ConfigureAwait(false);
+        }
+        catch (RpcException e) when (IsUnread(e))
+        {
+            // Equivalent to a declined call.
+        }
+        finally
+        {
+            if (!hasFrame)
+            {
+                services.Referrals.Remove(seller, call.Tool);
+            }
+        }
+
+        if (!hasFrame)
+        {
+            await foreach (var frame in SendAsync(RpcMethods.ToolInvoke, call, deadline, idle, ct).ConfigureAwait(false))
+            {
+                yield return frame;
+            }
+        }
+
+        for (; hasFrame; hasFrame = await frames.MoveNextAsync().ConfigureAwait(false))
+        {
+            // A member must not extend its own referral.
+            _mayRefer = false;
+            yield return frames.Current;
+        }
+    }
 
     private static Refusal ToRefusal(Exception e) =>
         (e is OperationCanceledException ? RpcStatus.Cancelled : (e as RpcException)?.Status) switch

@@ -1,4 +1,6 @@
+using Akka.Actor;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Runners;
@@ -8,9 +10,12 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Members;
 
-/// <summary>Spreads the stateless MCP calls of local agents and HTTP buyers across the cluster. Runs in the leader.</summary>
-internal sealed class BalancedMcpRunner(McpRunner local, McpServerPool servers, PeerCluster cluster, CallBalancer balancer) : IToolRunner
+/// <summary>Spreads the stateless MCP calls that reach the leader across the cluster.</summary>
+internal sealed class BalancedMcpRunner(McpRunner local, McpServerPool servers, PeerCluster cluster) : IToolRunner
 {
+    private readonly Lock _gate = new();
+    private readonly Dictionary<IActorRef, int> _load = [];
+
     public string Type => local.Type;
 
     public Refusal? Validate(string configuration) => local.Validate(configuration);
@@ -28,35 +33,65 @@ internal sealed class BalancedMcpRunner(McpRunner local, McpServerPool servers, 
     {
         var canRunAnywhere =
             McpToolConfiguration.Parse(configuration) is { IsStateless: true } config && servers.Find(config.Server) is { Spec.Command: not null };
-        using var assignment = canRunAnywhere && call is not null && !balancer.IsOnLeader(call.Key) ? balancer.Select(call.Key, canRunAnywhere) : null;
-        if (assignment?.Member is { } member)
+        var worker = AddCall(canRunAnywhere && call is not null);
+        try
         {
-            try
-            {
-                var run = new RunTool(WorkHeader.Create(cluster, call!.Key, definition.Name), configuration, parameters);
-                ToolRan? ran = null;
-                await foreach (var part in cluster.Outbound.CallAsync(member, run, cancellationToken).ConfigureAwait(false))
-                {
-                    ran = part as ToolRan;
-                    if (part is ToolProgress progress)
-                    {
-                        call.OnProgress?.Invoke(progress);
-                    }
-                }
-
-                if (ran is not null)
-                {
-                    return ToolRunResult.FromOutcome(ran.Outcome);
-                }
-            }
-            catch (RpcException)
-            {
-                return ToolRunResult.Failure(ErrorCodes.BridgeFailed, "The process that was running the tool failed, so it is unknown whether the tool ran.");
-            }
-
-            assignment.MoveToLeader();
+            // A declined call still counts for its member, which would otherwise always look idle.
+            var result = worker.Equals(cluster.Outbound.Self)
+                ? null
+                : await TryRunAsync(worker, new(call!.Key.Caller, call.Key.RequestId, definition.Name, configuration, parameters, cluster.Version), call, cancellationToken).ConfigureAwait(false);
+            return result ?? await local.RunAsync(definition, configuration, parameters, call, cancellationToken).ConfigureAwait(false);
         }
+        finally
+        {
+            RemoveCall(worker);
+        }
+    }
 
-        return await local.RunAsync(definition, configuration, parameters, call, cancellationToken).ConfigureAwait(false);
+    /// <summary>Runs a tool on a member. Returns null if the member declines.</summary>
+    private async Task<ToolRunResult?> TryRunAsync(IActorRef member, RunTool run, PricedCall call, CancellationToken cancellationToken)
+    {
+        try
+        {
+            ToolRan? ran = null;
+            await foreach (var part in cluster.Outbound.CallAsync(member, run, cancellationToken).ConfigureAwait(false))
+            {
+                ran = part as ToolRan;
+                if (part is ToolProgress progress)
+                {
+                    call.OnProgress?.Invoke(progress);
+                }
+            }
+
+            return ran is null ? null : ToolRunResult.FromOutcome(ran.Outcome);
+        }
+        catch (RpcException)
+        {
+            return ToolRunResult.Failure(ErrorCodes.BridgeFailed, "The process that was running the tool failed, so it is unknown whether the tool ran.");
+        }
+    }
+
+    /// <summary>Counts a call for the least busy process, and returns that process's worker.</summary>
+    private IActorRef AddCall(bool canRunAnywhere)
+    {
+        var members = canRunAnywhere ? cluster.Outbound.Members : [];
+        var candidates = members.Count < ClusterLimits.MembersForDedicatedLeader ? members.Add(cluster.Outbound.Self) : members;
+        lock (_gate)
+        {
+            var worker = candidates.MinBy(_load.GetValueOrDefault)!;
+            _load[worker] = _load.GetValueOrDefault(worker) + 1;
+            return worker;
+        }
+    }
+
+    private void RemoveCall(IActorRef worker)
+    {
+        lock (_gate)
+        {
+            if (--_load[worker] == 0)
+            {
+                _load.Remove(worker);
+            }
+        }
     }
 }

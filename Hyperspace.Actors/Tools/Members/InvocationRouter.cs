@@ -1,83 +1,115 @@
 using System.Runtime.CompilerServices;
+using Akka.Actor;
 using Google.Protobuf;
 using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Members.Wire;
-using Hyperspace.Actors.Tools.Registry;
-using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Sales;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Members;
 
-/// <summary>Forwards each <c>tool.invoke</c> call to a member without parsing its parameters or result. The leader serves the remaining calls.</summary>
-internal sealed class InvocationRouter(PeerCluster cluster, CallBalancer balancer, ToolRpc local, Seller seller, ProcessStatus? status)
+/// <summary>
+/// Serves <c>tool.invoke</c> in a cluster's leader, and refers each paying buyer to the member that hosts its channel. Only the retry or cancellation of a call
+/// that a member is running is forwarded.
+/// </summary>
+internal sealed class InvocationRouter(ActorSystem system, PeerCluster cluster, ToolRpc local, Seller seller, ISwitch network)
 {
     private static readonly MessageParser<InvocationHeader> Parser = InvocationHeader.Parser.WithDiscardUnknownFields(true);
 
+    /// <summary>Parses a call without its parameters.</summary>
+    public static InvocationHeader ReadHeader(RpcCall call) => ToolRpc.Parse(call.Payload, Parser, r => r.RequestId);
+
     /// <summary>Serves <c>tool.invoke</c>.</summary>
-    public async IAsyncEnumerable<ReadOnlyMemory<byte>> InvokeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> InvokeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken stop)
     {
-        var request = ToolRpc.Parse(call.Payload, Parser, r => r.RequestId);
-        var caller = call.Caller.ToString();
-        using var callScope = await seller.TryBeginAsync(cancellationToken).ConfigureAwait(false);
-        if ((callScope is null ? Seller.ShuttingDown : seller.CheckResponses(caller)) is { } refused)
+        seller.Peer.Options.Database?.Status.IncrementServedCalls();
+        var frames = local.InvokeAsync(call, stop).GetAsyncEnumerator(stop);
+        await using var disposal = frames.ConfigureAwait(false);
+        var first = frames.MoveNextAsync().AsTask();
+        await ((Task)first).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (first.Exception?.InnerException is RpcException { Status: RpcStatus.Unavailable } unknown)
         {
-            yield return ToolRpc.Refuse(refused);
+            await foreach (var frame in JoinAsync(call, unknown, stop).ConfigureAwait(false))
+            {
+                yield return frame;
+            }
+
             yield break;
         }
 
-        var key = new CallKey(caller, request.RequestId);
-        using var assignment = Select(key, request);
-        if (assignment.Member is { } member)
+        for (var hasFrame = await first.ConfigureAwait(false); hasFrame; hasFrame = await frames.MoveNextAsync().ConfigureAwait(false))
         {
-            // Call limits do not count a canceled call, even if it is still running in its process, so charge it to the response budget.
-            IDisposable? abandoned = null;
-            var canceling = cancellationToken.Register(() =>
-                abandoned = seller.Responses.Track(caller, Math.Max(call.Payload.Length, UnsentResponseLimiter.LargeThresholdBytes))
-            );
-            var serve = new ServeInvocation(WorkHeader.Create(cluster, key, request.Tool), call.Payload.ToArray(), call.Deadline);
-            var wasServed = false;
-            try
+            yield return frames.Current;
+            if (WireFormat.GetTagFieldNumber(frames.Current.Span[0]) == ToolInvocationFrame.PaymentAcceptedFieldNumber && Refer(call) is { } referral)
             {
-                await foreach (InvocationFrame frame in cluster.Outbound.CallAsync(member, serve, cancellationToken).ConfigureAwait(false))
-                {
-                    wasServed = true;
-                    using var unsent = seller.Responses.Track(caller, frame.Payload.Length);
-                    yield return frame.Payload;
-                }
+                yield return new ToolInvocationFrame { Referral = referral }.ToByteArray();
             }
-            finally
-            {
-                await canceling.DisposeAsync().ConfigureAwait(false);
-                abandoned?.Dispose();
-            }
-
-            if (wasServed)
-            {
-                yield break;
-            }
-
-            assignment.MoveToLeader();
-        }
-
-        status?.IncrementServedCalls();
-        await foreach (var frame in local.InvokeAsync(call, cancellationToken).ConfigureAwait(false))
-        {
-            yield return frame;
         }
     }
 
-    private CallBalancer.Assignment Select(CallKey key, InvocationHeader request)
+    /// <summary>Returns the response of the member that was paid for a call. Throws <paramref name="unknown"/> if there is no such member.</summary>
+    private async IAsyncEnumerable<byte[]> JoinAsync(RpcCall call, RpcException unknown, [EnumeratorCancellation] CancellationToken stop)
     {
+        var member = await FindPaidMemberAsync(call).ConfigureAwait(false) ?? throw unknown;
+        var join = new JoinInvocation(call.Caller.ToString(), call.Payload.ToArray(), call.Deadline);
+
+        // Call limits do not count a canceled call, so the request counts toward the response budget until the member has released it.
+        using var forwarded = seller.Responses.Track(join.Caller, Math.Max(call.Payload.Length, UnsentResponseLimiter.LargeThresholdBytes));
+        var isDeclined = true;
+        await foreach (InvocationFrame frame in cluster.Outbound.CallAsync(member, join, stop).ConfigureAwait(false))
+        {
+            isDeclined = false;
+            using var unsent = seller.Responses.Track(join.Caller, frame.Payload.Length);
+            yield return frame.Payload;
+        }
+
+        if (isDeclined)
+        {
+            throw unknown;
+        }
+    }
+
+    private async Task<IActorRef?> FindPaidMemberAsync(RpcCall call)
+    {
+        if (ReadHeader(call) is not { Voucher: { } voucher } request)
+        {
+            return null;
+        }
+
+        var get = new PayeeChannelCommands.Get(ChannelIds.ToId(voucher.ChannelId.Span), request.RequestId);
+        var channel = (await seller.Channels.AskChannelAsync<PayeeChannelView>(get).ConfigureAwait(false)).Value;
+        if (channel is null || channel.PayerPeerId.Value != call.Caller.ToString())
+        {
+            return null;
+        }
+
+        var process = Akka.Cluster.Cluster.Get(system).State.Members.FirstOrDefault(member => member.UniqueAddress.Uid == channel.RequestProcess);
+        return cluster.Outbound.Members.Find(worker => worker.Path.Address == process?.Address);
+    }
+
+    private MemberReferral? Refer(RpcCall call)
+    {
+        var request = ReadHeader(call);
         var state = seller.Catalog.State;
-        var canRunAnywhere = state.Tools.TryGetValue(request.Tool, out var tool) && ReplicatedTools.Contains(state, tool);
-        var channelHost = request.Voucher is { ChannelId: { Length: 32 } channel }
+        if (!state.Tools.TryGetValue(request.Tool, out var tool) || !ReplicatedTools.Contains(state, tool))
+        {
+            return null;
+        }
+
+        var visible = cluster.Leases.GetAddresses(FindChannelHost(request)).Select(Multiaddr.Parse).VisibleFrom(network.GetDistance(call.Caller));
+        var referral = new MemberReferral { Addresses = { visible.Take(ClusterLimits.MaxReferralAddresses).Select(address => address.ToString()) } };
+        return referral.Addresses.Count > 0 ? referral : null;
+    }
+
+    private Address? FindChannelHost(InvocationHeader request) =>
+        request.Voucher is { ChannelId: { Length: 32 } channel }
             ? cluster.Placements.GetValueOrDefault(typeof(ActorKeys.PayeeChannels))?.FindHost(ChannelIds.ToId(channel.Span).Value)
             : null;
-        return balancer.Select(key, canRunAnywhere, channelHost);
-    }
 }

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
@@ -26,6 +25,7 @@ public sealed class MemberToolSales(ActorSystem system)
 {
     private readonly PeerCluster _cluster = PeerCluster.For(system)!;
     private readonly ToolSales _sales = new();
+    private readonly BorrowedLocks _locks = new(system);
 
     /// <summary>The member's tools and the function that creates its payment methods. Set when the actor system starts.</summary>
     internal (MemberToolServer Tools, Func<PayOptions, HttpShop> CreateShop) Services { private get; set; }
@@ -113,50 +113,38 @@ public sealed class MemberToolSales(ActorSystem system)
         cluster.Inbound.HandleUnary<GetPayUrl, PayUrl>((_, _) => Task.FromResult(url));
         if (shop is not null)
         {
-            cluster.Inbound.Handle<LockChannel>(HoldAsync);
+            BorrowedLocks.Lend(system, shop.Locks);
             var recorder = system.StartChild(Primitive.Tools, ActorProps.Create(() => new RecorderActor(shop, traffic)), "member-sales");
             system.EventStream.Subscribe(recorder, typeof(HttpResponseSent));
             system.EventStream.Subscribe(recorder, typeof(VoucherCharged));
-        }
-
-        async IAsyncEnumerable<object> HoldAsync(LockChannel request, [EnumeratorCancellation] CancellationToken released)
-        {
-            using var held = await shop.Locks.EnterAsync(request.Channel.Value, isStranger: false, released).ConfigureAwait(false);
-            yield return new ChannelLocked(cluster.Tools.Version);
-            await new TaskCompletionSource().Task.WaitAsync(released).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
     private async Task<SaleResponse?> SellAsync(SaleRequest request, BatchPayment payment, CancellationToken cancellationToken)
     {
-        await foreach (
-            ChannelLocked locked in _cluster.Outbound.CallAsync(_cluster.Gateway, new LockChannel(payment.ChannelId), cancellationToken).ConfigureAwait(false)
-        )
+        var get = new PayeeChannelCommands.Get(payment.ChannelId, null);
+        var channel = await PaidStreams.For(system).AskChannelAsync<PayeeChannelView>(get).WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (channel.Value is not { Open: true })
         {
-            var get = new PayeeChannelCommands.Get(payment.ChannelId, null);
-            var channel = await PaidStreams.For(system).AskChannelAsync<PayeeChannelView>(get).WaitAsync(cancellationToken).ConfigureAwait(false);
-            if (_cluster.Tools.Version < locked.ToolsVersion || channel.Value is not { Open: true })
-            {
-                break;
-            }
-
-            var response = await _sales.ServeAsync(request, CancellationToken.None).ConfigureAwait(false);
-            system.Report(new HttpResponseSent());
-            Services.Tools.CountServedCall();
-            return response;
+            return null;
         }
 
-        return null;
+        using var held = await _locks.EnterAsync(payment.ChannelId, cancellationToken).ConfigureAwait(false);
+        using var inFlight = _cluster.Inbound.TryBegin();
+        if (inFlight is null || !_cluster.MaySell)
+        {
+            return null;
+        }
+
+        var response = await _sales.ServeAsync(request, CancellationToken.None).ConfigureAwait(false);
+        system.Report(new HttpResponseSent());
+        Services.Tools.CountServedCall();
+        return response;
     }
 
     internal sealed record GetPayUrl : IInternalMessage;
 
     internal sealed record PayUrl(string Url) : IInternalMessage;
-
-    /// <summary>Holds a channel's lock in the leader until the member cancels the call or leaves the cluster.</summary>
-    internal sealed record LockChannel(ChannelId Channel) : IInternalMessage;
-
-    internal sealed record ChannelLocked(long ToolsVersion) : IInternalMessage;
 
     internal sealed record HttpResponseSent : IInternalMessage;
 

@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Mcp;
@@ -15,7 +17,7 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tools.Members;
 
 /// <summary>
-/// Serves the tool calls that the leader sends to a member. The member declines a call if its replicated state is outdated or the tool is not ready here. The
+/// Serves the tool calls of buyers and of the leader. The member declines a call if its replicated state is outdated or the tool is not ready here. The
 /// leader then serves the call, so a caller never waits for replication or for a server's download.
 /// </summary>
 internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog, McpServerPool servers, Seller seller, ProviderServices peer)
@@ -35,16 +37,36 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
         }
     }
 
-    /// <summary>Validates, charges and runs another peer's call.</summary>
-    public async IAsyncEnumerable<object> ServeAsync(ServeInvocation call, [EnumeratorCancellation] CancellationToken stop)
+    /// <summary>Serves <c>tool.purchase</c>. An empty response declines the call before its voucher is examined.</summary>
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> SellAsync(RpcCall call, [EnumeratorCancellation] CancellationToken stop)
     {
-        if (!seller.HasCall(call.Header.GetKey()) && await FindReadyToolAsync(call.Header, stop).ConfigureAwait(false) is null)
+        // Only a journaled payment keeps a call from running in two processes, or under a former leader. Free calls are therefore declined.
+        var request = InvocationRouter.ReadHeader(call);
+        using var inFlight = cluster.Inbound.TryBegin();
+        if (
+            inFlight is null
+            || !cluster.MaySell
+            || request.Voucher is null
+            || request.Seller != catalog.Self.ToString()
+            || !MayBuy(call.Caller.ToString(), request.Tool)
+            || await FindReadyToolAsync(request.Tool, stop).ConfigureAwait(false) is not { Definition.Price.IsZero: false }
+        )
         {
             yield break;
         }
 
         CountServedCall();
-        var rpcCall = new RpcCall(PeerId.Parse(call.Header.Caller), RpcMethods.ToolInvoke, call.Payload, call.Deadline);
+        await foreach (var frame in new ToolRpc(seller).InvokeAsync(call, stop).ConfigureAwait(false))
+        {
+            yield return frame;
+        }
+    }
+
+    /// <summary>Serves the retry or cancellation of a call that this member has sold.</summary>
+    public async IAsyncEnumerable<object> JoinAsync(JoinInvocation call, [EnumeratorCancellation] CancellationToken stop)
+    {
+        CountServedCall();
+        var rpcCall = new RpcCall(PeerId.Parse(call.Caller), RpcMethods.ToolInvoke, call.Payload, call.Deadline);
         await foreach (var frame in new ToolRpc(seller).InvokeAsync(rpcCall, stop).ConfigureAwait(false))
         {
             yield return InvocationFrame.From(frame.ToArray());
@@ -54,11 +76,11 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
     /// <summary>Runs a tool for a call that the leader has validated and charged.</summary>
     public async IAsyncEnumerable<object> RunAsync(RunTool run, [EnumeratorCancellation] CancellationToken stop)
     {
-        if (await FindReadyToolAsync(run.Header, stop).ConfigureAwait(false) is { } tool && tool.Provider.Configuration == run.Configuration)
+        if (cluster.Version.Includes(run.Version) && await FindReadyToolAsync(run.Tool, stop).ConfigureAwait(false) is { } tool && tool.Provider.Configuration == run.Configuration)
         {
             var started = peer.Time.GetTimestamp();
             var progress = new ProgressReports(peer.Time);
-            var call = new PricedCall(run.Header.GetKey(), ToolPrice.From(tool.Definition)) { OnProgress = progress.Report };
+            var call = new PricedCall(new(run.Caller, run.RequestId), ToolPrice.From(tool.Definition)) { OnProgress = progress.Report };
             var running = catalog.Runners.GetRunner(tool.Provider).RunAsync(tool.Definition, run.Configuration, run.Parameters, call, stop);
             while (await progress.ReadAsync(running).ConfigureAwait(false) is { } report)
             {
@@ -72,8 +94,11 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
     /// <summary>Counts a call for <c>hyperspace cluster status</c>.</summary>
     public void CountServedCall() => peer.Options.Database?.Status.IncrementServedCalls();
 
-    private ValueTask<RegisteredTool?> FindReadyToolAsync(WorkHeader call, CancellationToken stop) =>
-        cluster.Tools.Version < call.ToolsVersion || cluster.Circles.Version < call.CirclesVersion ? default : FindReadyToolAsync(call.Tool, stop);
+    // A connection can be older than a block or a removal.
+    private bool MayBuy(string buyer, string tool) =>
+        catalog.State.Tools.TryGetValue(tool, out var found)
+        && peer.Directory.IsInAudience(buyer, found.Definition.Audience)
+        && (peer.Options.Network != NetworkMode.Circles || peer.Directory.IsKnown(buyer));
 
     /// <summary>Returns a tool if this member can run it now. Starts the tool's MCP server in the background if necessary.</summary>
     public async ValueTask<RegisteredTool?> FindReadyToolAsync(string name, CancellationToken stop)

@@ -25,12 +25,12 @@ namespace Hyperspace.Actors.Tools.Members;
 internal static class MemberToolsExtensions
 {
     /// <summary>
-    /// Configures a cluster member to serve the calls that the gateway routes to it. Requires the services <see cref="PeerIdentity"/>,
+    /// Configures a cluster member to serve the calls of buyers and of the leader. Requires the services <see cref="PeerIdentity"/>,
     /// <see cref="PeerOptions"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/> and <see cref="IPeerDirectory"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithMemberTools(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
-            (system, registry, resolver) =>
+            async (system, _, resolver) =>
             {
                 var peer = new ProviderServices(
                     resolver.GetService<PeerIdentity>(),
@@ -54,7 +54,7 @@ internal static class MemberToolsExtensions
                 var server = new MemberToolServer(cluster, catalog, servers, seller, peer);
                 resolver.GetService<MemberToolSales>().Services = (server, pay => HttpShop.Create(seller, pay, resolver, log));
                 cluster.Tools.Subscribe(system, values => server.Update(ReplicatedTools.From(values)));
-                cluster.Inbound.Handle<ServeInvocation>(server.ServeAsync);
+                cluster.Inbound.Handle<JoinInvocation>(server.JoinAsync);
                 cluster.Inbound.Handle<RunTool>(server.RunAsync);
                 CoordinatedShutdown
                     .Get(system)
@@ -68,6 +68,23 @@ internal static class MemberToolsExtensions
                         await (isLeaving ? stopped : Task.CompletedTask).ConfigureAwait(false);
                         return Akka.Done.Instance;
                     });
+                await ListenAsync(system, cluster, new SalesListener(seller, server.SellAsync, resolver.GetService<ILoggerFactory>())).ConfigureAwait(false);
             }
         );
+
+    private static async Task ListenAsync(ActorSystem system, PeerCluster cluster, SalesListener listener)
+    {
+        await listener.StartAsync().ConfigureAwait(false);
+        var lease = system.StartChild(Primitive.Cluster, ActorProps.Create(() => new SalesLeaseActor(cluster, listener.GetAddresses)), "sales-lease");
+        CoordinatedShutdown
+            .Get(system)
+            .AddTask(CoordinatedShutdown.PhaseServiceStop, "stop-selling", () =>
+            {
+                lease.Tell(new ReleaseSalesLease());
+
+                // A failover must not wait for buyers to disconnect.
+                listener.DisposeAsync().AsTask().LogFailure(system.Log, "close the buyers' connections");
+                return Task.FromResult(Akka.Done.Instance);
+            });
+    }
 }

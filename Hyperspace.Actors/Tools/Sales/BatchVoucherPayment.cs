@@ -162,7 +162,7 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
 
     private async Task<SaleResponse> ServeAsync(ToolOrder order, CancellationToken stop)
     {
-        using var held = await shop.Locks.EnterAsync(_id.Value, isStranger: false, stop).ConfigureAwait(false);
+        using var held = await shop.Locks.EnterAsync(_id, stop).ConfigureAwait(false);
         _channel = await GetOwnChannelAsync(new PayeeChannelCommands.Get(_id, RequestId)).ConfigureAwait(false);
         if (payment.IsRefund)
         {

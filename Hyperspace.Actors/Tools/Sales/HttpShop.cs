@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Akka.DependencyInjection;
 using Akka.Event;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Channels;
@@ -43,8 +42,8 @@ internal sealed class HttpShop(
     /// <summary>The separate limits of full refunds, so that a deposit that used up the other limits can still be refunded.</summary>
     public SponsoredTransactions FullRefunds { get; } = new(seller.Peer.Time);
 
-    /// <summary>The locks that order each <c>batch-settlement</c> channel's requests. In a cluster, members also take the leader's locks.</summary>
-    public FairQueue Locks { get; } = new(used => used.Own == 0);
+    /// <summary>The locks that order each <c>batch-settlement</c> channel's requests. In a cluster, members also borrow the leader's locks.</summary>
+    public ChannelLocks Locks { get; } = new();
 
     /// <summary>Whether each admitted channel's last charge failed. The channel limit bounds this map.</summary>
     public ConcurrentDictionary<ChannelId, bool> HasFailedCharge { get; } = new();

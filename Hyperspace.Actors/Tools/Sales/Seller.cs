@@ -20,6 +20,7 @@ using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
@@ -115,7 +116,7 @@ internal sealed class Seller(
         var tool =
             Peer.Options.Profile == PeerProfile.Full
             && Catalog.FindRegistered(name) is { Definition.Audience: var audience } found
-            && (audience.IsPublic || (caller is not null && Peer.Directory.IsInAudience(caller.ToString(), audience)))
+            && IsInAudience(caller, audience)
                 ? found
                 : null;
         var refusal = tool switch
@@ -185,6 +186,9 @@ internal sealed class Seller(
             }
         );
     }
+
+    // A blocked peer is in no audience. Its connection may still be open when the block is acknowledged.
+    private bool IsInAudience(PeerId? caller, Audience audience) => caller is null ? audience.IsPublic : Peer.Directory.IsInAudience(caller.ToString(), audience);
 
     private FairQueue GetBackend(ToolProvider provider) =>
         _backends.GetOrAdd(

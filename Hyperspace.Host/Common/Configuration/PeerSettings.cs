@@ -431,6 +431,9 @@ internal static class PeerSettings
         Database,
         Cluster,
         ClusterListen,
+        Deployment("cluster-sales", IpAndPort, "", "The public IP:PORT at which buyers reach this follower behind a firewall or NAT (default: a free port)", (o, v) =>
+            o with { SalesAddress = v }
+        ),
         Log,
         LogFormat,
         Define("pay-listen", IpAndPort, "off", "Sell priced tools over HTTP 402 (MPP and x402) at IP:PORT. Requires a configured chain", (o, v) =>

@@ -90,11 +90,11 @@ internal sealed class LocalCluster : IAsyncDisposable
         return member;
     }
 
-    /// <summary>Waits until a member has the gateway's tools and circles. Until then, the gateway serves all calls.</summary>
+    /// <summary>Waits until a member has the gateway's tools and circles, and a lease. Until then, the gateway serves all calls.</summary>
     public Task WaitForReplicationAsync(Member member)
     {
         var (original, copy) = (PeerCluster.For(Gateway.System)!, PeerCluster.For(member.System)!);
-        return Eventually.TrueAsync(() => (copy.Tools.Version, copy.Circles.Version) == (original.Tools.Version, original.Circles.Version));
+        return Eventually.TrueAsync(() => copy.Version == original.Version && copy.MaySell);
     }
 
     /// <summary>Starts another peer that is connected to the gateway.</summary>
@@ -110,6 +110,23 @@ internal sealed class LocalCluster : IAsyncDisposable
 
     /// <summary>Returns another peer that has paid for one call over a channel hosted on the given member.</summary>
     public Task<Peer> BuyerAtAsync(Member member) => OtherAtAsync(member, "payee-channels", other => other.BuyAsync(Gateway, -Tool.Served - 1));
+
+    /// <summary>Buys a tool until the buyer has followed its referral to a member.</summary>
+    public Task ReferAsync(Peer buyer, Member member, string tool = "count") =>
+        Eventually.TrueAsync(async () =>
+        {
+            var served = member.Status.ServedCallCount;
+            Assert.True((await buyer.BuyAsync(Gateway, -Tool.Served - 1, tool: tool))["ok"]!.GetValue<bool>());
+            return member.Status.ServedCallCount > served;
+        });
+
+    /// <summary>Returns another peer that buys directly from the given member.</summary>
+    public async Task<Peer> DirectBuyerAtAsync(Member member)
+    {
+        var buyer = await BuyerAtAsync(member);
+        await ReferAsync(buyer, member);
+        return buyer;
+    }
 
     /// <summary>Returns another peer that was paid for one call over a channel hosted on the given member.</summary>
     public Task<Peer> SellerAtAsync(Member member) => OtherAtAsync(member, "payer-channels", other => Gateway.BuyAsync(other, -Tool.Served - 1));

@@ -23,6 +23,9 @@ public class McpWorkerProcessTests(PostgresServer server, McpServersFixture part
             ["HYPERSPACE_DATABASE"] = url,
             ["HYPERSPACE_CLUSTER"] = "shop",
             ["HYPERSPACE_CLUSTER_LISTEN"] = "127.0.0.1:0",
+
+            // Nothing listens on this host, so the buyer falls back to the leader, which spreads the runs.
+            ["HYPERSPACE_CLUSTER_SALES"] = $"127.0.0.2:{PaidPair.FreePort()}",
         };
         await using var pair = await PaidPair.StartAsync(side => side == "payee" ? shared : new Dictionary<string, string>());
         var data = Directory.CreateDirectory($"{pair.PayeeData}-2").FullName;

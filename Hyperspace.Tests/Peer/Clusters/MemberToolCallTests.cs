@@ -3,14 +3,21 @@ using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.DistributedData;
 using Akka.Event;
+using Google.Protobuf;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Libp2p.Switch;
 using Hyperspace.Tests.Loop;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Clusters;
 
@@ -23,8 +30,8 @@ public class MemberToolCallTests(PostgresServer server)
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var (gateway, member) = (cluster.Gateway, await cluster.JoinAsync());
-        var buyer = await cluster.BuyerAtAsync(member);
-        var (served, earned, reported) = (member.Status.ServedCallCount, await gateway.SumAsync("payee", "spent"), new ConcurrentQueue<CallServed>());
+        var buyer = await cluster.DirectBuyerAtAsync(member);
+        var (earned, reported) = (await gateway.SumAsync("payee", "spent"), new ConcurrentQueue<CallServed>());
         gateway.System.EventStream.Subscribe<CallServed>(gateway.System.ActorOf(ActorProps.Create(() => new Collector<CallServed>(reported))));
 
         // Only the gateway has this folder.
@@ -40,15 +47,16 @@ public class MemberToolCallTests(PostgresServer server)
                 ["folder"] = folder,
             }
         );
-        Assert.Contains("thirty", (await buyer.BuyAsync(gateway, 1, tool: "docs"))["content"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.Contains("thirty", (await buyer.BuyAsync(gateway, 0, tool: "docs"))["content"]!.GetValue<string>(), StringComparison.Ordinal);
 
         await cluster.WaitForReplicationAsync(member);
         cluster.Tool.Padding = 3_000_000;
-        Assert.InRange((await buyer.BuyAsync(gateway, 2))["content"]!.GetValue<string>().Length, 3_000_000, 3_000_020);
-        Assert.Equal(LocalCluster.Price, (await buyer.BuyAsync(gateway, 3, fail: "broken"))["refunded"]!.GetValue<decimal>());
+        var (number, large, gate) = await HoldCallAsync(cluster, buyer, member);
+        gate.Open();
+        Assert.InRange((await large)["content"]!.GetValue<string>().Length, 3_000_000, 3_000_020);
+        Assert.Equal(LocalCluster.Price, (await buyer.BuyAsync(gateway, number + 1, fail: "broken"))["refunded"]!.GetValue<decimal>());
 
-        Assert.Equal(served + 2, member.Status.ServedCallCount);
-        Assert.Equal(earned + (2 * LocalCluster.Price), await gateway.SumAsync("payee", "spent"));
+        Assert.Equal(earned + ((number + 1) * LocalCluster.Price), await gateway.SumAsync("payee", "spent"));
         await Eventually.TrueAsync(() => reported.Any(call => call.Tool == "docs") && reported.Any(call => !call.Ok));
         Assert.True((await gateway.CallAsync("ledger.audit"))["ok"]!.GetValue<bool>());
     }
@@ -89,7 +97,7 @@ public class MemberToolCallTests(PostgresServer server)
     public async Task Price_change_and_tool_removal_apply_on_a_member_as_soon_as_they_are_acknowledged()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
-        var buyer = await cluster.BuyerAtAsync(await cluster.JoinAsync());
+        var buyer = await cluster.DirectBuyerAtAsync(await cluster.JoinAsync());
         var provider = new JsonObject { ["type"] = "http", ["url"] = cluster.Tool.Url.ToString() };
         for (var i = 2; i <= 12; i++)
         {
@@ -108,7 +116,7 @@ public class MemberToolCallTests(PostgresServer server)
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var (gateway, member) = (cluster.Gateway, await cluster.JoinAsync());
-        var buyer = await cluster.BuyerAtAsync(member);
+        var buyer = await cluster.DirectBuyerAtAsync(member);
         await gateway.CallAsync("circle.create", new JsonObject { ["name"] = "guild" });
         var tool = JsonNode.Parse("""{"name":"inner","description":"Counts.","inputSchema":{},"price":0.001,"audience":"guild"}""")!.AsObject();
         tool["provider"] = new JsonObject { ["type"] = "http", ["url"] = cluster.Tool.Url.ToString() };
@@ -132,14 +140,64 @@ public class MemberToolCallTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task Free_call_is_served_by_an_idle_member()
+    public async Task Member_sells_only_paid_calls_for_its_own_peer_and_only_to_buyers_that_are_not_blocked()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var member = await cluster.JoinAsync();
+        var buyer = await cluster.DirectBuyerAtAsync(member);
         await cluster.Gateway.OfferAsync("free", new JsonObject { ["type"] = "http", ["url"] = cluster.Tool.Url.ToString() }, price: 0);
-        await cluster.WaitForReplicationAsync(member);
-        Assert.True((await (await cluster.StartOtherAsync()).BuyAsync(cluster.Gateway, 1, tool: "free"))["ok"]!.GetValue<bool>());
-        Assert.Equal(1, member.Status.ServedCallCount);
+        var seller = cluster.Gateway.Process.PeerId;
+        var address = PeerCluster.For(cluster.Gateway.System)!.Leases.GetAddresses(Akka.Cluster.Cluster.Get(member.System).SelfAddress)[0];
+        var listener = Multiaddr.Parse(address).PeerId!;
+        await Eventually.TrueAsync(() => !buyer.Process.Services.GetRequiredService<ISwitch>().ConnectedPeers.Contains(listener));
+        await Eventually.TrueAsync(() => IsAnsweredAsync("count", seller));
+        Assert.False(await IsAnsweredAsync("free", seller));
+        Assert.False(await IsAnsweredAsync("count", buyer.Process.PeerId));
+
+        await cluster.Gateway.CallAsync("trust.set", new JsonObject { ["peerId"] = buyer.Process.PeerId, ["relation"] = "blocked" });
+        Assert.False(await IsAnsweredAsync("count", seller));
+
+        async Task<bool> IsAnsweredAsync(string tool, string from)
+        {
+            var call = new ToolInvocation { RequestId = "forged", Tool = tool, Params = "{}", Voucher = new(), Seller = from };
+            var rpc = buyer.Process.Services.GetRequiredService<IRpc>();
+            return await rpc.CallAsync(listener, RpcMethods.ToolPurchase, call.ToByteArray(), HangGuard.Timeout).AnyAsync();
+        }
+    }
+
+    [ThoroughFact]
+    public async Task Member_that_cannot_renew_its_lease_sells_nothing_after_an_acknowledged_change()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var member = await cluster.JoinAsync();
+        var buyer = await cluster.DirectBuyerAtAsync(member);
+        var served = member.Status.ServedCallCount;
+        PeerCluster.For(member.System)!.Gateway = member.System.ActorOf(ActorProps.Create(() => new Collector<object>(new())));
+
+        await cluster.Gateway.OfferAsync("count", new JsonObject { ["type"] = "http", ["url"] = cluster.Tool.Url.ToString() }, 2 * LocalCluster.Price);
+
+        Assert.Equal(2 * LocalCluster.Price, (await buyer.BuyAsync(cluster.Gateway, 1))["cost"]!.GetValue<decimal>());
+        Assert.Equal(served, member.Status.ServedCallCount);
+    }
+
+    [ThoroughFact]
+    public async Task Call_resumes_through_the_leader_when_the_connection_to_its_member_breaks()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var member = await cluster.JoinAsync();
+        var buyer = await cluster.DirectBuyerAtAsync(member);
+        var (_, call, closed) = await HoldCallAsync(cluster, buyer, member);
+        using var gate = closed;
+        var earned = await cluster.Gateway.SumAsync("payee", "spent") - LocalCluster.Price;
+
+        var served = member.Status.ServedCallCount;
+        var network = buyer.Process.Services.GetRequiredService<Libp2pSwitch>();
+        await Task.WhenAll(network.ConnectedPeers.Where(peer => peer.ToString() != cluster.Gateway.Process.PeerId).Select(network.DisconnectAsync));
+        await Eventually.TrueAsync(() => member.Status.ServedCallCount > served);
+        gate.Open();
+
+        Assert.True((await call)["ok"]!.GetValue<bool>());
+        Assert.Equal((0, earned + LocalCluster.Price), (cluster.Tool.DuplicatesServed, await cluster.Gateway.SumAsync("payee", "spent")));
     }
 
     [ThoroughFact]
@@ -147,7 +205,7 @@ public class MemberToolCallTests(PostgresServer server)
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var member = await cluster.JoinAsync();
-        var buyer = await cluster.BuyerAtAsync(member);
+        var buyer = await cluster.DirectBuyerAtAsync(member);
         var (runs, earned) = (cluster.Tool.Served, await cluster.Gateway.SumAsync("payee", "spent"));
         using (var gate = cluster.Tool.Close())
         {
@@ -166,18 +224,17 @@ public class MemberToolCallTests(PostgresServer server)
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var member = await cluster.JoinAsync();
-        var buyer = await cluster.BuyerAtAsync(member);
-        var earned = await cluster.Gateway.SumAsync("payee", "spent");
-        using var gate = cluster.Tool.Close();
-        var call = buyer.BuyAsync(cluster.Gateway, 1);
-        await gate.Reached;
+        var buyer = await cluster.DirectBuyerAtAsync(member);
+        var (number, call, closed) = await HoldCallAsync(cluster, buyer, member);
+        using var gate = closed;
+        var earned = await cluster.Gateway.SumAsync("payee", "spent") - LocalCluster.Price;
         await member.LeaveAsync();
         await PaidPair.WaitForFailureAsync(call!);
         await Eventually.TrueAsync(async () => await cluster.Gateway.SumAsync("payee", "spent") == earned);
-        Assert.Equal(LocalCluster.Price, (await buyer.BuyAsync(cluster.Gateway, 1))["refunded"]!.GetValue<decimal>());
+        Assert.Equal(LocalCluster.Price, (await buyer.BuyAsync(cluster.Gateway, number))["refunded"]!.GetValue<decimal>());
 
         gate.Open();
-        Assert.True((await buyer.BuyAsync(cluster.Gateway, 2))["ok"]!.GetValue<bool>());
+        Assert.True((await buyer.BuyAsync(cluster.Gateway, number + 1))["ok"]!.GetValue<bool>());
         Assert.Equal(0, cluster.Tool.DuplicatesServed);
     }
 
@@ -185,7 +242,7 @@ public class MemberToolCallTests(PostgresServer server)
     public async Task Paid_calls_are_rejected_while_the_journal_is_unavailable_and_served_after_it_recovers()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
-        var buyer = await cluster.BuyerAtAsync(await cluster.JoinAsync());
+        var buyer = await cluster.DirectBuyerAtAsync(await cluster.JoinAsync());
         var runs = cluster.Tool.Served;
         await Eventually.TrueAsync(async () => await PostgresServer.QueryAsync<long>(cluster.Database, "SELECT count(*) FROM hyperspace.outcomes") == runs);
         await PostgresServer.QueryAsync<int>(cluster.Database, "ALTER TABLE hyperspace.payments_journal RENAME TO away; SELECT 1");
@@ -243,7 +300,27 @@ public class MemberToolCallTests(PostgresServer server)
         Assert.True((await succeeding)["ok"]!.GetValue<bool>());
         Assert.Equal(LocalCluster.Price, (await failing)["refunded"]!.GetValue<decimal>());
         Assert.True((await buyer.BuyAsync(gateway, 3))["ok"]!.GetValue<bool>());
-        Assert.Equal(1, members.Single(member => member.ChannelsOf("payee-channels") > 0).Status.ServedCallCount);
         Assert.Equal((2 * LocalCluster.Price, 0), (await gateway.SumAsync("payee", "spent"), cluster.Tool.DuplicatesServed));
+        await cluster.ReferAsync(buyer, members.Single(member => member.ChannelsOf("payee-channels") > 0));
     }
+
+    /// <summary>Starts a call that waits in the tool on a member. Calls that the leader serves, for example between two leases, are completed first.</summary>
+    private static async Task<HeldCall> HoldCallAsync(LocalCluster cluster, LocalCluster.Peer buyer, LocalCluster.Member member)
+    {
+        HeldCall? held = null;
+        await Eventually.TrueAsync(async () =>
+        {
+            held?.Gate.Open();
+            await (held?.Result ?? Task.CompletedTask);
+            var served = member.Status.ServedCallCount;
+            var number = (held?.Number ?? 0) + 1;
+            var gate = cluster.Tool.Close();
+            held = new(number, buyer.BuyAsync(cluster.Gateway, number), gate);
+            await gate.Reached;
+            return member.Status.ServedCallCount > served;
+        });
+        return held!;
+    }
+
+    private sealed record HeldCall(int Number, Task<JsonNode> Result, CountingTool.Gate Gate);
 }

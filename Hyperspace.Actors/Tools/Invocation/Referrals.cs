@@ -1,0 +1,58 @@
+using System.Collections.Concurrent;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Transport;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Multiformats;
+
+namespace Hyperspace.Actors.Tools.Invocation;
+
+/// <summary>
+/// Remembers the cluster members to which sellers have referred this buyer. A member is dialed in the background and used only while it is connected, so an
+/// unreachable member delays no call. This type is thread-safe.
+/// </summary>
+internal sealed class Referrals(ISwitch network, TimeProvider time)
+{
+    private readonly ConcurrentDictionary<(PeerId Seller, string Tool), (PeerId Member, long At)> _members = new();
+
+    /// <summary>Returns the connected member that sells a seller's tool to this buyer, or null.</summary>
+    public PeerId? Find(PeerId seller, string tool) =>
+        FindCurrent(seller, tool) is { } member && IsConnected(member) && network.Find(member)?.AgentVersion == NeighborSwitch.SalesAgent && !network.IsUnresponsive(member) ? member : null;
+
+    /// <summary>Stops using a member that declined a call or failed.</summary>
+    public void Remove(PeerId seller, string tool) => _members.TryRemove((seller, tool), out _);
+
+    /// <summary>Stores a referral that the seller itself sent, and connects to its member. Ignores addresses that are nearer than the seller.</summary>
+    public async Task FollowAsync(PeerId seller, string tool, MemberReferral referral)
+    {
+        var distance = network.GetDistance(seller);
+        var addresses = referral
+            .Addresses.Take(ClusterLimits.MaxReferralAddresses)
+            .Select(text => Multiaddr.TryParse(text, out var address) ? address : null)
+            .OfType<Multiaddr>()
+            .Where(address => address.Components is [{ Protocol: "ip4" or "ip6" }, { Protocol: "tcp" }, { Protocol: "p2p" }])
+            .Where(address => network.IsUsable(address.WithoutPeer(), distance))
+            .ToList();
+        if (addresses is not [{ PeerId: { } member }, ..] || member == FindCurrent(seller, tool))
+        {
+            return;
+        }
+
+        if (_members.Count >= ClusterLimits.MaxReferrals)
+        {
+            _members.Clear();
+        }
+
+        _members[(seller, tool)] = (member, time.GetTimestamp());
+        foreach (var address in addresses.Where(address => address.PeerId == member).TakeWhile(_ => !IsConnected(member)))
+        {
+            // If every dial fails, the seller's leader serves the calls.
+            await ((Task)network.DialLearnedAsync(address, CancellationToken.None)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private PeerId? FindCurrent(PeerId seller, string tool) =>
+        _members.TryGetValue((seller, tool), out var known) && time.GetElapsedTime(known.At) < ClusterLimits.ReferralLifetime ? known.Member : null;
+
+    private bool IsConnected(PeerId member) => network.GetRemoteIps(member).Count > 0;
+}
