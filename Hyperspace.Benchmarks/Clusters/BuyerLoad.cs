@@ -78,6 +78,7 @@ internal sealed class BuyerLoad(PaidPair pair, DowntimeTracker downtime, bool is
             new Figure("unbalanced ledgers", audits.Count(audit => !audit!["ok"]!.GetValue<bool>()), $"of {audits.Length}", AtMost: 0),
             new Figure("calls with an unknown outcome after one minute", GetCount(CallOutcome.Unknown), $"of {_started}", AtMost: 0),
             new Figure("paid calls whose result was lost with the process", GetCount(CallOutcome.ResultLost), $"of {_started}"),
+            new Figure("calls that ended with neither a result nor a refund", (double)(calls - Succeeded), $"of {_started}"),
             new Figure("calls abandoned without payment", GetCount(CallOutcome.Unpaid), $"of {_started}"),
             new Figure("failed and refunded calls", GetCount(CallOutcome.Refunded), $"of {_started}"),
         ];

@@ -18,7 +18,7 @@ internal static class ClusterCommand
         };
         var build = new Option<DirectoryInfo?>("--build")
         {
-            Description = "The build to inject faults into, such as the folder created by build.fsx -- pack (default: this build).",
+            Description = "The seller's build, such as the folder created by build.fsx -- pack (default: this build).",
         };
         var tools = new Option<bool>("--tools")
         {
@@ -26,9 +26,16 @@ internal static class ClusterCommand
         };
         var throughput = new Option<bool>("--throughput")
         {
-            Description = "Measure only paid calls per second with one, two and three processes, compared with one process that stores its journals in SQLite.",
+            Description = "Measure only paid calls per second and CPU time per sale, with four members, two and none. CPU quotas need root and cgroup v1.",
         };
         var http = new Option<bool>("--http") { Description = "Measure only the CPU time per HTTP 402 sale, with one process and with three." };
+        var faults = new Option<ClusterFault[]>("--faults")
+        {
+            Description = "The faults to inject. Isolation uses iptables, so run it as root in a new network namespace.",
+            AllowMultipleArgumentsPerToken = true,
+            DefaultValueFactory = _ => ClusterScenario.DefaultFaults,
+        };
+        var interval = new Option<int>("--interval") { Description = "The seconds between faults.", DefaultValueFactory = _ => 15 };
         var command = new Command(
             "cluster",
             "Run paid calls, sessions, runs and notes against a three-process peer on PostgreSQL while killing and stopping its processes and "
@@ -41,6 +48,8 @@ internal static class ClusterCommand
             tools,
             throughput,
             http,
+            faults,
+            interval,
         };
         command.SetAction(
             async (parsed, cancellationToken) =>
@@ -69,11 +78,12 @@ internal static class ClusterCommand
                     }
 
                     Action<string> progress = parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine;
+                    var scenario = new ClusterScenario(server, progress, hasBaseline ? program : null) { Program = program, Faults = parsed.GetValue(faults)!, FaultInterval = TimeSpan.FromSeconds(parsed.GetValue(interval)), IsolateAsync = NetworkPartition.IsolateAsync };
                     var report =
                         parsed.GetValue(tools) ? await new SharedToolsPart(server).RunAsync(cancellationToken)
                         : parsed.GetValue(http) ? await new HttpSalesPart(server).RunAsync(cancellationToken)
-                        : parsed.GetValue(throughput) ? await new ThroughputPart(server, progress).RunAsync(cancellationToken)
-                        : await new ClusterScenario(server, progress, hasBaseline ? program : null) { Program = program }.RunAsync(
+                        : parsed.GetValue(throughput) ? await new ThroughputPart(server, progress, program).RunAsync(cancellationToken)
+                        : await scenario.RunAsync(
                             TimeSpan.FromMinutes(parsed.GetValue(minutes)),
                             cancellationToken
                         );

@@ -121,7 +121,15 @@ internal sealed class ClusterProcesses : IAsyncDisposable
     }
 
     /// <summary>Kills or stops a cluster member, and then restarts it.</summary>
-    public async Task ReplaceMemberAsync(int processId, bool isKilled)
+    public async Task ReplaceMemberAsync(int processId, bool isKilled) => await StartFollowerAsync(await EndMemberAsync(processId, isKilled));
+
+    /// <summary>Stops a cluster member for good.</summary>
+    public Task StopMemberAsync(int processId) => EndMemberAsync(processId, isKilled: false);
+
+    /// <summary>Returns the process IDs of the current members.</summary>
+    public async Task<int[]> GetMemberIdsAsync() => [.. (await ReadProcessesAsync()).Where(process => process.IsMember).Select(process => process.ProcessId)];
+
+    private async Task<ProcessSlot> EndMemberAsync(int processId, bool isKilled)
     {
         _terminated.Add(processId);
         await LocalPostgres.RunAsync("kill", isKilled ? "-KILL" : "-TERM", $"{processId}");
@@ -130,7 +138,7 @@ internal sealed class ClusterProcesses : IAsyncDisposable
         var former = await Task.WhenAny(_followers.Keys);
         await ((Task)former).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _followers.Remove(former, out var slot);
-        await StartFollowerAsync(slot!);
+        return slot!;
     }
 
     public async ValueTask DisposeAsync()
@@ -160,8 +168,10 @@ internal sealed class ClusterProcesses : IAsyncDisposable
             Environment = _createEnvironment?.Invoke() ?? CreateEnvironment(_database),
             StartTimeout = Timeout.InfiniteTimeSpan,
         };
-        _followers.Add(ChildPeer.StartAsync(options, _shutdown.Token), slot);
-        await Eventually.PollAsync(ReadProcessesAsync, all => all.Count(process => !process.IsLeader) == _followers.Count, JoinTimeoutSeconds);
+        var starting = ChildPeer.StartAsync(options, _shutdown.Token);
+        _followers.Add(starting, slot);
+        await Eventually.PollAsync(ReadProcessesAsync, all => starting.IsFaulted || all.Count(process => !process.IsLeader) == _followers.Count, JoinTimeoutSeconds);
+        await (starting.IsFaulted ? starting : Task.CompletedTask);
     }
 
     /// <summary>Reads the process table, excluding killed processes, which stay in the table for a while.</summary>

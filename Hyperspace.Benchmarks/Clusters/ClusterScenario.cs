@@ -29,6 +29,8 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
         new(ClusterFault.StopMember, "a member was stopped gracefully", 2, 2),
         new(ClusterFault.StopLeader, "the leader was stopped gracefully", 2, 2),
         new(ClusterFault.RestartDatabase, "the database restarted", 5, 5),
+        new(ClusterFault.IsolateMember, "a member was cut off", 20, 30),
+        new(ClusterFault.IsolateLeader, "the leader was cut off", 20, 30),
     ];
 
     // There is no downtime target, because the downtime also depends on the older build.
@@ -47,6 +49,15 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
     /// <summary>The program of the peer's processes, or null for the current build. Ignored if there is a baseline.</summary>
     public string? Program { get; init; }
 
+    /// <summary>The faults that need no privileges.</summary>
+    public static ClusterFault[] DefaultFaults => [ClusterFault.KillMember, ClusterFault.KillLeader, ClusterFault.StopMember, ClusterFault.StopLeader, ClusterFault.RestartDatabase];
+
+    /// <summary>The faults to inject, in rotation.</summary>
+    public IReadOnlyList<ClusterFault> Faults { get; init; } = DefaultFaults;
+
+    /// <summary>Cuts a process off from the listed processes for a while. Required for the faults that isolate a process.</summary>
+    public Func<int, IEnumerable<int>, Task>? IsolateAsync { get; init; }
+
     /// <summary>Injects faults until the duration has elapsed and every kind of fault has occurred at least once.</summary>
     public async Task<FigureReport> RunAsync(TimeSpan duration, CancellationToken cancellationToken)
     {
@@ -58,6 +69,7 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
         await pair.AddPayersAsync(Payers - 1);
         await Task.WhenAll(pair.Payers.Select(pair.OfferAsync));
         await using var processes = await ClusterProcesses.StartAsync(pair, database, baselineProgram is null ? FollowerCount : 1, baselineProgram);
+        await (baselineProgram is null ? processes.WaitForMembersAsync() : Task.CompletedTask);
         var (agents, buyers, localBuyers) = (
             new AgentLoad(pair, _agentDowntime),
             new BuyerLoad(pair, _buyerDowntime),
@@ -69,24 +81,15 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
             EndAfterAsync(Task.WhenAll(agents.RunAsync(stop.Token), localBuyers.RunAsync(stop.Token)), _agentDowntime),
             EndAfterAsync(buyers.RunAsync(stop.Token), _buyerDowntime),
         ];
-        var goals = baselineProgram is null ? Goals : UpgradeGoals;
+        var faults = Faults.Select(fault => Goals.Single(goal => goal.Fault == fault)).ToArray();
+        var goals = baselineProgram is null ? faults : UpgradeGoals;
         var counts = new int[goals.Length];
         var clock = Stopwatch.StartNew();
         for (var i = 0; i < Math.Max(MinFaults, goals.Length) || clock.Elapsed < duration; i++)
         {
             var (fault, name, _, _) = goals[i % goals.Length];
             await Task.Delay(FaultInterval, cancellationToken);
-            var member = fault is ClusterFault.KillMember or ClusterFault.StopMember ? await processes.FindBusyMemberAsync() : 0;
-            _agentDowntime.Begin(fault);
-            _buyerDowntime.Begin(fault);
-            await (
-                fault switch
-                {
-                    ClusterFault.RestartDatabase => server.RestartAsync(isCrash: false),
-                    ClusterFault.KillLeader or ClusterFault.StopLeader => processes.ReplaceLeaderAsync(fault == ClusterFault.KillLeader),
-                    _ => processes.ReplaceMemberAsync(member, fault == ClusterFault.KillMember),
-                }
-            ).WaitAsync(cancellationToken);
+            await InjectAsync(fault, pair, processes).WaitAsync(cancellationToken);
             counts[i % goals.Length]++;
             _progress(
                 string.Create(
@@ -107,6 +110,23 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
             .. goals.SelectMany((goal, i) => GetDowntimeFigures(goal, counts[i])),
             .. baselineProgram is null ? [] : GetUpgradeFigures(processes),
         ]);
+    }
+
+    private async Task InjectAsync(ClusterFault fault, PaidPair pair, ClusterProcesses processes)
+    {
+        var member = fault is ClusterFault.RestartDatabase or ClusterFault.KillLeader or ClusterFault.StopLeader ? 0 : await processes.FindBusyMemberAsync();
+        _agentDowntime.Begin(fault);
+        _buyerDowntime.Begin(fault);
+        await (
+            fault switch
+            {
+                ClusterFault.RestartDatabase => server.RestartAsync(isCrash: false),
+                ClusterFault.KillLeader or ClusterFault.StopLeader => processes.ReplaceLeaderAsync(fault == ClusterFault.KillLeader),
+                ClusterFault.IsolateMember => IsolateAsync!(member, [pair.Payee.ProcessId, .. await processes.GetMemberIdsAsync()]),
+                ClusterFault.IsolateLeader => IsolateAsync!(pair.Payee.ProcessId, await processes.GetMemberIdsAsync()),
+                _ => processes.ReplaceMemberAsync(member, fault == ClusterFault.KillMember),
+            }
+        );
     }
 
     /// <summary>Stops tracking downtime as soon as a workload ends, so that waiting for other workloads does not count as downtime.</summary>

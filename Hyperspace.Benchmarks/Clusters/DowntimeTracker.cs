@@ -23,6 +23,12 @@ internal enum ClusterFault
 
     /// <summary>The peer's database is restarted.</summary>
     RestartDatabase,
+
+    /// <summary>A member is cut off from the other processes.</summary>
+    IsolateMember,
+
+    /// <summary>The leader is cut off from its members.</summary>
+    IsolateLeader,
 }
 
 /// <summary>Tracks the longest time that any caller waited for a response after each kind of fault. This type is thread-safe.</summary>

@@ -1,149 +1,157 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Benchmarks.Loop;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Common.Logging;
+using Hyperspace.Host.Process;
+using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Clusters;
 using Hyperspace.Tests.Loop;
+using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Benchmarks.Clusters;
 
 /// <summary>
-/// Measures paid MCP calls from buyers on three other peers to a seller on SQLite, and to sellers with one and three processes on PostgreSQL. All
-/// sellers run from the start and are measured in alternation, because the same seller's result can vary by up to 40% within a minute.
+/// Measures paid MCP calls from 32 peers to a seller on PostgreSQL with four members, two members and none. Each size runs once without limits, and once with
+/// the same small CPU quota for each of the seller's processes, so that one machine can show scaling. The buyers run in this process.
 /// </summary>
-internal sealed class ThroughputPart(LocalPostgres server, Action<string> progress)
+internal sealed class ThroughputPart(LocalPostgres server, Action<string> progress, string? program)
 {
-    private const int Buyers = 18;
-    private const int Payers = 3;
-    private const int Processes = 3;
-    private const int Rounds = 10;
+    private const int Buyers = 32;
+    private const double QuotaCores = 0.15;
+    private const int WarmUpCalls = 1000;
+    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(8);
+    private readonly List<(PeerProcess Peer, ApiClient Api)> _buyers = [];
 
-    // The runtime recompiles hot code by call count, so a fixed duration would be too short on a slow machine.
-    private const int WarmUpCalls = 12_000;
-    private const decimal Budget = 900;
-    private static readonly TimeSpan TurnDuration = TimeSpan.FromSeconds(3);
-
-    // Zero is the seller on SQLite.
-    private static readonly int[] ProcessCounts = [0, 1, Processes];
-
-    private readonly Dictionary<PaidPair, ClusterProcesses> _clusters = [];
-
-    /// <summary>Runs the benchmark and reports the median of each seller's rounds.</summary>
+    /// <summary>Runs the benchmark.</summary>
     public async Task<FigureReport> RunAsync(CancellationToken cancellationToken)
     {
-        var (sellers, started) = (new List<PaidPair>(), new Stack<IAsyncDisposable>());
+        var database = await server.CreateDatabaseAsync();
+
+        // Under a quota, background recompilation would take minutes and distort every figure.
+        var settings = ClusterProcesses.CreateEnvironment(database);
+        settings["DOTNET_TieredCompilation"] = "0";
+        settings["HYPERSPACE_EMBEDDER"] = "none";
+        await using var pair = await PaidPair.StartAsync(side => side == "payee" ? settings : [], program);
+        await SharedToolsPart.RegisterAsync(pair.Payee, PaidPair.Price, cancellationToken);
+        await using var processes = await ClusterProcesses.StartAsync(pair, database, followerCount: 4, createEnvironment: () => settings);
         try
         {
-            foreach (var count in ProcessCounts)
-            {
-                progress($"starting seller {sellers.Count + 1} of {ProcessCounts.Length}");
-                var database = count == 0 ? null : await server.CreateDatabaseAsync();
-                var settings = database is null ? new() { ["HYPERSPACE_MAX_CREDIT"] = "1000" } : ClusterProcesses.CreateEnvironment(database);
-                sellers.Add(await PaidPair.StartAsync(side => side == "payee" ? settings : new Dictionary<string, string>()));
-                started.Push(sellers[^1]);
-                await SharedToolsPart.RegisterAsync(sellers[^1].Payee, PaidPair.Price, cancellationToken);
-                await sellers[^1].AddPayersAsync(Payers - 1);
-                if (database is not null)
-                {
-                    var processes = await ClusterProcesses.StartAsync(sellers[^1], database, followerCount: count - 1);
-                    started.Push(_clusters[sellers[^1]] = processes);
-                    await processes.WaitForMembersAsync();
-                }
-            }
-
-            var medians = ProcessCounts.Zip(await MeasureInterleavedAsync(sellers, cancellationToken)).ToDictionary();
-            const string BaselineName = "one process on SQLite";
+            await StartBuyersAsync(pair, cancellationToken);
+            await processes.WaitForMembersAsync();
+            var four = await MeasureAsync(pair, processes, members: 4, cancellationToken);
+            var two = await MeasureAsync(pair, processes, members: 2, cancellationToken);
+            var alone = await MeasureAsync(pair, processes, members: 0, cancellationToken);
             return new FigureReport([
-                .. ProcessCounts[1..]
-                    .Select(count => new Figure(
-                        $"paid calls, {Buyers} concurrent, process count {count} on PostgreSQL",
-                        medians[count].PerSecond,
-                        "/s",
-                        medians[0].PerSecond,
-                        BaselineName
-                    )),
-                .. ProcessCounts[1..]
-                    .Select(count => new Figure(
-                        $"leader CPU time per call, process count {count} on PostgreSQL",
-                        medians[count].GatewayMs,
-                        "ms",
-                        medians[1].GatewayMs,
-                        "one process on PostgreSQL",
-                        RatioAtMost: count == Processes ? 0.5 : null
-                    )),
-                new Figure("CPU time per call, one process on SQLite", medians[0].GatewayMs, "ms"),
-                new Figure($"member CPU time per call, process count {Processes} on PostgreSQL", medians[Processes].MembersMs, "ms"),
+                new("leader's CPU time per sale, four members", four.Free.LeaderMs, "ms", alone.Free.LeaderMs, "one process", RatioAtMost: 0.1),
+                four.Limited is { } more && two.Limited is { } fewer
+                    ? new($"paid calls, four members with {QuotaCores} cores each", more.PerSecond, "/s", fewer.PerSecond, "two members", RatioAtLeast: 1.7)
+                    : new("busiest process's CPU time per sale, four members", four.Free.BusiestMs, "ms", two.Free.BusiestMs, "two members", RatioAtMost: 1 / 1.7),
+                .. new[] { four, two, alone }.SelectMany(size => size.Free.ToFigures().Concat(size.Limited?.ToFigures() ?? [])),
             ]);
         }
         finally
         {
-            while (started.TryPop(out var part))
-            {
-                await part.DisposeAsync();
-            }
+            _buyers.ForEach(buyer => buyer.Api.Dispose());
+            await Task.WhenAll(_buyers.Select(buyer => buyer.Peer.DisposeAsync().AsTask()));
         }
     }
 
-    private async Task<IReadOnlyList<Rate>> MeasureInterleavedAsync(List<PaidPair> sellers, CancellationToken cancellationToken)
+    private async Task StartBuyersAsync(PaidPair pair, CancellationToken cancellationToken)
     {
-        var rates = sellers.ConvertAll(_ => new List<Rate>());
-        for (var round = 0; round <= Rounds; round++)
+        progress($"starting {Buyers} buyers");
+        for (var i = 0; i < Buyers; i++)
         {
-            progress(round == 0 ? "warming up" : $"round {round} of {Rounds}");
-            foreach (var (seller, turns) in sellers.Zip(rates))
-            {
-                turns.Add(await CallAsync(seller, round == 0 ? (_, calls) => calls < WarmUpCalls : (elapsed, _) => elapsed < TurnDuration, cancellationToken));
-            }
+            // In this mode, the buyers spend no time on each other.
+            var options = new PeerOptions { DataDirectory = $"{pair.PayerData}-buyer-{i}", Network = NetworkMode.Circles, Bootstrap = [Multiaddr.Parse(pair.Payee.Listen)] };
+            var peer = await PeerProcess.StartAsync(options, 0, new LogSettings(LogLevel.Error), cancellationToken);
+            _buyers.Add((peer, ApiClient.ForDataDirectory(options.DataDirectory)));
+            await TestCircles.TrustAsync(_buyers[^1].Api, pair.Payee.PeerId);
+            await TestCircles.TrustAsync(pair.Payee.Api, peer.PeerId);
+        }
+    }
+
+    private async Task<(Rate Free, Rate? Limited)> MeasureAsync(PaidPair pair, ClusterProcesses processes, int members, CancellationToken cancellationToken)
+    {
+        var running = await processes.GetMemberIdsAsync();
+        foreach (var surplus in running.Skip(members))
+        {
+            await processes.StopMemberAsync(surplus);
         }
 
-        return rates.ConvertAll(turns => new Rate(
-            Median(turns.Select(turn => turn.PerSecond)),
-            Median(turns.Select(turn => turn.GatewayMs)),
-            Median(turns.Select(turn => turn.MembersMs))
-        ));
-
-        static double Median(IEnumerable<double> turns) => turns.Skip(1).Order().ElementAt(Rounds / 2);
+        int[] sellers = [pair.Payee.ProcessId, .. running.Take(members)];
+        progress($"warming up {members} members");
+        await CallAsync(pair, calls => calls < WarmUpCalls, cancellationToken);
+        var free = await MeasureAsync($"{members} members", pair, sellers, cancellationToken);
+        using var quotas = CpuQuotas.TryApply(sellers, QuotaCores);
+        return (free, quotas is null ? null : await MeasureAsync($"{members} members with quotas", pair, sellers, cancellationToken));
     }
 
-    private async Task<Rate> CallAsync(PaidPair pair, Func<TimeSpan, int, bool> shouldContinue, CancellationToken cancellationToken)
+    private async Task<Rate> MeasureAsync(string name, PaidPair pair, int[] sellers, CancellationToken cancellationToken)
     {
-        var membersBefore = await GetMemberCpuMsAsync();
-        var (clock, completed, before) = (Stopwatch.StartNew(), 0, LoopScenario.GetCpuMs(pair.Payee));
-        await Task.WhenAll(
-            Enumerable
-                .Range(0, Buyers)
-                .Select(async buyer =>
-                {
-                    // Each buyer has its own session, because a shared session would reach the step limit.
-                    var payer = pair.Payers[buyer % Payers];
-                    var session = await pair.BeginAsync(Budget, payer);
-                    while (shouldContinue(clock.Elapsed, Volatile.Read(ref completed)))
-                    {
-                        cancellationToken.ThrowIfCancellationRequested();
-                        var call = new JsonObject
-                        {
-                            ["toolId"] = $"{pair.Payee.PeerId}/working.compute",
-                            ["params"] = new JsonObject { ["rounds"] = 1 },
-                            ["sessionId"] = session,
-                            ["maxPrice"] = PaidPair.Price,
-                        };
-                        var result = (await payer.Api.CallAsync("tool.invoke", call, cancellationToken))!;
-                        if (!result["ok"]!.GetValue<bool>())
-                        {
-                            throw new InvalidOperationException(result.ToJsonString());
-                        }
+        var before = await ReadCpuMsAsync();
+        var clock = Stopwatch.StartNew();
+        var calls = await CallAsync(pair, _ => clock.Elapsed < Duration, cancellationToken);
+        var perSecond = calls / clock.Elapsed.TotalSeconds;
+        var cpu = (await ReadCpuMsAsync()).Zip(before, (end, start) => (end - start) / calls).ToArray();
+        var rate = new Rate(name, perSecond, BuyersMs: cpu[0], DatabaseMs: cpu[1], LeaderMs: cpu[2], MembersMs: cpu[3..].Sum(), BusiestMs: cpu[2..].Max());
+        progress(rate.ToString());
+        return rate;
 
-                        Interlocked.Increment(ref completed);
-                    }
-                })
-        );
-        return new Rate(
-            completed / clock.Elapsed.TotalSeconds,
-            (LoopScenario.GetCpuMs(pair.Payee) - before) / completed,
-            (await GetMemberCpuMsAsync() - membersBefore) / completed
-        );
-
-        Task<double> GetMemberCpuMsAsync() => _clusters.GetValueOrDefault(pair)?.GetMemberCpuMsAsync() ?? Task.FromResult(0.0);
+        // The query makes the ledger post every sale so far, so that this deferred work is counted.
+        async Task<double[]> ReadCpuMsAsync()
+        {
+            await pair.Payee.Api.CallAsync("ledger.balances", [], cancellationToken);
+            return [GetCpuMs(Environment.ProcessId), server.GetCpuMs(), .. sellers.Select(GetCpuMs)];
+        }
     }
 
-    private sealed record Rate(double PerSecond, double GatewayMs, double MembersMs);
+    private static double GetCpuMs(int processId)
+    {
+        using var process = Process.GetProcessById(processId);
+        return process.TotalProcessorTime.TotalMilliseconds;
+    }
+
+    private async Task<int> CallAsync(PaidPair pair, Func<int, bool> shouldContinue, CancellationToken cancellationToken)
+    {
+        var completed = 0;
+        await Task.WhenAll(_buyers.Select(buyer => BuyAsync(buyer.Api)));
+        return completed;
+
+        async Task BuyAsync(ApiClient api)
+        {
+            var session = await api.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 900 } }, cancellationToken);
+            while (shouldContinue(Volatile.Read(ref completed)))
+            {
+                var call = new JsonObject
+                {
+                    ["toolId"] = $"{pair.Payee.PeerId}/working.compute",
+                    ["params"] = new JsonObject { ["rounds"] = 1 },
+                    ["sessionId"] = session!["id"]!.GetValue<string>(),
+                    ["maxPrice"] = PaidPair.Price,
+                };
+                var result = (await api.CallAsync("tool.invoke", call, cancellationToken))!;
+                if (!result["ok"]!.GetValue<bool>())
+                {
+                    throw new InvalidOperationException(result.ToJsonString());
+                }
+
+                Interlocked.Increment(ref completed);
+            }
+        }
+    }
+
+    private sealed record Rate(string Name, double PerSecond, double BuyersMs, double DatabaseMs, double LeaderMs, double MembersMs, double BusiestMs)
+    {
+        public Figure[] ToFigures() =>
+            [
+                new($"{Name}: paid calls", PerSecond, "/s"),
+                new($"{Name}: leader's CPU time per sale", LeaderMs, "ms"),
+                new($"{Name}: members' CPU time per sale", MembersMs, "ms"),
+                new($"{Name}: database's CPU time per sale", DatabaseMs, "ms"),
+                new($"{Name}: buyers' CPU time per sale", BuyersMs, "ms"),
+            ];
+    }
 }

@@ -117,6 +117,27 @@ public class LocalPostgres
         _directory.Delete(recursive: true);
     }
 
+    /// <summary>Returns the CPU time of the server and its running and finished backends, in milliseconds. Needs Linux.</summary>
+    public double GetCpuMs()
+    {
+        const int MillisecondsPerTick = 10;
+        var ticks = 0L;
+        foreach (var folder in Directory.EnumerateDirectories("/proc").Where(path => char.IsDigit(path[^1])))
+        {
+            try
+            {
+                var fields = File.ReadAllText($"{folder}/stat").Split(") ")[^1].Split(' ');
+                ticks += folder == $"/proc/{_server!.Id}" || fields[1] == $"{_server.Id}" ? fields[11..15].Sum(long.Parse) : 0;
+            }
+            catch (IOException)
+            {
+                // The process has exited.
+            }
+        }
+
+        return ticks * MillisecondsPerTick;
+    }
+
     private string Data => Path.Combine(_directory.FullName, "data");
 
     private static string[] AsUser => Environment.IsPrivilegedProcess ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"] : [];
