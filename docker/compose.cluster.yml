@@ -1,7 +1,8 @@
 # Runs one highly available peer as three processes with failover, and PostgreSQL for its journals (docs/cluster.md).
-#   POSTGRES_PASSWORD=… docker compose -f docker/compose.cluster.yml up --build
+#   POSTGRES_PASSWORD=… HOST_IP=… docker compose -f docker/compose.cluster.yml up --build
 #   docker compose -f docker/compose.cluster.yml exec peer-1 hyperspace cluster status
 # Every container serves the peer's API, for example: exec peer-2 hyperspace status
+# HOST_IP is the address at which buyers reach this machine. Followers sell on its ports 7431 to 7433.
 # Use only letters and digits in the password, because it is embedded in a URL.
 # The explicit project name avoids a clash with compose.yml. For a cluster created before this name was set, pass '-p docker'.
 name: hyperspace-cluster
@@ -56,16 +57,16 @@ services:
 
   peer-1:
     <<: *peer
-    environment: { <<: *settings, HYPERSPACE_DATA: /data/1, HYPERSPACE_CLUSTER_LISTEN: "peer-1:7423" }
-    ports: ["7421:7421"]
+    environment: { <<: *settings, HYPERSPACE_DATA: /data/1, HYPERSPACE_CLUSTER_LISTEN: "peer-1:7423", HYPERSPACE_CLUSTER_SALES: "${HOST_IP:-127.0.0.1}:7431" }
+    ports: ["7421:7421", "7431:7431"]
   peer-2:
     <<: *peer
-    environment: { <<: *settings, HYPERSPACE_DATA: /data/2, HYPERSPACE_CLUSTER_LISTEN: "peer-2:7423" }
-    ports: ["7422:7421"]
+    environment: { <<: *settings, HYPERSPACE_DATA: /data/2, HYPERSPACE_CLUSTER_LISTEN: "peer-2:7423", HYPERSPACE_CLUSTER_SALES: "${HOST_IP:-127.0.0.1}:7432" }
+    ports: ["7422:7421", "7432:7432"]
   peer-3:
     <<: *peer
-    environment: { <<: *settings, HYPERSPACE_DATA: /data/3, HYPERSPACE_CLUSTER_LISTEN: "peer-3:7423" }
-    ports: ["7423:7421"]
+    environment: { <<: *settings, HYPERSPACE_DATA: /data/3, HYPERSPACE_CLUSTER_LISTEN: "peer-3:7423", HYPERSPACE_CLUSTER_SALES: "${HOST_IP:-127.0.0.1}:7433" }
+    ports: ["7423:7421", "7433:7433"]
 
 volumes:
   peer:

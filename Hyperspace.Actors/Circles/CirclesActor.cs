@@ -340,7 +340,11 @@ internal sealed class CirclesActor : JournaledActor
             var members = _services
                 .Network.ConnectedPeers.Union(_services.Network.LimitedPeers)
                 .Where(peer => circle is not null && _services.Circles.IsMember(circle, peer.ToString()));
-            Task.WhenAll([.. members.Select(peer => AnnounceAsync(circle!.Id, peer)), _services.Exchange.WaitForViewsAsync(), PeerCluster.WaitUntilAppliedAsync(Context.System)])
+            Task.WhenAll([
+                    .. members.Select(peer => AnnounceAsync(circle!.Id, peer)),
+                    _services.Exchange.WaitForViewsAsync(),
+                    PeerCluster.WaitUntilAppliedAsync(Context.System),
+                ])
                 .PipeTo(replyTo, success: () => reply);
         });
     }

@@ -58,7 +58,8 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
         [.. network.LimitedPeers.Where(peer => IsAdmitted(peer) && network.Find(peer) is { } record && RunsHyperspace(record))];
 
     /// <summary>Returns whether a peer reported a Hyperspace protocol in Identify.</summary>
-    public static bool RunsHyperspace(PeerRecord peer) => peer.AgentVersion != SalesAgent && peer.Protocols.Any(protocol => protocol.StartsWith("/hyperspace/", StringComparison.Ordinal));
+    public static bool RunsHyperspace(PeerRecord peer) =>
+        peer.AgentVersion != SalesAgent && peer.Protocols.Any(protocol => protocol.StartsWith("/hyperspace/", StringComparison.Ordinal));
 
     /// <summary>Returns whether this peer serves another peer.</summary>
     public bool IsAdmitted(PeerId peer) => members is null || members.IsKnown(peer.ToString());

@@ -78,15 +78,18 @@ internal static class ClusterCommand
                     }
 
                     Action<string> progress = parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine;
-                    var scenario = new ClusterScenario(server, progress, hasBaseline ? program : null) { Program = program, Faults = parsed.GetValue(faults)!, FaultInterval = TimeSpan.FromSeconds(parsed.GetValue(interval)), IsolateAsync = NetworkPartition.IsolateAsync };
+                    var scenario = new ClusterScenario(server, progress, hasBaseline ? program : null)
+                    {
+                        Program = program,
+                        Faults = parsed.GetValue(faults)!,
+                        FaultInterval = TimeSpan.FromSeconds(parsed.GetValue(interval)),
+                        IsolateAsync = NetworkPartition.IsolateAsync,
+                    };
                     var report =
                         parsed.GetValue(tools) ? await new SharedToolsPart(server).RunAsync(cancellationToken)
                         : parsed.GetValue(http) ? await new HttpSalesPart(server).RunAsync(cancellationToken)
                         : parsed.GetValue(throughput) ? await new ThroughputPart(server, progress, program).RunAsync(cancellationToken)
-                        : await scenario.RunAsync(
-                            TimeSpan.FromMinutes(parsed.GetValue(minutes)),
-                            cancellationToken
-                        );
+                        : await scenario.RunAsync(TimeSpan.FromMinutes(parsed.GetValue(minutes)), cancellationToken);
                     Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : report.ToMarkdown());
                     var missed = report.Figures.Where(figure => figure.Met == false).ToList();
                     missed.ForEach(figure =>

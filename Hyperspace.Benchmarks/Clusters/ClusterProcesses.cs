@@ -170,7 +170,11 @@ internal sealed class ClusterProcesses : IAsyncDisposable
         };
         var starting = ChildPeer.StartAsync(options, _shutdown.Token);
         _followers.Add(starting, slot);
-        await Eventually.PollAsync(ReadProcessesAsync, all => starting.IsFaulted || all.Count(process => !process.IsLeader) == _followers.Count, JoinTimeoutSeconds);
+        await Eventually.PollAsync(
+            ReadProcessesAsync,
+            all => starting.IsFaulted || all.Count(process => !process.IsLeader) == _followers.Count,
+            JoinTimeoutSeconds
+        );
         await (starting.IsFaulted ? starting : Task.CompletedTask);
     }
 

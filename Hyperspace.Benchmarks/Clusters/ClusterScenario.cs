@@ -50,7 +50,8 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
     public string? Program { get; init; }
 
     /// <summary>The faults that need no privileges.</summary>
-    public static ClusterFault[] DefaultFaults => [ClusterFault.KillMember, ClusterFault.KillLeader, ClusterFault.StopMember, ClusterFault.StopLeader, ClusterFault.RestartDatabase];
+    public static ClusterFault[] DefaultFaults =>
+        [ClusterFault.KillMember, ClusterFault.KillLeader, ClusterFault.StopMember, ClusterFault.StopLeader, ClusterFault.RestartDatabase];
 
     /// <summary>The faults to inject, in rotation.</summary>
     public IReadOnlyList<ClusterFault> Faults { get; init; } = DefaultFaults;

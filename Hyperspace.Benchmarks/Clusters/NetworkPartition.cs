@@ -13,7 +13,10 @@ internal static class NetworkPartition
         using var listing = Process.Start(new ProcessStartInfo("ss", "-tnpH") { RedirectStandardOutput = true })!;
         var sockets = (await listing.StandardOutput.ReadToEndAsync()).Split('\n');
         var others = cluster.Where(other => other != process).SelectMany(GetConnections).ToHashSet();
-        var links = GetConnections(process).Where(link => others.Contains((link.To, link.From))).SelectMany(link => new[] { link, (link.To, link.From) }).ToList();
+        var links = GetConnections(process)
+            .Where(link => others.Contains((link.To, link.From)))
+            .SelectMany(link => new[] { link, (link.To, link.From) })
+            .ToList();
         if (links.Count == 0)
         {
             throw new InvalidOperationException($"Process {process} has no connection to the cluster, so there is nothing to cut.");

@@ -48,7 +48,14 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
                 new("leader's CPU time per sale, four members", four.Free.LeaderMs, "ms", alone.Free.LeaderMs, "one process", RatioAtMost: 0.1),
                 four.Limited is { } more && two.Limited is { } fewer
                     ? new($"paid calls, four members with {QuotaCores} cores each", more.PerSecond, "/s", fewer.PerSecond, "two members", RatioAtLeast: 1.7)
-                    : new("busiest process's CPU time per sale, four members", four.Free.BusiestMs, "ms", two.Free.BusiestMs, "two members", RatioAtMost: 1 / 1.7),
+                    : new(
+                        "busiest process's CPU time per sale, four members",
+                        four.Free.BusiestMs,
+                        "ms",
+                        two.Free.BusiestMs,
+                        "two members",
+                        RatioAtMost: 1 / 1.7
+                    ),
                 .. new[] { four, two, alone }.SelectMany(size => size.Free.ToFigures().Concat(size.Limited?.ToFigures() ?? [])),
             ]);
         }
@@ -65,7 +72,12 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
         for (var i = 0; i < Buyers; i++)
         {
             // In this mode, the buyers spend no time on each other.
-            var options = new PeerOptions { DataDirectory = $"{pair.PayerData}-buyer-{i}", Network = NetworkMode.Circles, Bootstrap = [Multiaddr.Parse(pair.Payee.Listen)] };
+            var options = new PeerOptions
+            {
+                DataDirectory = $"{pair.PayerData}-buyer-{i}",
+                Network = NetworkMode.Circles,
+                Bootstrap = [Multiaddr.Parse(pair.Payee.Listen)],
+            };
             var peer = await PeerProcess.StartAsync(options, 0, new LogSettings(LogLevel.Error), cancellationToken);
             _buyers.Add((peer, ApiClient.ForDataDirectory(options.DataDirectory)));
             await TestCircles.TrustAsync(_buyers[^1].Api, pair.Payee.PeerId);

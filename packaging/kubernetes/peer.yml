@@ -1,4 +1,4 @@
-# Runs one peer as two pods: a leader, and a follower that shares its work and takes over on failure (docs/cluster.md).
+# Runs one peer as three pods on three nodes: a leader, and two followers that sell and take over on failure (docs/cluster.md).
 # First create the secret:
 #   kubectl create secret generic hyperspace --from-literal=database='postgres://hyperspace:PASSWORD@HOST/peer?sslmode=require' --from-file=keys
 # To create the keys file, run 'hyperspace identity' and 'hyperspace cluster export keys' on any machine.
@@ -19,10 +19,10 @@ metadata:
   name: hyperspace
 spec:
   serviceName: hyperspace
-  replicas: 2
+  replicas: 3
   selector:
     matchLabels: { app: hyperspace }
-  # A follower is never ready, so the pods must not wait for each other. To roll out a new image, delete the pods one at a time, follower first.
+  # A follower is never ready, so the pods must not wait for each other. To roll out a new image, delete the pods one at a time, followers first.
   podManagementPolicy: Parallel
   updateStrategy: { type: OnDelete }
   template:
@@ -31,14 +31,6 @@ spec:
     spec:
       terminationGracePeriodSeconds: 30
       securityContext: { runAsUser: 7421, runAsGroup: 7421, fsGroup: 7421, runAsNonRoot: true }
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: { app: hyperspace }
       initContainers:
         - name: keys
           image: hyperspace
@@ -58,13 +50,19 @@ spec:
             - name: POD_IP
               valueFrom:
                 fieldRef: { fieldPath: status.podIP }
-            # Lets the pods share work and both serve the API. Any NetworkPolicy must allow traffic between them on port 7423.
+            # Lets the pods share work and all serve the API. Any NetworkPolicy must allow traffic between them on port 7423.
             - { name: HYPERSPACE_CLUSTER_LISTEN, value: "$(POD_IP):7423" }
+            - name: NODE_IP
+              valueFrom:
+                fieldRef: { fieldPath: status.hostIP }
+            # Buyers dial a follower at its node. The leader serves the buyers that cannot reach the nodes.
+            - { name: HYPERSPACE_CLUSTER_SALES, value: "$(NODE_IP):7431" }
             - name: HYPERSPACE_DATABASE
               valueFrom:
                 secretKeyRef: { name: hyperspace, key: database }
           ports:
             - { name: libp2p, containerPort: 7421 }
+            - { name: sales, containerPort: 7431, hostPort: 7431 }
           # Only the leader is ready, so that other peers connect to it. The API listens only on loopback, so the probe runs inside the pod.
           readinessProbe:
             periodSeconds: 2

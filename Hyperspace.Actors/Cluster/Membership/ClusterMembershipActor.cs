@@ -179,7 +179,9 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
     {
         Task[] others =
         [
-            .. members.Select(member => system.ActorSelection(member.GetChildPath(Primitive.Cluster, Name)).AskAsync<object>(new Shutdown(), ShutdownTimeout * 2)),
+            .. members.Select(member =>
+                system.ActorSelection(member.GetChildPath(Primitive.Cluster, Name)).AskAsync<object>(new Shutdown(), ShutdownTimeout * 2)
+            ),
         ];
         if (!_cluster.IsGateway)
         {

@@ -17,7 +17,12 @@ internal sealed class Referrals(ISwitch network, TimeProvider time)
 
     /// <summary>Returns the connected member that sells a seller's tool to this buyer, or null.</summary>
     public PeerId? Find(PeerId seller, string tool) =>
-        FindCurrent(seller, tool) is { } member && IsConnected(member) && network.Find(member)?.AgentVersion == NeighborSwitch.SalesAgent && !network.IsUnresponsive(member) ? member : null;
+        FindCurrent(seller, tool) is { } member
+        && IsConnected(member)
+        && network.Find(member)?.AgentVersion == NeighborSwitch.SalesAgent
+        && !network.IsUnresponsive(member)
+            ? member
+            : null;
 
     /// <summary>Stops using a member that declined a call or failed.</summary>
     public void Remove(PeerId seller, string tool) => _members.TryRemove((seller, tool), out _);

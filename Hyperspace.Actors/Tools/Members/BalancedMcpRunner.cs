@@ -39,7 +39,13 @@ internal sealed class BalancedMcpRunner(McpRunner local, McpServerPool servers, 
             // A declined call still counts for its member, which would otherwise always look idle.
             var result = worker.Equals(cluster.Outbound.Self)
                 ? null
-                : await TryRunAsync(worker, new(call!.Key.Caller, call.Key.RequestId, definition.Name, configuration, parameters, cluster.Version), call, cancellationToken).ConfigureAwait(false);
+                : await TryRunAsync(
+                        worker,
+                        new(call!.Key.Caller, call.Key.RequestId, definition.Name, configuration, parameters, cluster.Version),
+                        call,
+                        cancellationToken
+                    )
+                    .ConfigureAwait(false);
             return result ?? await local.RunAsync(definition, configuration, parameters, call, cancellationToken).ConfigureAwait(false);
         }
         finally

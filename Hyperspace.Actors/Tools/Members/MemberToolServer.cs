@@ -76,7 +76,11 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
     /// <summary>Runs a tool for a call that the leader has validated and charged.</summary>
     public async IAsyncEnumerable<object> RunAsync(RunTool run, [EnumeratorCancellation] CancellationToken stop)
     {
-        if (cluster.Version.Includes(run.Version) && await FindReadyToolAsync(run.Tool, stop).ConfigureAwait(false) is { } tool && tool.Provider.Configuration == run.Configuration)
+        if (
+            cluster.Version.Includes(run.Version)
+            && await FindReadyToolAsync(run.Tool, stop).ConfigureAwait(false) is { } tool
+            && tool.Provider.Configuration == run.Configuration
+        )
         {
             var started = peer.Time.GetTimestamp();
             var progress = new ProgressReports(peer.Time);

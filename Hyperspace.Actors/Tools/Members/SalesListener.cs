@@ -84,5 +84,6 @@ internal sealed class SalesListener : IAsyncDisposable
         _keys.Dispose();
     }
 
-    private static PublicOffers GetOffers(Seller seller) => new() { HasTools = seller.Catalog.State.Tools.Values.Any(tool => tool.Definition.Audience.IsPublic) };
+    private static PublicOffers GetOffers(Seller seller) =>
+        new() { HasTools = seller.Catalog.State.Tools.Values.Any(tool => tool.Definition.Audience.IsPublic) };
 }

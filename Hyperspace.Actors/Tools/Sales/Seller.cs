@@ -188,7 +188,8 @@ internal sealed class Seller(
     }
 
     // A blocked peer is in no audience. Its connection may still be open when the block is acknowledged.
-    private bool IsInAudience(PeerId? caller, Audience audience) => caller is null ? audience.IsPublic : Peer.Directory.IsInAudience(caller.ToString(), audience);
+    private bool IsInAudience(PeerId? caller, Audience audience) =>
+        caller is null ? audience.IsPublic : Peer.Directory.IsInAudience(caller.ToString(), audience);
 
     private FairQueue GetBackend(ToolProvider provider) =>
         _backends.GetOrAdd(

@@ -431,8 +431,12 @@ internal static class PeerSettings
         Database,
         Cluster,
         ClusterListen,
-        Deployment("cluster-sales", IpAndPort, "", "The public IP:PORT at which buyers reach this follower behind a firewall or NAT (default: a free port)", (o, v) =>
-            o with { SalesAddress = v }
+        Deployment(
+            "cluster-sales",
+            IpAndPort,
+            "",
+            "The public IP:PORT at which buyers reach this follower behind a firewall or NAT (default: a free port)",
+            (o, v) => o with { SalesAddress = v }
         ),
         Log,
         LogFormat,

@@ -159,7 +159,14 @@ public class MemberToolCallTests(PostgresServer server)
 
         async Task<bool> IsAnsweredAsync(string tool, string from)
         {
-            var call = new ToolInvocation { RequestId = "forged", Tool = tool, Params = "{}", Voucher = new(), Seller = from };
+            var call = new ToolInvocation
+            {
+                RequestId = "forged",
+                Tool = tool,
+                Params = "{}",
+                Voucher = new(),
+                Seller = from,
+            };
             var rpc = buyer.Process.Services.GetRequiredService<IRpc>();
             return await rpc.CallAsync(listener, RpcMethods.ToolPurchase, call.ToByteArray(), HangGuard.Timeout).AnyAsync();
         }

@@ -90,7 +90,9 @@ public class StrangerFloodTests() : RealTimeTest(usesTcp: true)
         var host = await Network.StartAsync("host", options => options with { Network = NetworkMode.Circles });
         await using var stranger = await TestSwitch.StartAsync();
         var id = await stranger.Switch.DialAsync(Multiaddr.Parse(host.Process.Listen[0]));
-        foreach (var method in typeof(RpcMethods).GetFields().Select(field => (string)field.GetValue(null)!).Except([RpcMethods.CircleLog, RpcMethods.ToolPurchase]))
+        foreach (
+            var method in typeof(RpcMethods).GetFields().Select(field => (string)field.GetValue(null)!).Except([RpcMethods.CircleLog, RpcMethods.ToolPurchase])
+        )
         {
             var isOpen = method is RpcMethods.CircleJoin or RpcMethods.ChannelStatus or RpcMethods.ChannelClose;
             var head = RpcFrames.EncodeRequest(method, new byte[100_000], HangGuard.Timeout, null)[..40];
