@@ -75,6 +75,9 @@ public sealed class VectorStore : IDisposable
     /// <summary>Removes secrets from a query before the model reads it.</summary>
     internal Func<string, string> Redact { get; init; } = query => query;
 
+    /// <summary>A task before whose end no item is embedded.</summary>
+    internal Task Pause { get; init; } = Task.CompletedTask;
+
     /// <summary>Reports the progress of a backlog.</summary>
     internal BeginWork? BeginWork { get; set; }
 
@@ -200,6 +203,7 @@ public sealed class VectorStore : IDisposable
 
     private async Task WorkAsync()
     {
+        await Pause.ConfigureAwait(false);
         using var work = BeginWork?.Invoke("Embedding texts for search");
         var hasFailed = false;
         for (var done = 0; ; done++)
