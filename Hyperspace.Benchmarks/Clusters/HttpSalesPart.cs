@@ -12,7 +12,7 @@ namespace Hyperspace.Benchmarks.Clusters;
 /// Measures the CPU time of selling a stateless MCP tool to x402 <c>batch-settlement</c> clients, with one process and with three. A sale is a challenge
 /// followed by a paid request. In the cluster, the buyers connect to the two members.
 /// </summary>
-internal sealed class HttpSalesPart(LocalPostgres server)
+internal sealed class HttpSalesPart(LocalPostgres server, string? program)
 {
     private const int Buyers = 18;
     private const ulong Price = 10;
@@ -28,7 +28,7 @@ internal sealed class HttpSalesPart(LocalPostgres server)
             var (one, three) = (await MeasureAsync(chain, chains, 0, cancellationToken), await MeasureAsync(chain, chains, 2, cancellationToken));
             return new FigureReport([
                 new("HTTP sales, three processes", three.PerSecond, "/s", one.PerSecond, "one process"),
-                new("leader CPU time per HTTP sale, three processes", three.LeaderMs, "ms", one.LeaderMs, "one process", RatioAtMost: 0.35),
+                new("leader CPU time per HTTP sale, three processes", three.LeaderMs, "ms", one.LeaderMs, "one process", RatioAtMost: 0.1),
                 new("member CPU time per HTTP sale", three.MembersMs, "ms"),
             ]);
         }
@@ -42,7 +42,7 @@ internal sealed class HttpSalesPart(LocalPostgres server)
     {
         var (database, urls) = (await server.CreateDatabaseAsync(), new List<Uri>());
         var leader = CreateEnvironment();
-        await using var pair = await PaidPair.StartAsync(side => side == "payee" ? leader : new Dictionary<string, string>());
+        await using var pair = await PaidPair.StartAsync(side => side == "payee" ? leader : new Dictionary<string, string>(), program);
         await SharedToolsPart.RegisterAsync(pair.Payee, Price / 1_000_000m, stop);
         await using var processes = await ClusterProcesses.StartAsync(pair, database, members, createEnvironment: CreateEnvironment);
         await processes.WaitForMembersAsync();
