@@ -15,6 +15,9 @@ internal sealed record UserEnvironment(string Home, Func<string, string?> GetVar
     /// <summary>The environment of this process.</summary>
     public static UserEnvironment Current => new(PeerLocation.HomeDirectory, Environment.GetEnvironmentVariable);
 
+    /// <summary>Whether the user's clients run on Windows.</summary>
+    public bool IsWindows { get; init; } = OperatingSystem.IsWindows();
+
     /// <summary>The XDG configuration folder.</summary>
     public string ConfigFolder => GetPath(ConfigVariable, ".config");
 
@@ -28,7 +31,7 @@ internal sealed record UserEnvironment(string Home, Func<string, string?> GetVar
                 return Path.Combine(Home, "Library", "Application Support");
             }
 
-            return OperatingSystem.IsWindows() ? GetPath("APPDATA", @"AppData\Roaming") : ConfigFolder;
+            return IsWindows ? GetPath("APPDATA", @"AppData\Roaming") : ConfigFolder;
         }
     }
 

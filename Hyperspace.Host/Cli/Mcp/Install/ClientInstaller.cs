@@ -21,7 +21,7 @@ internal sealed class ClientInstaller(McpClientConfiguration client, string data
     {
         var changes = new FileChanges();
         var launcher = ClientLauncher.For(client);
-        ServerEntryFeature.Install(client, launcher?.Install(server, changes) ?? server, changes);
+        ServerEntryFeature.Install(client, launcher.Install(server, changes), changes);
         if (client is not AgentAdapter agent)
         {
             return changes;
@@ -100,15 +100,11 @@ internal sealed class ClientInstaller(McpClientConfiguration client, string data
             ManagedFile.Delete(agent.NoHooksFile, changes);
         }
 
-        if (ClientLauncher.For(client) is { } launcher)
-        {
-            ManagedFile.Delete(launcher.FullName, changes);
-        }
-
+        ManagedFile.Delete(ClientLauncher.For(client).FullName, changes);
         return changes;
     }
 
-    private static void AddHooks(AgentAdapter agent, ServerCommand server, ClientLauncher? launcher, FileChanges changes)
+    private static void AddHooks(AgentAdapter agent, ServerCommand server, ClientLauncher launcher, FileChanges changes)
     {
         ManagedFile.Delete(agent.NoHooksFile, changes);
         HookFeature.Install(agent, server, launcher, changes);

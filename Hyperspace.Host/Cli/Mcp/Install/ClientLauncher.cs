@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Client;
@@ -14,29 +15,42 @@ namespace Hyperspace.Host.Cli.Mcp.Install;
 internal sealed partial class ClientLauncher(McpClientConfiguration client, string name)
 {
     private const string Folder = ".local/state/hyperspace";
-    private const string FolderLabel = "# client: ";
-    private const string DataLabel = "# data: ";
+    private const string FolderLabel = "client: ";
+    private const string DataLabel = "data: ";
+
+    // The space makes clients quote the path, which cmd.exe needs if the user's profile has a space.
+    private const string BatchSuffix = " launcher.cmd";
 
     /// <summary>The script's full path.</summary>
-    public string FullName => Path.Combine(client.User.Home, Folder, $"{name}.sh");
+    public string FullName => Path.Combine(client.User.Home, RelativePath);
 
     /// <summary>The data directory in the installed script, or null if there is none.</summary>
     public string? DataDirectory => ReadComment(DataLabel);
 
     /// <summary>The command that runs the script with further arguments. It has no dollar sign, which some clients would expand.</summary>
-    public IReadOnlyList<string> Program => ["/bin/sh", "-c", $". ~/{Folder}/{name}.sh", "hyperspace"];
+    public IReadOnlyList<string> Program =>
+        client.User.IsWindows
+            ? ["cmd.exe", "/d", "/c", "call", $@"%USERPROFILE%\{RelativePath.Replace('/', '\\')}"]
+            : ["/bin/sh", "-c", $". ~/{RelativePath}", "hyperspace"];
 
     /// <summary>The shell command of a hook. On a machine without the script, it does nothing.</summary>
-    public string Hook => HookCommand.IgnoreFailure($"/bin/sh ~/{Folder}/{name}.sh {HookCommand.Marker}{client.Name}");
-
-    /// <summary>Returns the script that a client's files name, or else one that no other profile of the client uses. Returns null on Windows.</summary>
-    public static ClientLauncher? For(McpClientConfiguration client)
-    {
-        if (OperatingSystem.IsWindows())
+    public string Hook =>
+        client switch
         {
-            return null;
-        }
+            { User.IsWindows: false } => HookCommand.IgnoreFailure($"/bin/sh ~/{RelativePath} {HookUrl}"),
+            AgentAdapter { UsesPowerShell: true } => $"try {{ & (Convert-Path '~/{RelativePath}' -ea Stop) {HookUrl} }} catch {{}}; exit 0",
+            _ => $"~/'{RelativePath}' {HookUrl} 2>/dev/null; exit 0",
+        };
 
+    private string RelativePath => $"{Folder}/{name}{(client.User.IsWindows ? BatchSuffix : ".sh")}";
+
+    private string HookUrl => HookCommand.Marker + client.Name;
+
+    private string Comment => client.User.IsWindows ? "@rem " : "# ";
+
+    /// <summary>Returns the script that a client's files name, or else one that no other profile of the client uses.</summary>
+    public static ClientLauncher For(McpClientConfiguration client)
+    {
         var files = client is AgentAdapter agent ? client.Files.Prepend(agent.HookFile) : client.Files;
         var references = files.Where(File.Exists).SelectMany(file => Reference().Matches(File.ReadAllText(file)));
         if (references.FirstOrDefault(match => match.Groups["client"].Value == client.Name) is { } named)
@@ -58,26 +72,52 @@ internal sealed partial class ClientLauncher(McpClientConfiguration client, stri
     {
         // A handwritten entry can contain a placeholder such as ${HOME}, which only the client expands.
         var data = Path.IsPathFullyQualified(server.DataDirectory ?? "") ? server.DataDirectory : null;
-        var program = string.Join(' ', server.Program.Select(HookCommand.Quote));
         string?[] lines =
         [
-            $"# {ManagedFile.Marker} for this machine only. Runs a hook or the MCP server.",
-            FolderLabel + JsonSerializer.Serialize(client.Folder),
-            DataLabel + JsonSerializer.Serialize(data),
-            client is AgentAdapter ? $"[ \"$1\" = mcp ] || exec {HookCommand.GetRequest(data ?? PeerLocation.DefaultDataDirectory, client.Name)}" : null,
-            data is null ? null : $"export HYPERSPACE_DATA={HookCommand.Quote(data)}",
-            $"exec {program} \"$@\"\n",
+            $"{Comment}{ManagedFile.Marker} for this machine only. Runs a hook or the MCP server.",
+            Comment + FolderLabel + JsonSerializer.Serialize(client.Folder),
+            Comment + DataLabel + JsonSerializer.Serialize(data),
+            .. client.User.IsWindows ? GetBatchLines(server, data) : GetShellLines(server, data),
+            "",
         ];
-        if (ManagedFile.Write(FullName, string.Join('\n', lines.OfType<string>()), changes))
+        if (ManagedFile.Write(FullName, string.Join(client.User.IsWindows ? "\r\n" : "\n", lines.OfType<string>()), changes))
         {
+            var program = string.Join(' ', server.Program.Select(HookCommand.Quote));
             changes.Notes.Add($"{FullName} will be written. It runs {program}, and passes hooks to the local peer.");
         }
 
         return new(Program, data is null ? server.Options : server.GetOptionsWithout("--data"));
     }
 
+    private string?[] GetShellLines(ServerCommand server, string? data) =>
+        [
+            client is AgentAdapter ? $"[ \"$1\" = mcp ] || exec {HookCommand.GetRequest(data ?? PeerLocation.DefaultDataDirectory, client.Name)}" : null,
+            data is null ? null : $"export HYPERSPACE_DATA={HookCommand.Quote(data)}",
+            $"exec {string.Join(' ', server.Program.Select(HookCommand.Quote))} \"$@\"",
+        ];
+
+    private string?[] GetBatchLines(ServerCommand server, string? data)
+    {
+        var request = string.Join(' ', HookCommand.GetArguments(data ?? PeerLocation.DefaultDataDirectory, client.Name).Select(QuoteForBatch));
+        string?[] lines =
+        [
+            client is AgentAdapter ? $"@if not \"%~1\"==\"mcp\" {request} -H \"{HookCommand.ModeHeader}: %HYPERSPACE_HOOKS%\"" : null,
+            "@if not \"%~1\"==\"mcp\" exit /b 0",
+            data is null ? null : $"@set {QuoteForBatch($"HYPERSPACE_DATA={data}")}",
+            // cmd.exe would otherwise read on after the server ends, in a file that an upgrade may have rewritten.
+            $"@{string.Join(' ', server.Program.Select(QuoteForBatch))} %* & exit /b",
+        ];
+
+        // cmd.exe reads the file in the console's code page. chcp would consume the client's input.
+        return [Ascii.IsValid(string.Concat(lines)) ? null : "@chcp 65001 <nul >nul", .. lines];
+    }
+
+    private string QuoteForBatch(string argument) =>
+        $"\"{argument.Replace("%", "%%", StringComparison.Ordinal).Replace(client.User.Home, "%USERPROFILE%", StringComparison.Ordinal)}\"";
+
     private string? ReadComment(string label)
     {
+        label = Comment + label;
         var line = File.Exists(FullName) ? File.ReadLines(FullName).FirstOrDefault(text => text.StartsWith(label, StringComparison.Ordinal)) : null;
         try
         {
@@ -89,6 +129,6 @@ internal sealed partial class ClientLauncher(McpClientConfiguration client, stri
         }
     }
 
-    [GeneratedRegex($@"~/{Folder}/(?<name>(?<client>[\w-]+)(?:\.\d+)?)\.sh")]
+    [GeneratedRegex($@"state[/\\]+hyperspace[/\\]+(?<name>(?<client>[\w-]+)(?:\.\d+)?)(?:\.sh|{BatchSuffix})")]
     private static partial Regex Reference();
 }

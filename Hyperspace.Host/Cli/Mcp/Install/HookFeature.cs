@@ -20,8 +20,8 @@ internal static class HookFeature
     public static bool HasPlugin(McpClientConfiguration client) =>
         client is AgentAdapter { PluginList: { } file } && File.Exists(file) && File.ReadAllText(file).Contains("\"hyperspace@", StringComparison.Ordinal);
 
-    /// <summary>Adds or updates the hooks. Without a launcher, they contain this machine's paths.</summary>
-    public static void Install(AgentAdapter agent, ServerCommand server, ClientLauncher? launcher, FileChanges changes)
+    /// <summary>Adds or updates the hooks.</summary>
+    public static void Install(AgentAdapter agent, ServerCommand server, ClientLauncher launcher, FileChanges changes)
     {
         var data = server.DataDirectory ?? Path.GetFullPath(PeerLocation.DefaultDataDirectory);
         if (!Path.IsPathFullyQualified(data))
@@ -30,8 +30,8 @@ internal static class HookFeature
             return;
         }
 
-        var command = launcher?.Hook ?? HookCommand.GetShellCommand(data, agent.Name);
-        var arguments = launcher?.Program.Append(HookCommand.Marker + agent.Name) ?? HookCommand.GetArguments(data, agent.Name);
+        var command = launcher.Hook;
+        var arguments = launcher.Program.Append(HookCommand.Marker + agent.Name);
         var isChanged = agent.HookTemplate is { } template
             ? ManagedFile.Write(agent.HookFile, CreateScript(template, arguments), changes)
             : SetHooks(changes.Edit(agent.HookFile), agent.Hooks, command);

@@ -21,7 +21,7 @@ internal static class ServerEntryFeature
         // An option's value can also be "mcp", and --data may precede the command name.
         var name = line.Index().Where(a => a.Item == "mcp" && (a.Index == 0 || line[a.Index - 1] != "--data")).Select(a => a.Index).FirstOrDefault(-1);
         var server = new ServerCommand(program, name < 0 ? [] : line[(name + 1)..]);
-        if ((new ServerCommand(program, line).GetOption("--data") ?? ClientLauncher.For(client)?.DataDirectory) is { } data)
+        if ((new ServerCommand(program, line).GetOption("--data") ?? ClientLauncher.For(client).DataDirectory) is { } data)
         {
             return server.WithDataDirectory(data);
         }

@@ -62,7 +62,7 @@ public sealed class AgentContractTests : IDisposable
         var second = Locate(name, "container", profile: "synced");
         Install(first, "one");
         var shared = ReadAll("synced");
-        Assert.Equal(new CliResult(0, "", ""), await RunAsync(second, ClientLauncher.For(second)!.Hook));
+        Assert.Equal(new CliResult(0, "", ""), await RunAsync(second, ClientLauncher.For(second).Hook));
 
         Install(second, "two");
 
@@ -87,23 +87,40 @@ public sealed class AgentContractTests : IDisposable
         await ExpectPeerAsync(personal, "one");
     }
 
-    private AgentAdapter Locate(string name, string home, string? profile = null)
+    [SkippableTheory, MemberData(nameof(Agents))]
+    public void Second_Windows_machine_changes_no_shared_file(string name)
+    {
+        Install(Locate(name, "laptop", isWindows: true), "other profile");
+        Install(Locate(name, "laptop", profile: "synced", isWindows: true), "one");
+        var shared = ReadAll("synced");
+        var second = Locate(name, "Zoë Li", profile: "synced", isWindows: true);
+
+        Install(second, "Zoë Li/100%");
+
+        var launcher = ClientLauncher.For(second);
+        Assert.Equal(shared, ReadAll("synced"));
+        Assert.DoesNotContain(shared.Values, text => text.Contains(_root, StringComparison.Ordinal));
+        Assert.Equal(Path.Combine(_root, "Zoë Li/100%"), launcher.DataDirectory);
+        Assert.Contains("@set \"HYPERSPACE_DATA=%USERPROFILE%/100%%\"", File.ReadLines(launcher.FullName));
+    }
+
+    private AgentAdapter Locate(string name, string home, string? profile = null, bool isWindows = false)
     {
         var variable = KnownClients.FindAgent(name)!.FolderVariables[0];
         var user = new UserEnvironment(Path.Combine(_root, home), key => key == variable && profile is not null ? Path.Combine(_root, profile) : null);
-        return KnownClients.LocateAgents(user).Single(agent => agent.Name == name);
+        return KnownClients.LocateAgents(user with { IsWindows = isWindows }).Single(agent => agent.Name == name);
     }
 
     private void Install(AgentAdapter agent, string data)
     {
-        Skip.If(OperatingSystem.IsWindows(), "Windows has no launcher.");
+        Skip.If(OperatingSystem.IsWindows(), "The test needs a POSIX shell.");
         var server = ServerEntryFeature.ReadCommand(agent, ["/bin/sh", "-c", "echo \"$0 $HYPERSPACE_DATA\""]);
         new ClientInstaller(agent, _root).Install(server.WithDataDirectory(Path.Combine(_root, data)));
     }
 
     private async Task ExpectPeerAsync(AgentAdapter agent, string data)
     {
-        var launcher = ClientLauncher.For(agent)!;
+        var launcher = ClientLauncher.For(agent);
         var server = await RunAsync(agent, string.Join(' ', launcher.Program.Append("mcp").Select(HookCommand.Quote)));
         Assert.Equal($"mcp {_root}/{data}\n", server.Output);
         Assert.Contains($"{_root}/{data}/api.sock", await File.ReadAllTextAsync(launcher.FullName), StringComparison.Ordinal);

@@ -68,7 +68,7 @@ public sealed class ClientInstallerTests : IDisposable
         var path = WriteFile(file, text);
         Install(client);
         Install(client, "other");
-        Assert.Contains("other", File.ReadAllText(ClientLauncher.For(Find(client))?.FullName ?? path), StringComparison.Ordinal);
+        Assert.Contains("other", File.ReadAllText(ClientLauncher.For(Find(client)).FullName), StringComparison.Ordinal);
         CreateInstaller(client).Uninstall();
         Assert.Equal(text, File.ReadAllText(path));
         Assert.Equal([path], Directory.GetFiles(_home, "*", SearchOption.AllDirectories));
