@@ -10,6 +10,9 @@ internal sealed class ConflictRules
     private readonly HashSet<LogEntry> _undecided;
     private readonly ILookup<string, LogEntry> _demotions;
 
+    // The admissions and promotions.
+    private readonly ILookup<(string PeerId, int Epoch), LogEntry> _seats;
+
     // Each void entry, with the entry that caused this.
     private readonly Dictionary<LogEntry, LogEntry> _void;
 
@@ -23,6 +26,7 @@ internal sealed class ConflictRules
         _void = new(voidPromotions);
         _undecided = [.. entries.Where(e => e.NeedsAdmin || e.IsRecovery)];
         _demotions = entries.Where(e => e.IsDemotion).ToLookup(e => e.Subject);
+        _seats = entries.Where(e => e is { Change: not null, IsDemotion: false, IsRemoval: false }).ToLookup(e => (e.Subject, e.Epoch));
     }
 
     /// <summary>Returns the state that some entries and their ancestors produce. Only the entries since the branches diverged are evaluated.</summary>
@@ -173,7 +177,15 @@ internal sealed class ConflictRules
     private LogEntry? FindLostSeat(LogEntry entry) =>
         GetDemotions(entry)
             .FirstOrDefault(d => d.IsRemoval && IsValid(d) && !(d is { IsRetirement: true, NeedsAdmin: true } && entry.Ticket?.NeedsAdmin == true))
-        ?? FindVoidGrant(entry);
+        ?? FindVoidGrant(entry)
+        ?? FindVoidSeat(entry);
+
+    // A valid demotion hides its subject's void admission from the grants, but gives no seat.
+    private LogEntry? FindVoidSeat(LogEntry entry)
+    {
+        var seats = _seats[(entry.Author, entry.Actor!.Epoch)].Where(entry.Follows).ToList();
+        return seats is [{ IsAdmission: true } admission, ..] && seats.TrueForAll(_void.ContainsKey) ? _void[admission] : null;
+    }
 
     // A single-use ticket survives the removal of an unrelated person only if the remover did not know the ticket, and so did not report it as revoked.
     private static bool Cancels(LogEntry revocation, LogEntry use)

@@ -191,6 +191,22 @@ public sealed class MemberAuthorityTests
     }
 
     [Fact]
+    public void Peer_whose_admission_is_void_adds_no_device_even_after_a_demotion()
+    {
+        _ada.Promote(_bob);
+        var ticket = _ada.Invite();
+        _ada.SyncWith(_bob);
+        _ada.Execute(_ada.State.Revoke(new("team", Tickets.GetId(ticket)), _ada.Signer));
+        Assert.Null(_bob.Admit(_puppet, ticket));
+        _bob.SetRole(_puppet, CircleRole.Reader);
+        _bob.SyncWith(_puppet);
+
+        Assert.Null(_puppet.Admit(_other, _puppet.InviteDevice()));
+
+        Assert.Equal([_ada.Id, _bob.Id], _ada.Log.Merge(_other.Entries).Roster.Members.Select(member => member.PeerId));
+    }
+
+    [Fact]
     public void Retired_device_returns_neither_with_a_kept_ticket_nor_with_the_ticket_of_a_member()
     {
         var kept = _ada.Invite(isReusable: true, person: _bob.Id);
