@@ -18,7 +18,7 @@ internal enum CallerKind
     /// <summary>A coding agent's shell or model request.</summary>
     CodingAgent,
 
-    /// <summary>An MCP client. It is a coding agent that names no audience, and whose circle a person has configured.</summary>
+    /// <summary>An MCP client. It is a coding agent that names no audience.</summary>
     McpClient,
 
     /// <summary>A person at a terminal or in the dashboard, or a script that has a person's grant.</summary>
@@ -48,6 +48,9 @@ internal sealed partial record ApiCaller(TokenScope? Scope, Audience? Audience =
     /// <summary>The name of the circle to use instead of the project's, or null.</summary>
     public string? Circle { get; init; }
 
+    /// <summary>Whether the request comes from the command line, whose options an agent can choose.</summary>
+    public bool IsCommand { get; init; }
+
     /// <summary>The caller's identity in the <see cref="ExposureLog"/>.</summary>
     public LocalReader Reader { get; init; } = LocalReader.ForScript(null);
 
@@ -73,6 +76,7 @@ internal sealed partial record ApiCaller(TokenScope? Scope, Audience? Audience =
             Kind = GetKind(http),
             Folder = Read(http, HyperspaceClientOptions.ProjectHeader) ?? Read(http, RequestScope.FolderHeader),
             Circle = Read(http, RequestScope.CircleHeader),
+            IsCommand = http.Headers.ContainsKey(RequestScope.UserHeader),
         };
         return caller with { Reader = caller.GetReader(http) };
     }

@@ -122,10 +122,10 @@ internal static class RequestScope
         }
     }
 
-    // A person chooses the circle of a token or of an MCP server. A shell's --circle is the agent's own choice.
+    // A person chooses the circle of a token or in an MCP client's HTTP headers. An agent can pass --circle to any command, including 'mcp'.
     private static ProjectScope Confine(IPeerDirectory directory, ApiCaller caller, ProjectScope scope)
     {
-        var isChosen = caller is { Audience: not null } or { Kind: CallerKind.McpClient, Circle: not (null or AllCircles) };
+        var isChosen = caller is { Audience: not null } or { Kind: CallerKind.McpClient, IsCommand: false, Circle: not (null or AllCircles) };
         return caller.IsCodingAgent && !isChosen ? directory.Projects.ConfineAgent(scope, caller.Folder, caller.Checkouts) : scope;
     }
 
