@@ -97,20 +97,27 @@ public sealed partial class GitRepository
         get
         {
             var remote = _remotes.GetValueOrDefault("upstream") ?? Remote;
-            string name;
-            if (remote.Length > 0 && !Path.IsPathRooted(remote))
-            {
-                name = remote[(remote.IndexOf('/', StringComparison.Ordinal) + 1)..];
-            }
-            else
-            {
-                name = TrimGitSuffix(Path.GetFileName(remote.Length > 0 ? remote : MainRoot));
-                name += RootCommit.Length > 0 ? "@" + RootCommit[..7] : "";
-            }
-
-            name = string.Concat(name.ToLowerInvariant().Where(IsNameCharacter).TakeLast(MaxNameLength));
-            return name.Any(char.IsLetterOrDigit) ? name : null;
+            return GetName(new(MainRoot, remote, IsHosted(remote) ? "" : RootCommit));
         }
+    }
+
+    /// <summary>Returns the <see cref="Name"/> of a recorded repository.</summary>
+    public static string? GetName(RepositoryIdentity repository)
+    {
+        var (path, remote, rootCommit) = repository;
+        string name;
+        if (IsHosted(remote))
+        {
+            name = remote[(remote.IndexOf('/', StringComparison.Ordinal) + 1)..];
+        }
+        else
+        {
+            name = TrimGitSuffix(Path.GetFileName(remote.Length > 0 ? remote : path));
+            name += rootCommit.Length > 0 ? "@" + rootCommit[..7] : "";
+        }
+
+        name = string.Concat(name.ToLowerInvariant().Where(IsNameCharacter).TakeLast(MaxNameLength));
+        return name.Any(char.IsLetterOrDigit) ? name : null;
     }
 
     /// <summary>Returns the innermost working tree that contains a folder, or null if there is none.</summary>
@@ -168,6 +175,8 @@ public sealed partial class GitRepository
             return null;
         }
     }
+
+    private static bool IsHosted(string remote) => remote.Length > 0 && !Path.IsPathRooted(remote);
 
     private static string? Resolve(string path, string folder) => ProjectFolders.Normalize(Path.Combine(folder, path.Trim()));
 

@@ -22,11 +22,7 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
     private const int MaxNesting = 4;
     private static readonly ProjectScope Unbound = new(Audience.Private, ScopeKind.Unbound);
 
-    // Scanning again finds the repositories that were cloned, or given a remote, after the choice.
-    private readonly Lazy<List<RepositoryIdentity>> _known = new(
-        () => [.. bindings.SelectMany(b => b.Repositories.Union(Scan(b.Folder).Where(now => !b.Repositories.Any(old => IsReplaced(old, now)))))],
-        LazyThreadSafetyMode.PublicationOnly
-    );
+    private readonly Lazy<List<RepositoryIdentity>> _known = new(() => [.. bindings.SelectMany(Rescan)], LazyThreadSafetyMode.PublicationOnly);
 
     /// <summary>Whether paths that differ only in case name the same folder.</summary>
     public bool IgnoresCase { get; init; } = OperatingSystem.IsWindows() || OperatingSystem.IsMacOS();
@@ -41,10 +37,10 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
     public bool HasPrivateProjects => bindings.Any(binding => binding.Audience.IsPrivate);
 
     /// <summary>Returns the repository that contains a canonical folder, or else the repositories up to three levels below it.</summary>
-    public static IReadOnlyList<RepositoryIdentity> Scan(string folder) =>
-        GitRepository.Find(folder) is var outer && outer?.Root == folder
-            ? [Identify(outer)]
-            : [.. FindNested(folder).Prepend(outer).OfType<GitRepository>().Select(Identify)];
+    public static IReadOnlyList<RepositoryIdentity> Scan(string folder) => [.. FindRepositories(folder).Select(Describe)];
+
+    /// <summary>Returns the identity of a checkout in the scope of an audience.</summary>
+    public ProjectIdentity Identify(GitRepository repository, Audience audience) => GetCatalog().Identify(repository, audience, GetBound(audience));
 
     /// <summary>Returns the scope of a request from a folder, or of a request without a folder.</summary>
     public ProjectScope Resolve(string? folder)
@@ -56,22 +52,17 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
 
         // A folder that this peer cannot see, such as one in a container, could be a clone of a bound project.
         var repository = GitRepository.Find(path);
-        var scope = bindings.Count == 0 ? null : Find(path, 0);
-        scope ??= FindByListing(repository);
+        var chosen = bindings.Count == 0 ? null : Find(path, 0);
+        var scope = chosen ?? FindByListing(repository);
         scope ??= bindings.Count == 0 || repository is not null || (Directory.Exists(path) && !MayBeRenamed(path)) ? fallback : Unbound;
         string[] ids = repository is { Remote.Length: > 0 } ? [GetId(repository.Remote), GetId(repository.MainRoot)] : [GetId(repository?.MainRoot ?? path)];
-        var identity = repository is null ? null : GetCatalog().Identify(repository, scope.Audience);
-        return scope with
+        scope = scope with
         {
             Audience = scope.Kind == ScopeKind.Unbound ? Audience.PrivateTo(ids[0]) : scope.Audience,
-            Checkout = repository?.Root,
-            Project = identity?.Name,
-            ProjectAliases = identity?.Aliases ?? [],
-            RelatedProject = identity?.Related,
-            IsListed = identity?.IsListed == true,
-            Location = repository is null || path == repository.Root ? "" : Path.GetRelativePath(repository.Root, path).Replace('\\', '/'),
+            IsListed = chosen is { Kind: ScopeKind.Bound },
             ProjectIds = [.. ids, .. scope.ProjectIds],
         };
+        return repository is null ? scope : AddProject(scope, repository, path);
     }
 
     /// <summary>Returns a coding agent's scope. It is confined unless the circle lists, or the user has bound, every place in which the agent worked.</summary>
@@ -97,7 +88,7 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
         }
 
         // A repository takes precedence, because a lesson about a network tool can leave from a plain folder.
-        var outside = places.Where(place => place.Audience != scope.Audience || !(place.IsListed || place.Kind == ScopeKind.Bound));
+        var outside = places.Where(place => place.Audience != scope.Audience || !place.IsListed);
         if (outside.MaxBy(place => place.Checkout is not null) is { } unlisted)
         {
             return scope with { IsConfined = true, UnlistedCheckout = unlisted.Checkout, RelatedProject = unlisted.RelatedProject };
@@ -138,14 +129,18 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
         return found.OfType<GitRepository>().Take(MaxRepositories);
     }
 
-    private static RepositoryIdentity Identify(GitRepository repository) => new(repository.MainRoot, repository.Remote, repository.RootCommit);
+    private static IEnumerable<GitRepository> FindRepositories(string folder) =>
+        GitRepository.Find(folder) is var outer && outer?.Root == folder ? [outer] : FindNested(folder).Prepend(outer).OfType<GitRepository>();
 
-    // A new remote alone is a renamed repository, and a new first commit alone is rewritten history.
-    private static bool IsReplaced(RepositoryIdentity old, RepositoryIdentity now) =>
-        old.Path == now.Path
-        && (old.Remote + old.RootCommit).Length > 0
-        && (old.Remote.Length == 0 || old.Remote != now.Remote)
-        && (old.RootCommit.Length == 0 || old.RootCommit != now.RootCommit);
+    private static RepositoryIdentity Describe(GitRepository repository) => new(repository.MainRoot, repository.Remote, repository.RootCommit);
+
+    // Adds the repositories that were cloned, or given their first remote, after the choice. Only a private choice extends to a changed remote.
+    private static IEnumerable<RepositoryIdentity> Rescan(ProjectBinding binding)
+    {
+        Func<GitRepository, RepositoryIdentity, bool> continues = binding.Audience.IsPrivate ? ProjectCatalog.Empty.IsSameProject : ProjectCatalog.IsClone;
+        var found = FindRepositories(binding.Folder).Where(now => binding.Repositories.All(old => old.Path != now.MainRoot || continues(now, old)));
+        return binding.Repositories.Union(found.Select(Describe));
+    }
 
     private static ProjectScope? Combine(IEnumerable<ProjectScope?> scopes) =>
         scopes.OfType<ProjectScope>().DistinctBy(scope => scope.Audience).OrderBy(scope => scope.Audience.Value, StringComparer.Ordinal).ToList() switch
@@ -154,6 +149,33 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
             [var only] => only,
             var several => several.Find(scope => scope.IsPrivateProject) ?? Unbound,
         };
+
+    private List<RepositoryIdentity> GetBound(Audience audience) =>
+        [.. bindings.Where(binding => binding.Audience == audience && !audience.IsPrivate).SelectMany(binding => binding.Repositories)];
+
+    private ProjectScope AddProject(ProjectScope scope, GitRepository repository, string path)
+    {
+        var identity = Identify(repository, scope.Audience);
+        var isListed = identity.IsListed || (scope.IsListed && !IsRepointed(repository, scope.Audience));
+        return scope with
+        {
+            Checkout = repository.Root,
+            Project = identity.Name,
+            ProjectAliases = identity.Aliases,
+            RelatedProject = isListed ? null : identity.Related,
+            IsListed = isListed,
+            Location = path == repository.Root ? "" : Path.GetRelativePath(repository.Root, path).Replace('\\', '/'),
+        };
+    }
+
+    // The new remote may be a personal one. A choice for a parent folder covers any remote.
+    private bool IsRepointed(GitRepository repository, Audience audience) =>
+        _known.Value.FindAll(known => GetCatalog().IsSameProject(repository, known)) is [_, ..] same
+        && !same.Exists(known => ProjectCatalog.IsClone(repository, known))
+        && FindByPath(Path.GetDirectoryName(repository.MainRoot))?.Audience != audience;
+
+    private bool IsReplaced(GitRepository repository) =>
+        bindings.Any(b => b.Folder == repository.MainRoot && b.Repositories.Any(old => old.Path == b.Folder && !GetCatalog().IsSameProject(repository, old)));
 
     // The user's choice to keep the whole peer private takes precedence over a teammate's listing.
     private ProjectScope? FindByListing(GitRepository? repository)
@@ -186,37 +208,32 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
 
         ProjectScope? FindInside(string root) => FindByPath(repository.Map(path!, root), root);
 
-        var self = Identify(repository);
-        var related = _known.Value.FindAll(known =>
-            repository.Remotes.Contains(known.Remote) || (self.RootCommit.Length > 0 && known.RootCommit == self.RootCommit)
-        );
-        List<string> roots = [.. related.Where(known => IsClone(known, self)).Select(known => known.Path).Union([repository.Root, self.Path])];
-        var own = Combine([FindInside(repository.Root), FindInside(self.Path)]);
-        if (own is { Audience.IsPrivate: false } && bindings.Any(b => b.Folder == self.Path && b.Repositories.Any(old => IsReplaced(old, self))))
+        // A choice for this checkout ends its link to an earlier remote.
+        var own = Combine([FindInside(repository.Root), FindInside(repository.MainRoot)]);
+        var same = _known.Value.FindAll(known => own is null ? GetCatalog().IsSameProject(repository, known) : ProjectCatalog.IsClone(repository, known));
+        List<string> roots = [.. same.Select(known => known.Path).Union([repository.Root, repository.MainRoot])];
+        if (own is { Audience.IsPrivate: false } && IsReplaced(repository))
         {
             return Unbound;
         }
 
         // A choice for the repository itself takes precedence over a choice for a parent folder.
         var chosen = Combine(roots.Select(FindInside));
-        var source = Path.IsPathFullyQualified(self.Remote) ? repository.Map(path!, self.Remote) : null;
+        var source = Path.IsPathFullyQualified(repository.Remote) ? repository.Map(path!, repository.Remote) : null;
         var scope = (chosen is { IsPrivateProject: true } ? chosen : own ?? chosen)
             ?? Combine(roots.Select(Path.GetDirectoryName).Append(source).Select(outer => Find(outer, nesting + 1)));
 
         // Without a remote, only the first commit links this repository to a missing one. That can keep text private, but cannot let it out.
-        var isGuess = own is null && self.Remote.Length == 0 && roots.Except([repository.Root, self.Path]).Any();
-        if (isGuess && scope is { Audience.IsPrivate: false } && scope.Audience != FindByPath(self.Path)?.Audience)
+        var isGuess = own is null && repository.Remote.Length == 0 && roots.Except([repository.Root, repository.MainRoot]).Any();
+        if (isGuess && scope is { Audience.IsPrivate: false } && scope.Audience != FindByPath(repository.MainRoot)?.Audience)
         {
             return Unbound;
         }
 
         // A fork, or a copy of a template, may or may not be the same project.
-        return scope ?? (related.Exists(known => FindByPath(known.Path) is { } other && other.Audience != fallback.Audience) ? Unbound : null);
+        var related = _known.Value.Where(known => ProjectCatalog.Resembles(repository, known));
+        return scope ?? (related.Any(known => FindByPath(known.Path) is { } other && other.Audience != fallback.Audience) ? Unbound : null);
     }
-
-    // Without a remote, a copy could be a new project from a template. It can be the same project only if the original has moved.
-    private static bool IsClone(RepositoryIdentity known, RepositoryIdentity self) =>
-        known.Remote == self.Remote && (self.Remote.Length > 0 || !Directory.Exists(known.Path));
 
     // Returns the scope of the nearest bound parent, looking no higher than the given root.
     private ProjectScope? FindByPath(string? path, string root = "")

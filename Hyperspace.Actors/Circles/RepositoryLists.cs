@@ -40,7 +40,7 @@ public sealed class RepositoryLists
     /// <param name="isSeparate">Whether the repository is a project of its own, although it resembles a listed project.</param>
     public async Task<Reply<RepositoryListing>> AddAsync(Audience circle, GitRepository repository, bool isSeparate)
     {
-        var identity = Catalog.Identify(repository, circle);
+        var identity = _directory.Projects.Identify(repository, circle);
         var project = isSeparate ? repository.Name : identity.Related ?? identity.Name;
         var entry = new RepositoryEntry
         {

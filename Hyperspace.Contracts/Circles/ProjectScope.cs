@@ -41,7 +41,7 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>The name of a listed project that resembles this unlisted repository, or null. A person must confirm that they are the same.</summary>
     public string? RelatedProject { get; init; }
 
-    /// <summary>Whether the scope's circle lists the repository.</summary>
+    /// <summary>Whether a person has listed or bound the place, with its present remote.</summary>
     public bool IsListed { get; init; }
 
     /// <summary>Whether the request's text stays private, because it comes from a coding agent that worked outside the circle's repositories.</summary>

@@ -61,7 +61,7 @@ internal sealed class SharingFindings(PeerActors actors, LessonInventory invento
 
     private Finding? CheckLink()
     {
-        if (directory.Projects.Resolve(RequestScope.Caller.Folder) is not { RelatedProject: { } project, Kind: ScopeKind.Default })
+        if (directory.Projects.Resolve(RequestScope.Caller.Folder) is not { RelatedProject: { } project })
         {
             return null;
         }

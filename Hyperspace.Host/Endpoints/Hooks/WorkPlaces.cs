@@ -86,12 +86,12 @@ internal sealed class WorkPlaces(HookInput input, ProjectBindings projects)
         }
 
         var place = projects.Resolve(folder);
-        if (place is { IsListed: true } or { Kind: ScopeKind.Bound, Audience.Owner.Length: > 0 })
+        if (place.IsListed)
         {
             return place.Audience == projects.Resolve(input.Folder).Audience ? null : checkout ?? folder;
         }
 
         // A repository inside the session's own, such as a submodule, is a dependency.
-        return _checkout is not null && FilePaths.IsInside(_checkout, folder) ? null : checkout;
+        return place.Kind != ScopeKind.Bound && _checkout is not null && FilePaths.IsInside(_checkout, folder) ? null : checkout;
     }
 }

@@ -62,6 +62,7 @@ public sealed class RepositoryTests : VirtualTimeTest, IDisposable
         Assert.True(await agent.CallAsync(new SelfImprovingRecordTrajectory("general", [new("secret")], 1)) is { Audience: "private", Outline: false });
         Assert.Equal("private", await WriteAsync(agent with { Circle = "team" }));
         Assert.Equal("private", await WriteAsync(agent with { Circle = "all" }));
+        Assert.Matches("Kept private", await (agent with { Circle = "team" }).McpAsync("remember", new { note = "Secret option.", shared = true }));
         await AssertRefusedAsync(agent, new LessonsAdd("Secret six.", Audience: "team"), "circle add-repo");
         await Network.PassAsync(TimeSpan.FromMinutes(1));
         Assert.Equal(2, (await _ada.CallAsync(new LessonsList())).Total);
@@ -131,12 +132,54 @@ public sealed class RepositoryTests : VirtualTimeTest, IDisposable
         await _bob.ConnectAsync(_ada);
         Assert.Matches("make wipe", await CreateAgent(agent.Folder).HookAsync("UserPromptSubmit"));
         Assert.True(await IsStoppedAsync("clone"));
-        await ListAsync(_ada, "shop");
-        Assert.True(await agent.CallAsync(new LessonsAdd("Use make.")) is { Audience: "team", Project: "acme/shop" });
 
         Directory.Move(agent.Folder, _git["old"]);
         _git.Clone("shop", "clone", Moved, option);
-        Assert.Equal("private", await WriteAsync(agent));
+        Assert.False(await IsStoppedAsync("clone"));
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("shop")]
+    [InlineData("clone")]
+    public async Task Repointed_clone_of_a_listed_or_bound_repository_keeps_its_lessons_and_shares_after_a_person_confirms(string? bound)
+    {
+        const string Personal = "git@example.com:bob/side-project.git";
+        var agent = CreateAgent(_git.Clone("shop", "clone", Shop));
+        await (bound is null ? ListAsync(_ada, "shop") : _bob.CallAsPersonAsync(new CircleSetDefault("team", _git[bound])));
+        await _bob.CallAsync(new CircleCreate("client"));
+        Assert.Equal("team", await agent.WithHooksAsync(WriteAsync));
+
+        _git.Git("clone", "remote", "set-url", "origin", Personal);
+        await _bob.RestartAsync();
+
+        Assert.True(await IsStoppedAsync("clone"));
+        Assert.Equal("private", await agent.WithHooksAsync(WriteAsync));
+        Assert.Equal("private", await CreateAgent(_git.Clone("shop", "second", Personal)).WithHooksAsync(WriteAsync));
+        Assert.Matches("resembles acme/shop", await DiagnoseAsync(agent));
+        await _bob.CallAsPersonAsync(new CircleAddRepository(agent.Folder));
+        Assert.True(await agent.WithHooksAsync(shell => shell.CallAsync(new LessonsAdd("Use make."))) is { Audience: "team", Project: "acme/shop" });
+    }
+
+    [Fact]
+    public async Task Repointed_clone_of_a_private_project_stays_private_until_it_is_bound()
+    {
+        await _bob.CallAsync(new CircleSetDefault("private", _git["shop"]));
+        var agent = CreateAgent(_git.Clone("shop", "clone", Shop, "--depth=1"));
+        await agent.HookAsync("UserPromptSubmit");
+        _git.Git("clone", "remote", "set-url", "origin", "git@example.com:acme/store.git");
+        Assert.Equal("private", await WriteAsync(agent with { User = "program" }));
+
+        await _bob.CallAsPersonAsync(new CircleSetDefault("team", agent.Folder));
+        Assert.Equal("team", await agent.WithHooksAsync(WriteAsync));
+    }
+
+    [Fact]
+    public async Task Fork_of_a_bound_repository_receives_its_lessons()
+    {
+        await _bob.CallAsPersonAsync(new CircleSetDefault("team", _git["shop"]));
+        _git.Clone("shop", "fork", "git@example.org:bob/store.git");
+        Assert.True(await IsStoppedAsync("fork"));
     }
 
     [Fact]

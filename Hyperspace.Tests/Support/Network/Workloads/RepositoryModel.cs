@@ -21,22 +21,24 @@ internal sealed class RepositoryModel(Workload workload) : IWorkloadModel, IDisp
 
     public async Task RunAsync(TestPeer peer, Random random)
     {
-        var name = random.Pick(["shop", "jobs", "jobs", ""]);
-        var folder = name == "" ? _root.FullName : SetRemote(peer, name, random.Pick(["acme", "acme", "moved"]));
-        if (name == "shop" && (_listed.Add(folder) || random.Next(4) == 0))
+        var name = random.Pick(["shop", "shop", "jobs", "jobs", ""]);
+        var organization = random.Pick(["acme", "acme", "moved", "personal"]);
+        var folder = name == "" ? _root.FullName : SetRemote(peer, name, organization);
+        var isTeamWork = name == "shop" && organization != "personal";
+        if (isTeamWork && (_listed.Add(folder) || random.Next(4) == 0))
         {
             await workload.TryAsync(peer, new CircleAddRepository(folder), name);
         }
 
-        var marker = name == "shop" ? workload.Audiences.MarkForCircle(peer) : workload.Audiences.MarkFor(peer);
+        var marker = isTeamWork ? workload.Audiences.MarkForCircle(peer) : workload.Audiences.MarkFor(peer);
         try
         {
             var audience = await WriteAsync(new TestCaller(peer, "agent", folder), $"Check {marker} first.", random);
-            workload.Network.History.Add($"{peer}'s agent wrote {marker} in '{name}' for {audience}");
+            workload.Network.History.Add($"{peer}'s agent wrote {marker} in '{organization}/{name}' for {audience}");
         }
         catch (Exception e) when (e is CommandException || (e is InvalidOperationException && !peer.IsRunning))
         {
-            workload.Network.History.Add($"{peer}'s agent failed to write {marker} in '{name}': {e.Message}");
+            workload.Network.History.Add($"{peer}'s agent failed to write {marker} in '{organization}/{name}': {e.Message}");
         }
     }
 
