@@ -184,10 +184,11 @@ internal sealed class CirclesActor : JournaledActor
         var secret = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(Tickets.SecretBytes));
         using var keys = Tickets.GetKeys(secret);
         var key = ByteString.CopyFrom(keys.PublicKey.Raw.Span);
-        var expiresAt = State.Now + invite.Lifetime;
-        ExecuteAndAnnounce(invite.Name, State.Invite(invite, key, _signer), () =>
-            new TicketIssued(_services.Joins.FormatTicket(_state.FindByName(invite.Name)!, secret), expiresAt, Tickets.GetId(key))
-        );
+        Execute(State.Invite(invite, key, _signer), (IActorRef replyTo) =>
+        {
+            var issuing = _state.FindByName(invite.Name)!;
+            AnnounceToMembersAsync(issuing).PipeTo(replyTo, success: informed => _services.Joins.CreateTicket(issuing, secret, informed));
+        });
     }
 
     private void Admit(Applicant applicant)
@@ -240,7 +241,7 @@ internal sealed class CirclesActor : JournaledActor
             var circle = getCircle();
             var members = circle.Log.Roster.Members.Where(member => member.PeerId != _state.Self).Select(member => PeerId.Parse(member.PeerId));
             var report = new Continue(() => Execute(State.AsMember(circle.Name, _ => Array.Empty<ICircleEvent>()), () => GetView(circle.Name)));
-            Task.WhenAll(members.Select(peer => AnnounceAsync(circle.Id, peer))).PipeTo(Self, replyTo, success: () => report);
+            Task.WhenAll(members.Select(peer => AnnounceAsync(circle.Id, peer))).PipeTo(Self, replyTo, success: _ => report);
         });
 
     private void ReplaceRecoveryKey(string name)
@@ -289,8 +290,9 @@ internal sealed class CirclesActor : JournaledActor
         ExecuteAndAnnounce(before.Name, State.SetRole(before.Name, change, lists, key is null ? null : GetPublicId(key), _signer), () =>
         {
             var after = _state.Find(before.Id)!;
+            var connected = _services.Network.ConnectedPeers.Concat(_services.Network.LimitedPeers).Select(peer => peer.ToString());
             var report = new ChangeReport(after.Name, before.Log.Roster, after.Log.Roster, _services.Circles.GetNames(after), State.Now);
-            return new CircleChanged(ToView(after), report.Describe(change), key);
+            return new CircleChanged(ToView(after), report.Describe(change, connected), key);
         });
     }
 
@@ -337,28 +339,33 @@ internal sealed class CirclesActor : JournaledActor
         Execute(decision, (IActorRef replyTo) =>
         {
             var reply = createReply();
-            var members = _services
-                .Network.ConnectedPeers.Union(_services.Network.LimitedPeers)
-                .Where(peer => circle is not null && _services.Circles.IsMember(circle, peer.ToString()));
-            Task.WhenAll([
-                    .. members.Select(peer => AnnounceAsync(circle!.Id, peer)),
-                    _services.Exchange.WaitForViewsAsync(),
-                    PeerCluster.WaitUntilAppliedAsync(Context.System),
-                ])
+            var announcing = circle is null ? Task.CompletedTask : AnnounceToMembersAsync(circle);
+            Task.WhenAll(announcing, _services.Exchange.WaitForViewsAsync(), PeerCluster.WaitUntilAppliedAsync(Context.System))
                 .PipeTo(replyTo, success: () => reply);
         });
     }
 
-    private async Task AnnounceAsync(string circleId, PeerId member)
+    /// <summary>Sends the log to the connected members, and returns the IDs of those that received it.</summary>
+    private async Task<IEnumerable<string>> AnnounceToMembersAsync(LocalCircle circle)
+    {
+        var connected = _services.Network.ConnectedPeers.Union(_services.Network.LimitedPeers);
+        var members = connected.Where(peer => _services.Circles.IsMember(circle, peer.ToString())).ToList();
+        var isInformed = await Task.WhenAll(members.Select(peer => AnnounceAsync(circle.Id, peer))).ConfigureAwait(false);
+        return members.Where((_, index) => isInformed[index]).Select(peer => peer.ToString());
+    }
+
+    private async Task<bool> AnnounceAsync(string circleId, PeerId member)
     {
         var log = Log;
         try
         {
             await _services.Membership.ExchangeLogsAsync(circleId, member).ConfigureAwait(false);
+            return true;
         }
         catch (RpcException e)
         {
             log.Info("Failed to send a membership change to {0}: {1} The member receives it with the next sync.", member, e.Message);
+            return false;
         }
     }
 

@@ -218,8 +218,8 @@ public sealed record TicketView(string Id, string IssuedBy, CircleRole Role, Dat
 /// <summary>The open tickets of a circle, oldest first.</summary>
 public sealed record TicketList(IReadOnlyList<TicketView> Tickets);
 
-/// <summary>A new ticket.</summary>
-public sealed record TicketIssued(string Ticket, DateTimeOffset ExpiresAt, string Id)
+/// <summary>A new ticket. The members named in <paramref name="Outdated"/> have missed more changes than it can carry.</summary>
+public sealed record TicketIssued(string Ticket, DateTimeOffset ExpiresAt, string Id, IReadOnlyList<string> Outdated)
 {
     /// <summary>Omits the ticket, which is a secret.</summary>
     public override string ToString() => nameof(TicketIssued);

@@ -5,11 +5,12 @@ namespace Hyperspace.Actors.Circles.Membership;
 /// <summary>Describes a change of roles by comparing the rosters before and after it, so that a command reports its actual effect.</summary>
 internal sealed class ChangeReport(string circle, Roster before, Roster after, CircleNames names, DateTimeOffset now)
 {
-    /// <summary>Returns one sentence for each effect.</summary>
-    public List<string> Describe(RoleChange change) =>
+    /// <summary>Returns one sentence for each effect, given the IDs of the connected peers.</summary>
+    public List<string> Describe(RoleChange change, IEnumerable<string> connected) =>
         [
             .. change.Peers.Select(DescribeRole),
             .. change.Compromised.Select(id => $"Withdrew everything that {names.GetName(id)} wrote."),
+            .. change.Peers.Except([.. connected, .. change.Compromised]).Where(StopsWriting).Select(DescribeUnsent),
             .. change.Role == CircleRole.None ? DescribeRemaining(change) : [],
             .. before.GetOpenTickets(now).Where(ticket => after.FindRevocation(ticket) is not null).OrderBy(ticket => ticket.Index).Select(DescribeRevoked),
         ];
@@ -21,6 +22,12 @@ internal sealed class ChangeReport(string circle, Roster before, Roster after, C
             >= 3600 => $"{Math.Round(seconds / 3600.0)}h",
             _ => $"{Math.Max(1, seconds / 60)}m",
         };
+
+    private bool StopsWriting(string id) => before.Peers[id].Role >= CircleRole.Member && after.Peers[id].Role < CircleRole.Member;
+
+    // Members cannot accept such text later, because its author could date any new text before the removal.
+    private string DescribeUnsent(string id) =>
+        $"{names.GetName(id)} is offline. Any text that it has sent to no member stays on that device, and arrives if you make it a member again.";
 
     private string DescribeRole(string id)
     {

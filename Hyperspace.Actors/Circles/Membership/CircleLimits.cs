@@ -46,13 +46,13 @@ internal static class CircleLimits
     public const int MaxTicketContactBytes = 720;
 
     /// <summary>The maximum number of log entries that a ticket carries for members that were offline when it was issued.</summary>
-    public const int MaxTicketEntries = 3;
+    public const int MaxTicketEntries = 32;
+
+    /// <summary>The maximum compressed size of the log entries in a ticket, in bytes. The ticket then fits on a Windows command line.</summary>
+    public const int MaxTicketEntryBytes = 4096;
 
     /// <summary>The maximum number of a circle's open tickets under which a member announces itself. The longest-lived tickets come first.</summary>
     public const int MaxAnnouncedTickets = 3;
-
-    /// <summary>The time before an admin's removal from which only the text that its remover has is kept. The margin covers wrong clocks.</summary>
-    public static readonly TimeSpan AdminCutoffMargin = TimeSpan.FromHours(3);
 
     /// <summary>The maximum delay between attempts to complete a pending join.</summary>
     public static readonly TimeSpan MaxJoinDelay = TimeSpan.FromMinutes(2);

@@ -251,7 +251,7 @@ internal sealed partial record CirclesState
                             Accepted = MembershipLog.ToBytes(accepted),
                             IsCompromised = change.Compromised.Contains(id),
                             IsRetired = change.IsRetirement,
-                            CutoffMs = (ulong)(peer.WritingRole == CircleRole.Admin ? Now - CircleLimits.AdminCutoffMargin : Now).ToUnixTimeMilliseconds(),
+                            CutoffMs = (ulong)Now.ToUnixTimeMilliseconds(),
                         },
                     }
                 );

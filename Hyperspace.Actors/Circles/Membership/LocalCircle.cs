@@ -50,6 +50,13 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
     /// <summary>Returns the number of the log's first entries that are final.</summary>
     public int GetCheckpoint(DateTimeOffset now) => Arrivals.TakeWhile(arrival => now - arrival.At >= CircleLimits.CheckpointAge).LastOrDefault().Count;
 
+    /// <summary>Returns the number of the log's first entries that a member has, given the time up to which it has received this peer's log.</summary>
+    public int CountKnownTo(string peerId, DateTimeOffset? syncedAt)
+    {
+        var latest = Log.Entries.FindLast(entry => entry.Author == peerId || (entry.IsAdmission && entry.Subject == peerId))!;
+        return Math.Max(Log.Entries.TakeWhile(latest.Includes).Count(), Arrivals.TakeWhile(arrival => arrival.At < syncedAt).LastOrDefault().Count);
+    }
+
     /// <summary>Returns a peer that is a member now, according to the log or to the guest pass that it has presented. Otherwise, returns null.</summary>
     public AdmittedPeer? FindMember(string peerId, SignedEnvelope? pass, DateTimeOffset now)
     {

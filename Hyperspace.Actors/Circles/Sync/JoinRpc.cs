@@ -22,6 +22,7 @@ internal sealed class JoinRpc(
     MembershipRpc membership,
     CircleRecords records,
     RecordExchange exchange,
+    SyncTimes syncs,
     IRpc rpc,
     ISwitch network,
     IRendezvous rendezvous,
@@ -33,29 +34,39 @@ internal sealed class JoinRpc(
     private const int MaxReplies = 256;
     private static readonly TimeSpan NextContactDelay = TimeSpan.FromSeconds(2);
 
+    // A sync ends some time after its logs were compared.
+    private static readonly TimeSpan SyncMargin = TimeSpan.FromMinutes(1);
+
     /// <summary>Registers the RPC handler.</summary>
     public void Serve() => rpc.Handle(RpcMethods.CircleJoin, ServeAsync);
 
-    /// <summary>Returns the text of the ticket that a circle's latest entry issued, with the addresses of this peer and of other members.</summary>
-    public string FormatTicket(LocalCircle circle, ByteString secret)
+    /// <summary>Returns the ticket that a circle's latest entry issued, with members' addresses and the entries that offline members lack.</summary>
+    /// <param name="circle">The circle.</param>
+    /// <param name="secret">The ticket's secret.</param>
+    /// <param name="informed">The IDs of the members that have received the entry.</param>
+    public TicketIssued CreateTicket(LocalCircle circle, ByteString secret, IEnumerable<string> informed)
     {
+        var log = circle.Log;
+        var offline = log.Roster.Members.Select(member => member.PeerId).Except([circles.State.Self, .. informed]);
+        var backlogs = offline
+            .GroupBy(id => circle.CountKnownTo(id, syncs.Find(circle.Id, id) - SyncMargin))
+            .OrderBy(members => members.Key)
+            .Select(members => (Members: members, Packed: TicketBacklog.Pack(log, members.Key)))
+            .ToList();
         var bytes = 0;
         var contacts = GetContacts(circle, CircleRole.Reader).Prepend(ToContact(network.LocalPeer, network.ListenAddresses));
-        var online = network.ConnectedPeers.Concat(network.LimitedPeers).Append(network.LocalPeer).Select(peer => peer.ToString());
-        var isKnownToAll = !circle.Log.Roster.Members.ExceptBy(online, member => member.PeerId).Any();
-
-        // Entries of other kinds hold keys or members' profiles.
-        var entries = circle.Log.Entries.TakeLast(isKnownToAll ? 0 : CircleLimits.MaxTicketEntries).Reverse().TakeWhile(e => e.Content.Ticket is not null);
-        return Tickets.Format(
-            new CircleTicket
-            {
-                Contacts = { contacts.TakeWhile(contact => (bytes += contact.CalculateSize()) <= CircleLimits.MaxTicketContactBytes) },
-                Circle = MembershipLog.ToBytes(circle.Id[..(2 * Tickets.CircleIdBytes)]),
-                CircleSuffix = MembershipLog.ToBytes(circle.Id[(2 * Tickets.CircleIdBytes)..]),
-                Secret = secret,
-                Entries = { entries.Where(entry => entry.Author == circles.State.Self).Reverse().Select(entry => MembershipRpc.ToBytes(entry.Envelope)) },
-            }
-        );
+        var ticket = new CircleTicket
+        {
+            Contacts = { contacts.TakeWhile(contact => (bytes += contact.CalculateSize()) <= CircleLimits.MaxTicketContactBytes) },
+            Circle = MembershipLog.ToBytes(circle.Id[..(2 * Tickets.CircleIdBytes)]),
+            CircleSuffix = MembershipLog.ToBytes(circle.Id[(2 * Tickets.CircleIdBytes)..]),
+            Secret = secret,
+            Backlog = backlogs.Find(backlog => backlog.Packed is not null).Packed,
+        };
+        var terms = log.Entries[^1].Content.Ticket;
+        var names = circles.GetNames(circle);
+        var outdated = backlogs.TakeWhile(backlog => backlog.Packed is null).SelectMany(backlog => backlog.Members);
+        return new(Tickets.Format(ticket), Tickets.ToTime(terms.ExpiresS), Tickets.GetId(terms.Key), [.. outdated.Select(id => names.GetName(id)!)]);
     }
 
     /// <summary>Redeems a ticket, and waits until the circle's records are searchable. If no member can honor it now, the join becomes pending.</summary>
@@ -240,7 +251,7 @@ internal sealed class JoinRpc(
             Ticket = join.Key,
             Proof = join.Proof,
             Profile = membership.Profile,
-            Entries = { join.Ticket.Entries },
+            Backlog = join.Ticket.Backlog,
         };
         var entries = new List<SignedEnvelope>();
         var reply = new CircleJoinReply { HasMore = true };
@@ -299,11 +310,14 @@ internal sealed class JoinRpc(
     private async Task LearnTicketAsync(CircleJoinRequest request, string caller)
     {
         var state = circles.State;
-        var entries = request.Entries.Take(state.FindByTicket(request.Ticket) is null ? CircleLimits.MaxTicketEntries : 0).ToList();
-        var parents = MembershipRpc.Verify(entries).SelectMany(entry => MembershipLog.Parse(entry)?.Parents ?? []).ToList();
-        if (state.Active.FirstOrDefault(circle => parents.Exists(parent => circle.Log.Find(parent) is not null)) is { } issuing)
+        if (request.Backlog is null || state.FindByTicket(request.Ticket) is not null)
         {
-            await membership.MergeAsync(issuing.Id, caller, entries).ConfigureAwait(false);
+            return;
+        }
+
+        foreach (var circle in state.Active)
+        {
+            await membership.MergeAsync(circle.Id, caller, TicketBacklog.Unpack(circle.Log, request.Backlog)).ConfigureAwait(false);
         }
     }
 

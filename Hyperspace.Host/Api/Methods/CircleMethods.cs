@@ -31,6 +31,11 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
                     var stay = r.GuestSeconds * TimeSpan.FromSeconds(1);
                     var invite = new CircleCommands.Invite(r.Name, TimeSpan.FromSeconds(r.ExpiresInSeconds), r.Reusable, canWrite, stay, r.DeviceOf);
                     var issued = await AskAsync<TicketIssued>(invite, ct);
+                    if (issued.Outdated.Count > 0)
+                    {
+                        RequestScope.Notice = $"These members must sync before they can honor the ticket: {string.Join(", ", issued.Outdated)}.";
+                    }
+
                     return new Dto.CircleInvitation(issued.Ticket, issued.ExpiresAt, issued.Id);
                 }
             ),

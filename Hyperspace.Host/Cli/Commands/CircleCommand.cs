@@ -146,7 +146,7 @@ internal static class CircleCommand
 
             // Only the ticket goes to stdout, so that a script can capture it.
             Print.Notices($"This ticket admits {peers} until {invitation.ExpiresAt.ToLocalTime():yyyy-MM-dd HH:mm}.");
-            Print.Notices($"Send it privately. Any member that is online and in sync can honor it. {next}");
+            Print.Notices($"Send it privately. Any member that is online can honor it. {next}");
             Print.Lines(invitation.Ticket);
         });
     }

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Circles.Membership;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Network;
@@ -63,6 +64,67 @@ public sealed class RoutineMembershipTests : VirtualTimeTest
         await _ada.StartAsync();
         await _ada.CallAsync(new LessonsAdd(Second));
         await ExpectLessonsAsync([carol, job], First, Second);
+    }
+
+    [Fact]
+    public async Task Member_that_missed_an_admission_and_a_removal_learns_of_both_from_a_newer_ticket()
+    {
+        var eve = await JoinAsync("eve", await _ada.CallAsync(Colleague));
+        await ExpectMembersAsync(_bob, _ada, _bob, eve);
+        await _bob.StopAsync();
+        var carol = await JoinAsync("carol", await _ada.CallAsync(Colleague));
+        await _ada.CallAsync(new CircleRemove(Team, "eve"));
+        await Network.PassAsync(TimeSpan.FromMinutes(2));
+        var ticket = await _ada.CallAsync(Colleague);
+        await Task.WhenAll(_ada.StopAsync(), carol.StopAsync(), eve.StopAsync());
+        await _bob.StartAsync();
+
+        var dan = await JoinAsync("dan", ticket);
+
+        await ExpectMembersAsync(_bob, _ada, _bob, carol, dan);
+    }
+
+    [Fact]
+    public async Task Member_whose_connection_died_silently_honors_a_ticket()
+    {
+        var carol = await Network.StartAsync("carol");
+        Network.Partition(_ada);
+
+        await carol.CallAsync(new CircleJoin((await _ada.CallAsync(Colleague)).Ticket));
+
+        await ExpectMembersAsync(_bob, _ada, _bob, carol);
+    }
+
+    [Fact]
+    public async Task Invitation_names_the_member_that_missed_more_than_a_ticket_carries()
+    {
+        await _bob.StopAsync();
+        for (var i = 0; i < CircleLimits.MaxTicketEntries; i++)
+        {
+            Assert.InRange((await _ada.CallAsync(Colleague)).Ticket.Length, 0, 7_000);
+        }
+
+        Assert.EndsWith(
+            "honor the ticket: bob.",
+            (string?)(await _ada.RequestAsync("circle.invite", new() { ["name"] = Team }))["notice"],
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
+    public async Task Lesson_that_a_removed_device_never_sent_is_reported_and_arrives_when_the_device_returns()
+    {
+        await _ada.StopAsync();
+        await _bob.CallAsync(new LessonsAdd(First));
+        await _bob.StopAsync();
+        await _ada.StartAsync();
+        await AssertEffectAsync(_ada, new CircleRemove(Team, "bob"), "stays on that device");
+        await _bob.StartAsync();
+        await ExpectFindingAsync(_bob, "was removed");
+
+        await _bob.JoinAsync(_ada);
+
+        await ExpectLessonsAsync([_ada], First);
     }
 
     [Fact]
@@ -171,9 +233,12 @@ public sealed class RoutineMembershipTests : VirtualTimeTest
         await ExpectMembersAsync(_ada, _ada, _bob);
     }
 
-    [Fact]
-    public async Task Lesson_that_never_reached_the_admin_survives_the_removal_of_its_author_until_that_is_compromised()
+    [Theory]
+    [InlineData("member")]
+    [InlineData("admin")]
+    public async Task Lesson_that_never_reached_the_admin_survives_the_removal_of_its_author_until_that_is_compromised(string role)
     {
+        await _ada.CallAsync(new CirclePromote(Team, "bob", role));
         var carol = await JoinAsync("carol", await _ada.CallAsync(Colleague));
         Network.Partition(_ada);
         await _bob.CallAsync(new LessonsAdd(First));

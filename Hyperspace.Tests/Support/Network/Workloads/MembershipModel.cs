@@ -51,6 +51,9 @@ internal sealed class MembershipModel(Workload workload, TestPeer member, TestPe
     {
         var thief = random.Pick(workload.Admins);
         var admin = workload.Admins.Single(peer => peer != thief);
+
+        // Without --compromised, members keep the text that is dated before the removal.
+        thief.Clock.Skew = admin.Clock.Skew;
         workload.Network.Partition(random.Next(2) == 0 ? [thief, member] : [thief, member, stranger]);
         Assert.NotNull(await workload.TryAsync(admin, new CircleRemove(Circle, thief.Id), thief.Name));
         foreach (var model in texts)
