@@ -22,8 +22,6 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
     private const int MaxNesting = 4;
     private static readonly ProjectScope Unbound = new(Audience.Private, ScopeKind.Unbound);
 
-    private readonly Lazy<List<RepositoryIdentity>> _known = new(() => [.. bindings.SelectMany(Rescan)], LazyThreadSafetyMode.PublicationOnly);
-
     /// <summary>Whether paths that differ only in case name the same folder.</summary>
     public bool IgnoresCase { get; init; } = OperatingSystem.IsWindows() || OperatingSystem.IsMacOS();
 
@@ -35,6 +33,8 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
 
     /// <summary>Whether the user has made any folder private.</summary>
     public bool HasPrivateProjects => bindings.Any(binding => binding.Audience.IsPrivate);
+
+    private List<RepositoryIdentity> Known => field ??= [.. bindings.SelectMany(Rescan)];
 
     /// <summary>Returns the repository that contains a canonical folder, or else the repositories up to three levels below it.</summary>
     public static IReadOnlyList<RepositoryIdentity> Scan(string folder) => [.. FindRepositories(folder).Select(Describe)];
@@ -52,14 +52,13 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
 
         // A folder that this peer cannot see, such as one in a container, could be a clone of a bound project.
         var repository = GitRepository.Find(path);
-        var chosen = bindings.Count == 0 ? null : Find(path, 0);
-        var scope = chosen ?? FindByListing(repository);
+        var scope = bindings.Count == 0 ? null : Find(path, 0);
+        scope ??= FindByListing(repository);
         scope ??= bindings.Count == 0 || repository is not null || (Directory.Exists(path) && !MayBeRenamed(path)) ? fallback : Unbound;
         string[] ids = repository is { Remote.Length: > 0 } ? [GetId(repository.Remote), GetId(repository.MainRoot)] : [GetId(repository?.MainRoot ?? path)];
         scope = scope with
         {
             Audience = scope.Kind == ScopeKind.Unbound ? Audience.PrivateTo(ids[0]) : scope.Audience,
-            IsListed = chosen is { Kind: ScopeKind.Bound },
             ProjectIds = [.. ids, .. scope.ProjectIds],
         };
         return repository is null ? scope : AddProject(scope, repository, path);
@@ -135,9 +134,9 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
     private static RepositoryIdentity Describe(GitRepository repository) => new(repository.MainRoot, repository.Remote, repository.RootCommit);
 
     // Adds the repositories that were cloned, or given their first remote, after the choice. Only a private choice extends to a changed remote.
-    private static IEnumerable<RepositoryIdentity> Rescan(ProjectBinding binding)
+    private IEnumerable<RepositoryIdentity> Rescan(ProjectBinding binding)
     {
-        Func<GitRepository, RepositoryIdentity, bool> continues = binding.Audience.IsPrivate ? ProjectCatalog.Empty.IsSameProject : ProjectCatalog.IsClone;
+        Func<GitRepository, RepositoryIdentity, bool> continues = binding.Audience.IsPrivate ? GetCatalog().IsSameProject : GetCatalog().IsClone;
         var found = FindRepositories(binding.Folder).Where(now => binding.Repositories.All(old => old.Path != now.MainRoot || continues(now, old)));
         return binding.Repositories.Union(found.Select(Describe));
     }
@@ -156,7 +155,7 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
     private ProjectScope AddProject(ProjectScope scope, GitRepository repository, string path)
     {
         var identity = Identify(repository, scope.Audience);
-        var isListed = identity.IsListed || (scope.IsListed && !IsRepointed(repository, scope.Audience));
+        var isListed = identity.IsListed || scope.IsListed;
         return scope with
         {
             Checkout = repository.Root,
@@ -170,12 +169,19 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
 
     // The new remote may be a personal one. A choice for a parent folder covers any remote.
     private bool IsRepointed(GitRepository repository, Audience audience) =>
-        _known.Value.FindAll(known => GetCatalog().IsSameProject(repository, known)) is [_, ..] same
-        && !same.Exists(known => ProjectCatalog.IsClone(repository, known))
+        Known.FindAll(known => GetCatalog().IsSameProject(repository, known)) is [_, ..] same
+        && !same.Exists(known => GetCatalog().IsClone(repository, known))
         && FindByPath(Path.GetDirectoryName(repository.MainRoot))?.Audience != audience;
 
-    private bool IsReplaced(GitRepository repository) =>
-        bindings.Any(b => b.Folder == repository.MainRoot && b.Repositories.Any(old => old.Path == b.Folder && !GetCatalog().IsSameProject(repository, old)));
+    private bool IsReplaced(GitRepository repository, string path) =>
+        bindings
+            .Where(binding => FilePaths.IsInside(binding.Folder, repository.Map(path, repository.MainRoot)))
+            .MaxBy(binding => binding.Folder.Length)
+            ?.Repositories.Any(old => old.Path == repository.MainRoot && !GetCatalog().IsSameProject(repository, old)) == true;
+
+    // After a change of both its folder and its remote, a private repository looks like a fork.
+    private bool MayBeMovedFromPrivate(GitRepository repository) =>
+        Known.Exists(known => ProjectCatalog.Resembles(repository, known) && !Directory.Exists(known.Path) && FindByPath(known.Path)?.IsPrivateProject == true);
 
     // The user's choice to keep the whole peer private takes precedence over a teammate's listing.
     private ProjectScope? FindByListing(GitRepository? repository)
@@ -206,33 +212,46 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
             return FindByPath(path);
         }
 
-        ProjectScope? FindInside(string root) => FindByPath(repository.Map(path!, root), root);
+        var scope = FindByRepository(repository, path!, nesting);
+        if (scope is null)
+        {
+            // A fork, or a copy of a template, may or may not be the same project.
+            var related = Known.Where(known => ProjectCatalog.Resembles(repository, known));
+            return related.Any(known => FindByPath(known.Path) is { } other && other.Audience != fallback.Audience) ? Unbound : null;
+        }
+
+        return !scope.Audience.IsPrivate && IsRepointed(repository, scope.Audience) ? scope with { IsListed = false } : scope;
+    }
+
+    private ProjectScope? FindByRepository(GitRepository repository, string path, int nesting)
+    {
+        ProjectScope? FindInside(string root) => FindByPath(repository.Map(path, root), root);
 
         // A choice for this checkout ends its link to an earlier remote.
         var own = Combine([FindInside(repository.Root), FindInside(repository.MainRoot)]);
-        var same = _known.Value.FindAll(known => own is null ? GetCatalog().IsSameProject(repository, known) : ProjectCatalog.IsClone(repository, known));
+        var same = Known.FindAll(known => own is null ? GetCatalog().IsSameProject(repository, known) : GetCatalog().IsClone(repository, known));
         List<string> roots = [.. same.Select(known => known.Path).Union([repository.Root, repository.MainRoot])];
-        if (own is { Audience.IsPrivate: false } && IsReplaced(repository))
+        if (own is { Audience.IsPrivate: false } && IsReplaced(repository, path))
         {
             return Unbound;
         }
 
         // A choice for the repository itself takes precedence over a choice for a parent folder.
         var chosen = Combine(roots.Select(FindInside));
-        var source = Path.IsPathFullyQualified(repository.Remote) ? repository.Map(path!, repository.Remote) : null;
+        var source = Path.IsPathFullyQualified(repository.Remote) ? repository.Map(path, repository.Remote) : null;
         var scope = (chosen is { IsPrivateProject: true } ? chosen : own ?? chosen)
             ?? Combine(roots.Select(Path.GetDirectoryName).Append(source).Select(outer => Find(outer, nesting + 1)));
 
-        // Without a remote, only the first commit links this repository to a missing one. That can keep text private, but cannot let it out.
-        var isGuess = own is null && repository.Remote.Length == 0 && roots.Except([repository.Root, repository.MainRoot]).Any();
-        if (isGuess && scope is { Audience.IsPrivate: false } && scope.Audience != FindByPath(repository.MainRoot)?.Audience)
+        if (own is not null || scope is not { Audience.IsPrivate: false })
         {
-            return Unbound;
+            return scope;
         }
 
-        // A fork, or a copy of a template, may or may not be the same project.
-        var related = _known.Value.Where(known => ProjectCatalog.Resembles(repository, known));
-        return scope ?? (related.Any(known => FindByPath(known.Path) is { } other && other.Audience != fallback.Audience) ? Unbound : null);
+        // Without a remote, only the first commit links this repository to a missing one. That can keep text private, but cannot let it out.
+        var isGuess = repository.Remote.Length == 0 && roots.Except([repository.Root, repository.MainRoot]).Any();
+        return (isGuess && scope.Audience != FindByPath(repository.MainRoot)?.Audience) || (chosen is null && MayBeMovedFromPrivate(repository))
+            ? Unbound
+            : scope;
     }
 
     // Returns the scope of the nearest bound parent, looking no higher than the given root.
@@ -246,7 +265,7 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
                 var id = GetId(binding.Folder);
                 if (IgnoresCase || binding.Folder == path)
                 {
-                    return new ProjectScope(binding.Audience.IsPrivate ? Audience.PrivateTo(id) : binding.Audience) { ProjectIds = [id] };
+                    return new ProjectScope(binding.Audience.IsPrivate ? Audience.PrivateTo(id) : binding.Audience) { ProjectIds = [id], IsListed = true };
                 }
 
                 return Unbound;

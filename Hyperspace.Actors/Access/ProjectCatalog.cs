@@ -32,11 +32,11 @@ public sealed record ProjectCatalog(IReadOnlyList<RepositoryListing> Listings, I
     /// <summary>Returns the repositories that a circle lists.</summary>
     public IEnumerable<RepositoryListing> GetListed(Audience circle) => Listings.Where(listing => listing.Circle == circle && !listing.Entry.IsRemoved);
 
-    /// <summary>Returns whether a checkout has the remote of a recorded repository, or is the very repository that was recorded without one.</summary>
-    public static bool IsClone(GitRepository repository, RepositoryIdentity known) =>
+    /// <summary>Returns whether a checkout has the remote of a recorded repository. If none was recorded, the checkout's first remote counts.</summary>
+    public bool IsClone(GitRepository repository, RepositoryIdentity known) =>
         known.Remote.Length > 0
             ? known.Remote == repository.Remote || known.Remote == repository.Address
-            : known.Path == repository.MainRoot && (known.RootCommit.Length == 0 || SharesRoot(repository, known));
+            : IsInPlace(repository, known) && FindFormerName(repository) is null;
 
     /// <summary>Returns whether a checkout may be a fork of a recorded repository, or a copy of the same template.</summary>
     public static bool Resembles(GitRepository repository, RepositoryIdentity known) =>
@@ -45,14 +45,13 @@ public sealed record ProjectCatalog(IReadOnlyList<RepositoryListing> Listings, I
     /// <summary>Returns whether a checkout is a clone of a recorded repository, or was one before its remote or its folder changed.</summary>
     public bool IsSameProject(GitRepository repository, RepositoryIdentity known)
     {
-        if (IsClone(repository, known) || GetHistory(repository).Any(earlier => earlier.Address == known.Remote))
+        if (IsClone(repository, known) || IsInPlace(repository, known) || GetHistory(repository).Any(earlier => earlier.Address == known.Remote))
         {
             return true;
         }
 
         // Without a remote, a copy could be a new project from a template. It can be the same project only if the original has moved.
-        var mayHaveMoved = known.Remote.Length == 0 && repository.Remote.Length == 0 && !Directory.Exists(known.Path);
-        return (known.Path == repository.MainRoot || mayHaveMoved) && SharesRoot(repository, known);
+        return known.Remote.Length == 0 && repository.Remote.Length == 0 && !Directory.Exists(known.Path) && SharesRoot(repository, known);
     }
 
     /// <summary>Returns a circle's entry for a checkout's present remote, or else for an earlier remote, or null.</summary>
@@ -72,13 +71,11 @@ public sealed record ProjectCatalog(IReadOnlyList<RepositoryListing> Listings, I
         var listed = GetListed(audience).Select(listing => listing.Entry).ToList();
         var own = Find(repository, audience);
         var project = own?.Project ?? FindRelated(repository, listed, bound);
-        var history = GetHistory(repository).ToList();
-        var first = history.Find(known => !known.Address.StartsWith(GitRepository.LocalPrefix, StringComparison.Ordinal));
-        var formerName = first?.Address == repository.Address ? null : first?.Name;
+        var formerName = FindFormerName(repository);
         var isListed = own?.Address == repository.Address;
 
         // A copy of a template that is listed as a separate project drops the template's name.
-        var earlier = history.Where(known => own is null || !listed.Exists(other => other.Address == known.Address));
+        var earlier = GetHistory(repository).Where(known => own is null || !listed.Exists(other => other.Address == known.Address));
         var names = listed.Where(entry => entry.Project == project).Concat(earlier).Select(entry => entry.Name).Append(project).Append(repository.Name);
         return new(own?.Project ?? formerName ?? repository.Name, [.. names.OfType<string>().Distinct()], isListed, isListed ? null : project);
     }
@@ -88,8 +85,18 @@ public sealed record ProjectCatalog(IReadOnlyList<RepositoryListing> Listings, I
     private static bool SharesRoot(GitRepository repository, RepositoryIdentity known) =>
         known.RootCommit.Length > 0 && known.RootCommit == repository.RootCommit;
 
+    private static bool IsInPlace(GitRepository repository, RepositoryIdentity known) =>
+        known.Path == repository.MainRoot && (known is { Remote: "", RootCommit: "" } || SharesRoot(repository, known));
+
+    // Returns null while the checkout has its first hosted remote.
+    private string? FindFormerName(GitRepository repository)
+    {
+        var first = GetHistory(repository).FirstOrDefault(known => !known.Address.StartsWith(GitRepository.LocalPrefix, StringComparison.Ordinal));
+        return first?.Address == repository.Address ? null : first?.Name;
+    }
+
     // Projects from one template share their first commit, so it identifies a project only if no other has it.
-    private static string? FindRelated(GitRepository repository, List<RepositoryEntry> listed, IReadOnlyList<RepositoryIdentity> bound)
+    private string? FindRelated(GitRepository repository, List<RepositoryEntry> listed, IReadOnlyList<RepositoryIdentity> bound)
     {
         var name = repository.Name;
         if (listed.Find(entry => entry.Name == name) is { } namesake)

@@ -175,6 +175,19 @@ public sealed class RepositoryTests : VirtualTimeTest, IDisposable
     }
 
     [Fact]
+    public async Task Repository_that_was_bound_without_a_remote_shares_only_under_its_first_remote()
+    {
+        var agent = CreateAgent(_git.Create("new"));
+        await _bob.CallAsPersonAsync(new CircleSetDefault("team", agent.Folder));
+        _git.Git("new", "remote", "add", "origin", "git@example.com:acme/new.git");
+        Assert.Equal("team", await agent.WithHooksAsync(WriteAsync));
+
+        _git.Git("new", "remote", "set-url", "origin", "git@example.com:bob/new.git");
+        await _bob.RestartAsync();
+        Assert.Equal("private", await agent.WithHooksAsync(WriteAsync));
+    }
+
+    [Fact]
     public async Task Fork_of_a_bound_repository_receives_its_lessons()
     {
         await _bob.CallAsPersonAsync(new CircleSetDefault("team", _git["shop"]));

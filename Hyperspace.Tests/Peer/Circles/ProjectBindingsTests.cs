@@ -127,6 +127,36 @@ public sealed class ProjectBindingsTests : IDisposable
         Assert.True(projects.HasOtherProject(folder, Resolve(folder), allowsUnbound: true));
     }
 
+    [Fact]
+    public void Private_repository_stays_private_when_its_folder_and_its_remote_are_renamed()
+    {
+        Bind(_git.Create("work/secret", Origin), Audience.Private);
+        Bind(_git["work"], Client);
+        Directory.Move(_git["work/secret"], _git["work/renamed"]);
+        _git.Git("work/renamed", "remote", "set-url", "origin", "git@example.com:one/renamed.git");
+        Assert.True(Resolve(_git["work/renamed"]).IsPrivateProject);
+    }
+
+    [Fact]
+    public void Local_clone_and_nested_repository_of_a_repointed_checkout_are_not_listed()
+    {
+        Bind(_git.Create("backend", Origin), Client);
+        string[] folders = [_git["backend"], _git.Clone("backend", "local"), _git.Create("backend/library")];
+        Assert.All(folders, folder => Assert.True(Resolve(folder).IsListed));
+        _git.Git("backend", "remote", "set-url", "origin", "git@example.com:ada/side.git");
+        Assert.All(folders, folder => Assert.False(Resolve(folder).IsListed));
+    }
+
+    [Fact]
+    public void Choice_for_a_subfolder_does_not_pass_to_the_successor_of_its_repository()
+    {
+        _git.Create("backend", Origin);
+        Bind(_git["backend/src"], Client);
+        Directory.Move(_git["backend"], _git["old"]);
+        _git.Create("backend", "git@example.com:ada/side.git");
+        Assert.Equal(ScopeKind.Unbound, Resolve(_git["backend/src"]).Kind);
+    }
+
     private void Bind(string folder, Audience audience) => _bindings.Add(new(folder, audience, ProjectBindings.Scan(folder)));
 
     private ProjectScope Resolve(string folder, bool ignoresCase = false) =>
