@@ -20,9 +20,7 @@ internal static class PeerSettings
         "mesh=NAME, openai=http://127.0.0.1:8000/v1,model=NAME or ollama=http://127.0.0.1:11434,model=NAME, "
         + $"and set {ModelEndpointOption.KeyVariable} if the endpoint needs an API key";
 
-    private static readonly RelayServiceOptions Relay = new();
     private static readonly PayOptions Pay = new() { Listen = new IPEndPoint(IPAddress.Loopback, 0) };
-    private static readonly SettingType<long> CircuitLimit = Number(0).RankedBy(limit => limit == 0 ? long.MaxValue : limit);
     private static readonly SettingType<(bool IsOff, long? Megabytes)> RelayBudget = new SettingType<(bool IsOff, long? Megabytes)>(v =>
         Is(v, Off) ? (true, null) : (false, Optional(Number(0)).Parse(v))
     ).RankedBy(budget => budget.IsOff ? 0 : 1 + (budget.Megabytes ?? RelayMegabytes));
@@ -198,44 +196,9 @@ internal static class PeerSettings
             "relay-budget",
             RelayBudget,
             "",
-            "The megabytes per day that a publicly reachable peer relays for strangers, or 'off' to relay only for circle members (default: "
+            "The megabytes per day that a publicly reachable peer relays between strangers, or 'off' to relay only for circle members (default: "
                 + $"{RelayMegabytes})",
             (o, v) => o with { RelayBudget = v.Megabytes * Megabyte, RelayService = o.RelayService with { MembersOnly = v.IsOff } }
-        ),
-        Define(
-            "relay-reservations",
-            Number(1),
-            $"{Relay.MaxReservations}",
-            "When relaying, the maximum number of peers that can hold a reservation at the same time",
-            (o, v) => o with { RelayService = o.RelayService with { MaxReservations = (int)v } }
-        ),
-        Define(
-            "relay-reservations-per-ip",
-            Number(1),
-            $"{Relay.MaxReservationsPerIp}",
-            "When relaying, the maximum number of reservations per IP address",
-            (o, v) => o with { RelayService = o.RelayService with { MaxReservationsPerIp = (int)v } }
-        ),
-        Define(
-            "relay-circuits",
-            Number(1),
-            $"{Relay.MaxCircuitsPerPeer}",
-            "When relaying, the maximum number of concurrent circuits from one peer, and to one peer",
-            (o, v) => o with { RelayService = o.RelayService with { MaxCircuitsPerPeer = (int)v } }
-        ),
-        Define(
-            "relay-bytes",
-            CircuitLimit,
-            $"{Relay.CircuitLimit.Bytes}",
-            "When relaying, the maximum number of bytes per limited circuit in each direction, or 0 for no limit",
-            (o, v) => o with { RelayService = o.RelayService with { CircuitLimit = new(o.RelayService.CircuitLimit.Duration, (ulong)v) } }
-        ),
-        Define(
-            "relay-seconds",
-            CircuitLimit,
-            $"{Relay.CircuitLimit.Duration.TotalSeconds}",
-            "When relaying, the maximum duration of a limited circuit in seconds, or 0 for no limit",
-            (o, v) => o with { RelayService = o.RelayService with { CircuitLimit = new(TimeSpan.FromSeconds(v), o.RelayService.CircuitLimit.Bytes) } }
         ),
         Define(
             "daily-limit",

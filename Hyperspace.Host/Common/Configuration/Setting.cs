@@ -66,10 +66,13 @@ internal sealed record Setting(string Name, SettingType Type, string Default, st
     public string Option => $"--{Name}";
 
     /// <summary>The name of the environment variable.</summary>
-    public string Variable => $"HYPERSPACE_{Name.ToUpperInvariant().Replace('-', '_')}";
+    public string Variable => ToVariable(Name);
 
     /// <summary>The value that applies if the user selects none.</summary>
     public SettingValue DefaultValue => new(Default, "default");
+
+    /// <summary>Returns the environment variable for a setting's name.</summary>
+    public static string ToVariable(string name) => $"HYPERSPACE_{name.ToUpperInvariant().Replace('-', '_')}";
 
     /// <summary>Returns whether a value is known to disclose or spend less than another.</summary>
     /// <exception cref="CommandException">A value is invalid.</exception>

@@ -247,7 +247,6 @@ public sealed class SettingsPersistenceTests : IDisposable
             "no-port-mapping" or "no-refunds" => ("true", "false"),
             "max-traffic" or "max-disk" => ("1MB", "unlimited"),
             "relay-budget" => ("off", "9"),
-            "relay-bytes" or "relay-seconds" => ("1", "0"),
             "daily-limit" or "deposit-per-seller" or "stranger-credit" => ("0.1", "99"),
             "pay-max-unsettled" or "pay-settle-at" => ("0.000001", "99"),
             "deposit-idle" or "max-withdraw-delay" => ("90s", "30d"),
