@@ -11,7 +11,7 @@ export default async function (lab) {
     const router = await lab.router('router');
     const settings = {
       loopback: { args: ['--listen', '/ip4/127.0.0.1/tcp/7421'] },
-      off: { env: { HYPERSPACE_NETWORK: 'off' } },
+      off: { args: ['--listen', '/ip4/0.0.0.0/tcp/7421'], env: { HYPERSPACE_NETWORK: 'off' } },
       public: {},
     };
     const sent = {};

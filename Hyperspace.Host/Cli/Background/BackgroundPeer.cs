@@ -220,7 +220,7 @@ internal static partial class BackgroundPeer
             }
 
             return setting == PeerSettings.Listen && Find(IPAddress.Any, PeerOptions.DefaultPort) is not PeerOptions.DefaultPort and var port
-                ? PeerOptions.GetWildcardListen(port)
+                ? settings.GetDefaultListen(port)
                 : null;
         });
     }

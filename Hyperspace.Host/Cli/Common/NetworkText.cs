@@ -40,6 +40,8 @@ internal static class NetworkText
         return network switch
         {
             _ when addresses.Select(Multiaddr.Parse).Any(AddressRanking.IsGlobal) => null,
+            { LoopbackOnly: true, Mode: "off" } => "Warning: this peer listens only on loopback, so the ticket works only on this machine. To invite other "
+                + "machines, restart it with --listen /ip4/0.0.0.0/tcp/7421, and add --network circles unless they are on your local network.",
             { LoopbackOnly: true } => "Warning: this peer listens only on loopback, so the ticket works only on this machine.",
             { Mode: "off" } =>
                 $"{Local} The network mode is 'off'. To invite them, run 'hyperspace network public' or 'hyperspace network circles', and restart the peer.",

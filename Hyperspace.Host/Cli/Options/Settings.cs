@@ -71,7 +71,10 @@ internal sealed class Settings
     public bool HasUnsavedValues => _given.Any(given => given.Value.Text != File.Get(given.Key).Text);
 
     /// <summary>The effective value of a setting.</summary>
-    public SettingValue this[Setting setting] => _given.GetValueOrDefault(setting) ?? File.Get(setting);
+    public SettingValue this[Setting setting] =>
+        setting == PeerSettings.Listen && !IsSelected(setting)
+            ? setting.DefaultValue with { Text = GetDefaultListen(PeerOptions.DefaultPort) }
+            : _given.GetValueOrDefault(setting) ?? File.Get(setting);
 
     /// <summary>Reads the settings for a command that has their options.</summary>
     /// <exception cref="CommandException">The file or a value is invalid.</exception>
@@ -80,6 +83,19 @@ internal sealed class Settings
 
     /// <summary>Returns whether a setting has a value other than by default.</summary>
     public bool IsSelected(Setting setting) => _given.ContainsKey(setting) || File.Find(setting) is not null;
+
+    /// <summary>
+    /// Returns the default listen addresses for a port. A user who turns the network off expects no open port, unless another setting invites other machines.
+    /// </summary>
+    public string GetDefaultListen(int port)
+    {
+        var isOff = IsSelected(PeerSettings.Network) && SettingTypes.Is(this[PeerSettings.Network], SettingTypes.Off);
+        var invitesOthers =
+            Array.Exists(["relay", "wss-port", "cluster"], name => this[PeerSettings.Get(name)].Text.Length > 0)
+            || SettingTypes.Is(this[PeerSettings.Get("profile")], "relay")
+            || (this[PeerSettings.Get("mdns")] is { Text.Length: > 0 } mdns && SettingTypes.AllowFlag.Parse(mdns));
+        return isOff && !invitesOthers ? $"/ip4/127.0.0.1/tcp/{port}" : PeerOptions.GetWildcardListen(port);
+    }
 
     /// <summary>Validates all settings, and returns the peer's options and API port.</summary>
     /// <param name="replaceDefault">Returns another default for a setting, or null to keep its default.</param>

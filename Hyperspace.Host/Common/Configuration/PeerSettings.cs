@@ -33,7 +33,7 @@ internal static class PeerSettings
             "listen",
             Addresses.RankedBy(RankListeners),
             PeerOptions.GetWildcardListen(PeerOptions.DefaultPort),
-            $"A multiaddr to listen on. Can be repeated (default: port {PeerOptions.DefaultPort} on IPv4 and IPv6)",
+            $"A multiaddr to listen on. Can be repeated (default: port {PeerOptions.DefaultPort} on IPv4 and IPv6, or only on loopback if the network is off)",
             (o, v) => o with { Listen = v }
         );
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common.Configuration;
@@ -58,6 +59,22 @@ public sealed class ConfigurationFileTests : IDisposable
         Assert.Empty(parsed.Errors);
         var (peer, _) = Settings.For(parsed).Read();
         Assert.Equal((mdns, portMapping), (peer.UsesMdns, peer.UsesPortMapping));
+    }
+
+    [Theory]
+    [InlineData("{}", true)]
+    [InlineData("""{"mdns":false,"profile":"light"}""", true)]
+    [InlineData("""{"relay-bytes":1,"HYPERSPACE_RELAY_SECONDS":1}""", true)]
+    [InlineData("""{"mdns":true}""", false)]
+    [InlineData("""{"wss-port":443}""", false)]
+    [InlineData("""{"profile":"relay"}""", false)]
+    [InlineData("""{"listen":"/ip4/0.0.0.0/tcp/1"}""", false)]
+    public void Network_off_listens_only_on_loopback_unless_a_setting_invites_other_machines(string file, bool isLoopbackOnly)
+    {
+        File.WriteAllText(FileName, file);
+        var settings = new Settings(_directory.FullName, environment: name => name == PeerSettings.Network.Variable ? "off" : null);
+        Assert.Equal(isLoopbackOnly, settings.Read().Options.IsLoopbackOnly);
+        Assert.Equal(isLoopbackOnly, BackgroundPeer.ReadWithFreePorts(settings, (_, port) => port != PeerOptions.DefaultPort).Options.IsLoopbackOnly);
     }
 
     [Theory]
