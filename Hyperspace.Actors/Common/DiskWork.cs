@@ -1,7 +1,7 @@
 namespace Hyperspace.Actors.Common;
 
 /// <summary>Counts the process's disk operations that run outside the thread pool. The test network advances time only while none is pending.</summary>
-internal static class DiskWork
+public static class DiskWork
 {
     private static int _pending;
 

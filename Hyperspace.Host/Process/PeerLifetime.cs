@@ -1,4 +1,6 @@
 using Akka.Actor;
+using Hyperspace.Actors.Common;
+using Hyperspace.Libp2p.Rpc;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -37,13 +39,13 @@ internal sealed class PeerLifetime(IServiceProvider services) : IHostedLifecycle
 
     public async Task StartedAsync(CancellationToken cancellationToken)
     {
+        // The network is created while the actor system starts. Other services depend on the actor system, and would block this thread until it is ready.
+        _ = services.GetRequiredService<IRpc>();
+        await _actorSystem;
         foreach (var service in services.GetKeyedServices<IHostedService>(Key))
         {
             await service.StartAsync(cancellationToken);
             _started.Push(service);
-
-            // The first service is the network, which does not need the actor system.
-            await _actorSystem;
         }
     }
 
@@ -72,7 +74,8 @@ internal sealed class PeerLifetime(IServiceProvider services) : IHostedLifecycle
     /// <summary>Creates the actor system in parallel with the startup of the web server and the network. No actors are started yet.</summary>
     public Task StartingAsync(CancellationToken cancellationToken)
     {
-        _actorSystem = Task.Run(services.GetRequiredService<ActorSystem>, cancellationToken);
+        // Akka blocks until its logger has run on the thread pool. If that took the pool's last thread, the pool would add one only after 500 ms or more.
+        _actorSystem = DiskWork.RunAsync(() => services.GetRequiredService<ActorSystem>());
         return Task.CompletedTask;
     }
 
