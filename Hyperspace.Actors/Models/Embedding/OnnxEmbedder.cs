@@ -114,7 +114,13 @@ internal sealed partial class OnnxEmbedder(OnnxModel model, TimeProvider time) :
         using var options = new SessionOptions { IntraOpNumThreads = Math.Clamp(Environment.ProcessorCount / 2, 1, 4) };
         options.LogSeverityLevel = OrtLoggingLevel.ORT_LOGGING_LEVEL_ERROR;
         options.AddSessionConfigEntry("session.intra_op.allow_spinning", "0");
-        var session = new InferenceSession(model.GetFilePath(OnnxModel.ModelFile), options);
+
+        // ONNX Runtime follows no link out of the folder of external data.
+        var path = Path.GetFullPath(model.GetFilePath(OnnxModel.ModelFile));
+        path = File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path;
+        options.AddSessionConfigEntry("session.model_external_initializers_file_folder_path", Path.GetDirectoryName(path));
+        var session = new InferenceSession(MappedWeights.ReadModel(path), options);
+        OnnxLibrary.TrimHeap();
         return (tokenizer, session, time.CreateTimer(_ => Unload(), null, IdleTimeout, Timeout.InfiniteTimeSpan));
     }
 
