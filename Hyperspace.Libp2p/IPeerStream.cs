@@ -72,6 +72,16 @@ public interface IPeerStream : IAsyncDisposable
     /// </summary>
     void CountAs(TrafficAccount? account, TrafficKind kind) { }
 
+    /// <summary>
+    /// Starts a request. Its application data counts toward the <see cref="RelayCap"/> whenever the connection is limited, and fails beyond it.
+    /// After such a failure, an inbound stream can still write an error.
+    /// </summary>
+    /// <param name="use">The kind of the request.</param>
+    /// <param name="requestBytes">The size of the request.</param>
+    /// <param name="readBytes">The part of the request that has already been read.</param>
+    /// <exception cref="RelayCapException">The cap does not admit the request.</exception>
+    void ApplyRelayCap(RelayUse use, int requestBytes, int readBytes = 0) { }
+
     /// <summary>Aborts the stream in both directions (RST). This method is idempotent.</summary>
     void Reset();
 }

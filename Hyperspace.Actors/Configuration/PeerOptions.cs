@@ -122,10 +122,7 @@ public sealed record PeerOptions
     /// <summary>The resource limits of the relay service.</summary>
     public RelayServiceOptions RelayService { get; init; } = new();
 
-    /// <summary>
-    /// The daily budget for relaying strangers' traffic over unlimited circuits, in bytes. If null, the budget is
-    /// <see cref="RelayServiceLimits.DailyBudget"/> for a peer that joins the network, and otherwise 0.
-    /// </summary>
+    /// <summary>The daily budget for relaying between strangers, in bytes, or null for <see cref="RelayServiceLimits.DailyBudget"/>.</summary>
     public long? RelayBudget { get; init; }
 
     /// <summary>

@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Transport;
 /// a constructor parameter so that dependency injection creates them before the network starts. Their handlers are thus registered before any remote peer
 /// connects.
 /// </summary>
-internal sealed class NetworkLifetime(Libp2pSwitch network, NetworkProtocols protocols, PeerOptions options) : IHostedService
+internal sealed class NetworkLifetime(Libp2pSwitch network, NetworkProtocols protocols, RelayUsageFile relayUsage, PeerOptions options) : IHostedService
 {
     /// <summary>The <see cref="AppContext"/> switch with which a test suite rejects any peer that would contact the real public network.</summary>
     public const string ForbidBuiltInBootstrapSwitch = "Hyperspace.ForbidBuiltInBootstrap";
@@ -21,6 +21,7 @@ internal sealed class NetworkLifetime(Libp2pSwitch network, NetworkProtocols pro
             throw new InvalidOperationException($"{ForbidBuiltInBootstrapSwitch} is set. Listen only on loopback, or set PeerOptions.PublicBootstrap.");
         }
 
+        relayUsage.Start();
         await network.StartAsync(cancellationToken).ConfigureAwait(false);
         protocols.Reachability.Start();
     }
@@ -29,5 +30,6 @@ internal sealed class NetworkLifetime(Libp2pSwitch network, NetworkProtocols pro
     {
         await protocols.DisposeAsync().ConfigureAwait(false);
         await network.DisposeAsync().ConfigureAwait(false);
+        relayUsage.Stop();
     }
 }

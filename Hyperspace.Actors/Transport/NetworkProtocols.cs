@@ -9,6 +9,7 @@ using Hyperspace.Libp2p.Ping;
 using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Libp2p.Switch;
+using Hyperspace.Libp2p.Traffic;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Transport;
@@ -33,6 +34,26 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
 
     // Public relays carry what users wait for, not the replication of notes.
     private static readonly HashSet<string> BulkMethods = [RpcMethods.MemoryDigest, RpcMethods.MemoryMissing, RpcMethods.MemoryOwn, RpcMethods.MemoryPut];
+
+    // The relay cap must not keep a removed member in a circle, money in a channel, or canceled work running.
+    private static readonly HashSet<string> UncappedMethods =
+    [
+        RpcMethods.CircleJoin,
+        RpcMethods.CircleLog,
+        RpcMethods.ChannelOpen,
+        RpcMethods.ChannelStatus,
+        RpcMethods.ChannelTerms,
+        RpcMethods.ChannelVoucher,
+        RpcMethods.ChannelTopUp,
+        RpcMethods.ChannelClose,
+        RpcMethods.ToolStreamPay,
+        RpcMethods.EscrowRelay,
+        RpcMethods.SettlementPut,
+        RpcMethods.DebtQuote,
+        RpcMethods.DebtPaid,
+        RpcMethods.TaskHeartbeat,
+        RpcMethods.TaskCancel,
+    ];
 
     /// <summary>The source that is completed when the actors have registered their RPC handlers.</summary>
     public required TaskCompletionSource HandlersRegistered { get; init; }
@@ -80,9 +101,10 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
             UserMethods = UserMethods,
             AuthorizeAsync = policy.AuthorizeAsync,
             BulkMethods = BulkMethods,
+            UncappedMethods = UncappedMethods,
             LongRunningMethods = new HashSet<string> { RpcMethods.ModelRequest },
             GetTrafficKind = (peer, method, isInbound) => TrafficPolicy.GetKind(directory, peer, method, isInbound),
-            ExplainOpenFailure = options.JoinsNetwork ? ExplainFailedCall : null,
+            ExplainOpenFailure = (peer, error) => ExplainFailedCall(connections, options, peer, error),
         };
         return new NetworkProtocols(
             new PingService(network, time),
@@ -94,14 +116,19 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
         {
             HandlersRegistered = handlersRegistered,
         };
+    }
 
-        string ExplainFailedCall(PeerId peer, string error) =>
-            new ConnectivityAdvice(connections.Connectivity.Results, connections.ListenAddresses, options).ExplainFailedCall(
-                peer,
-                connections.GetPath(peer),
-                connections.Find(peer)?.Addresses ?? [],
-                error
-            );
+    private static string ExplainFailedCall(Libp2pSwitch connections, PeerOptions options, PeerId peer, string error)
+    {
+        var path = connections.GetPath(peer);
+        var known = connections.Find(peer)?.Addresses ?? [];
+        if (path is null && known.Any(address => connections.GetLastDialFailure(address)?.Kind == DialFailureKind.RelayExhausted))
+        {
+            return $"Cannot connect to {peer}. Its relay has spent its daily budget, or is busy. {RelayCap.Remedy}";
+        }
+
+        var advice = new ConnectivityAdvice(connections.Connectivity.Results, connections.ListenAddresses, options);
+        return options.JoinsNetwork ? advice.ExplainFailedCall(peer, path, known, error) : error;
     }
 
     public async ValueTask DisposeAsync()

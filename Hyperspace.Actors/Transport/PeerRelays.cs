@@ -59,7 +59,7 @@ internal sealed class PeerRelays : IAsyncDisposable
         {
             return options.RelayService with
             {
-                DailyBudget = options.RelayBudget ?? (options.JoinsNetwork ? RelayServiceLimits.DailyBudget : 0),
+                DailyBudget = options.RelayBudget ?? RelayServiceLimits.DailyBudget,
                 IsMember = peer => IsMember(directory, peer),
                 MembersOnly = options.RelayService.MembersOnly || options.Network == NetworkMode.Circles,
             };

@@ -86,6 +86,7 @@ public static class TransportExtensions
         services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Ping);
         services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Reachability.AutoNat);
         services.AddSingleton<ITrafficBudget, TrafficBudget>();
+        services.AddSingleton<RelayUsageFile>();
         services.AddHostedService<NetworkLifetime>();
         services.AddSingleton(s => new DhtIndexRouting(
             s.GetRequiredService<NetworkProtocols>().Routing,

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Hyperspace.Libp2p.Noise;
 using Hyperspace.Libp2p.Relay.Wire;
 using Hyperspace.Libp2p.Switch;
+using Hyperspace.Libp2p.Traffic;
 
 namespace Hyperspace.Libp2p.Relay;
 
@@ -11,6 +12,9 @@ namespace Hyperspace.Libp2p.Relay;
 /// </summary>
 internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
 {
+    private const string BrokenMessage =
+        $"The relay circuit ended, and no other could be opened. The peer is offline, or its relays' budgets are spent. {RelayCap.Remedy}";
+
     private const int SegmentBytes = 8 * 1024;
     private const int AckBytes = SegmentBytes / 2;
     private const int MinWindow = 64 * 1024;
@@ -118,8 +122,7 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     public async ValueTask<bool> FillAsync(CancellationToken cancellationToken)
     {
         await WaitAsync(() => _hasNewFrames || _isClosed, _end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return Interlocked.Exchange(ref _hasNewFrames, false)
-            || (_isClosed ? false : throw new IOException("The relay circuit ended, and no other circuit to the peer could be opened."));
+        return Interlocked.Exchange(ref _hasNewFrames, false) || (_isClosed ? false : throw new IOException(BrokenMessage));
     }
 
     public async ValueTask SendAsync(NoiseFrameWriter frames, CancellationToken cancellationToken)

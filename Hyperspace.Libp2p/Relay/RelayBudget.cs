@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Hyperspace.Libp2p.Traffic;
 
 namespace Hyperspace.Libp2p.Relay;
 
@@ -9,45 +10,52 @@ namespace Hyperspace.Libp2p.Relay;
 /// This type is not thread-safe.
 /// </summary>
 /// <param name="bytesPerDay">The daily budget, in bytes.</param>
-internal sealed class RelayBudget(long bytesPerDay)
+/// <param name="total">The bytes of all networks, which can outlive the process.</param>
+internal sealed class RelayBudget(long bytesPerDay, DailyBytes total)
 {
     private const int MaxAccounts = 8192;
     private const int IPv6SiteBytes = 6;
     private static readonly TimeSpan Burst = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<IPAddress, Account> _accounts = [];
-    private readonly Account _total = new(RelayServiceLimits.BytesPerSecond);
+    private readonly TokenBucket _totalRate = new(RelayServiceLimits.BytesPerSecond * Burst.TotalSeconds, Burst);
     private DateTime _day;
 
     private long Share => bytesPerDay / RelayServiceLimits.BudgetShares;
 
-    /// <summary>
-    /// Returns whether a new circuit may run without a limit. The last 10% of the budget and of each network's share is reserved, so that open circuits can
-    /// finish their transfers.
-    /// </summary>
-    public bool CanOpen(IPAddress source, DateTimeOffset now) =>
-        Find(source, now) is { } account && account.Spent < Share - (Share / 10) && _total.Spent < bytesPerDay - (bytesPerDay / 10);
+    /// <summary>Returns whether nothing more is forwarded for anyone today.</summary>
+    public bool IsSpent(DateTimeOffset now) => total.Get(now) >= bytesPerDay;
 
     /// <summary>
-    /// Charges bytes to the budget. Returns how long to wait before forwarding them, or null if they exceed the budget or the source's share.
+    /// Returns whether a circuit may run without a limit. The last 10% of the budget and of each network's share is for limited circuits, so that peers can
+    /// still meet.
     /// </summary>
-    public TimeSpan? Charge(IPAddress source, int bytes, DateTimeOffset now)
+    public bool AllowsUnlimited(IPAddress source, DateTimeOffset now) =>
+        Find(source, now) is { } account && account.Spent < Share - (Share / 10) && total.Get(now) < bytesPerDay - (bytesPerDay / 10);
+
+    /// <summary>
+    /// Charges bytes to the budget. Returns how long to wait before forwarding them, or null if they exceed the budget or the source's share. The source then
+    /// gets nothing more today.
+    /// </summary>
+    public TimeSpan? Charge(IPAddress source, long bytes, DateTimeOffset now)
     {
-        if (Find(source, now) is not { } account || account.Spent + bytes > Share || _total.Spent + bytes > bytesPerDay)
+        if (Find(source, now) is not { } account)
         {
             return null;
         }
 
         _accounts[GetSite(source)] = account;
         account.Spent += bytes;
-        _total.Spent += bytes;
-        var own = account.Pace(bytes, now);
-        var shared = Pace(bytes, now);
-        return own > shared ? own : shared;
-    }
+        if (account.Spent > Share || !total.Spend(bytes, bytesPerDay, now))
+        {
+            return null;
+        }
 
-    /// <summary>Returns how long to wait before forwarding bytes that count toward the total rate but are not charged.</summary>
-    public TimeSpan Pace(int bytes, DateTimeOffset now) => _total.Pace(bytes, now);
+        account.Rate.Spend(bytes, now);
+        _totalRate.Spend(bytes, now);
+        var usage = Math.Max(account.Rate.GetUsage(now), _totalRate.GetUsage(now));
+        return Math.Max(0, usage - 1) * Burst;
+    }
 
     private Account? Find(IPAddress source, DateTimeOffset now)
     {
@@ -55,10 +63,9 @@ internal sealed class RelayBudget(long bytesPerDay)
         {
             _day = now.UtcDateTime.Date;
             _accounts.Clear();
-            _total.Spent = 0;
         }
 
-        return _accounts.GetValueOrDefault(GetSite(source)) ?? (_accounts.Count < MaxAccounts ? new Account(RelayServiceLimits.BytesPerSecondPerIp) : null);
+        return _accounts.GetValueOrDefault(GetSite(source)) ?? (_accounts.Count < MaxAccounts ? new Account() : null);
     }
 
     // One subscriber often has a whole IPv6 /48.
@@ -74,16 +81,10 @@ internal sealed class RelayBudget(long bytesPerDay)
         return new IPAddress(bytes);
     }
 
-    private sealed class Account(int bytesPerSecond)
+    private sealed class Account
     {
-        private readonly TokenBucket _rate = new(bytesPerSecond * Burst.TotalSeconds, Burst);
+        public TokenBucket Rate { get; } = new(RelayServiceLimits.BytesPerSecondPerIp * Burst.TotalSeconds, Burst);
 
         public long Spent { get; set; }
-
-        public TimeSpan Pace(int bytes, DateTimeOffset now)
-        {
-            _rate.Spend(bytes, now);
-            return Math.Max(0, _rate.GetUsage(now) - 1) * Burst;
-        }
     }
 }

@@ -35,7 +35,7 @@ public sealed class RelayService
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly RelayAdmission _table;
-    private readonly RelayBudget _budget;
+    private readonly RelayBudget? _budget;
 
     /// <summary>Creates the service and registers the HOP protocol handler on <paramref name="peers"/>.</summary>
     /// <param name="peers">The switch.</param>
@@ -53,7 +53,7 @@ public sealed class RelayService
         _time = time ?? peers.TimeProvider;
         _logger = logger ?? NullLogger<RelayService>.Instance;
         _table = new RelayAdmission(_options);
-        _budget = new RelayBudget(_options.DailyBudget);
+        _budget = _options.DailyBudget is { } bytesPerDay ? new RelayBudget(bytesPerDay, peers.Traffic.Relayed) : null;
         SetEnabled(true);
     }
 
@@ -81,7 +81,7 @@ public sealed class RelayService
         }
     }
 
-    private bool IsOverCap => _switch.Traffic.Budget.State.IsServingPaused;
+    private bool IsOverCap => _switch.Traffic.Budget.State.IsServingPaused || _budget?.IsSpent(_time.GetUtcNow()) == true;
 
     /// <summary>Starts or stops offering the HOP protocol, and notifies connected peers. Open circuits are not affected.</summary>
     public void SetEnabled(bool enabled)
@@ -213,12 +213,6 @@ public sealed class RelayService
             return;
         }
 
-        if (IsOverCap && !_options.IsMember(hop.RemotePeer) && !_options.IsMember(target))
-        {
-            await RespondAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.ResourceLimitExceeded), cancellationToken).ConfigureAwait(false);
-            return;
-        }
-
         RelayStatus status;
         Circuit? circuit;
         lock (_gate)
@@ -248,6 +242,13 @@ public sealed class RelayService
 
     private async Task RelayCircuitAsync(PeerStream hop, Circuit circuit, IPAddress ip, CancellationToken cancellationToken)
     {
+        // The messages that open and close a circuit count too.
+        if (!await MeterAsync(circuit, ip, _options.CircuitLimit, TrafficLimits.HandshakeBytes, cancellationToken).ConfigureAwait(false))
+        {
+            await RespondAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.ResourceLimitExceeded), cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
         var limit = GetLimit(InvolvesMember(circuit), ip);
         await using var stop = await OpenStopAsync(circuit, limit, cancellationToken).ConfigureAwait(false);
         if (stop is null)
@@ -281,7 +282,7 @@ public sealed class RelayService
     {
         lock (_gate)
         {
-            return involvesMember || _budget.CanOpen(source, _time.GetUtcNow()) ? default : _options.CircuitLimit;
+            return involvesMember || _budget?.AllowsUnlimited(source, _time.GetUtcNow()) == true ? default : _options.CircuitLimit;
         }
     }
 
@@ -296,22 +297,13 @@ public sealed class RelayService
         TimeSpan? delay;
         lock (_gate)
         {
-            if (_options.MembersOnly || IsOverCap)
+            var hasLostTerms = limit != _options.CircuitLimit && limit != GetLimit(involvesMember: false, source);
+            if (_options.MembersOnly || IsOverCap || hasLostTerms)
             {
-                delay = null;
+                return false;
             }
-            else if (limit != _options.CircuitLimit)
-            {
-                delay = _budget.Charge(source, bytes, _time.GetUtcNow());
-            }
-            else if (limit.IsLimited && _options.DailyBudget > 0)
-            {
-                delay = _budget.Pace(bytes, _time.GetUtcNow());
-            }
-            else
-            {
-                delay = TimeSpan.Zero;
-            }
+
+            delay = _budget is null ? TimeSpan.Zero : _budget.Charge(source, TrafficMeter.GetWireBytes(bytes), _time.GetUtcNow());
         }
 
         await Task.Delay(delay ?? TimeSpan.Zero, _time, cancellationToken).ConfigureAwait(false);

@@ -24,7 +24,7 @@ public static class RelayServiceLimits
     /// <summary>The maximum number of bytes that a circuit carries in each direction. Matches go-libp2p.</summary>
     public const ulong MaxCircuitBytes = 128 * 1024;
 
-    /// <summary>The default number of bytes per day that a publicly reachable peer forwards for strangers over circuits without limits.</summary>
+    /// <summary>The default number of bytes per day that a peer relays between strangers, over all circuits and with framing.</summary>
     public const long DailyBudget = 2_000_000_000;
 
     /// <summary>The number of shares in the daily budget. One IP address (IPv6: one /48) may spend one share.</summary>

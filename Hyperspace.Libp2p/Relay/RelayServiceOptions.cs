@@ -19,12 +19,12 @@ public sealed record RelayServiceOptions
     public int MaxCircuitsPerPeer { get; init; } = RelayServiceLimits.MaxCircuitsPerPeer;
 
     /// <summary>
-    /// The duration and data limits of a circuit. They do not apply to circuits from or to a member, or to circuits covered by <see cref="DailyBudget"/>.
+    /// The duration and data limits of a circuit. They do not apply to circuits from or to a member, or to the first 90% of <see cref="DailyBudget"/>.
     /// </summary>
     public RelayLimit CircuitLimit { get; init; } = new(RelayServiceLimits.MaxCircuitDuration, RelayServiceLimits.MaxCircuitBytes);
 
-    /// <summary>The number of bytes per day that are forwarded for strangers over circuits without limits (default: 0).</summary>
-    public long DailyBudget { get; init; }
+    /// <summary>The bytes per day that are forwarded between strangers, with framing. If null (the default), only each circuit is limited.</summary>
+    public long? DailyBudget { get; init; }
 
     /// <summary>
     /// Returns whether a peer is a member (default: no peer is). The limits on reservations and requests do not apply to members, and circuits from or to a

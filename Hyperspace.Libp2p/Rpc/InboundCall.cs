@@ -58,6 +58,12 @@ internal sealed class InboundCall(
         {
             failure = e;
         }
+        catch (RelayCapException e)
+        {
+            // The stream has written nothing of the frame, or has reset itself.
+            _insideFrame = false;
+            failure = new RpcException(RpcStatus.ResourceExhausted, e.Message);
+        }
 
         if (_insideFrame)
         {
@@ -112,6 +118,7 @@ internal sealed class InboundCall(
             method ??= request?.Method
                 ?? throw new RpcException(RpcStatus.InvalidArgument, "Invalid RPC request: it must start with version 1 and the method.");
             await AuthorizeAsync(handlers, method, length, timer.Token).ConfigureAwait(false);
+            stream.ApplyRelayCap(options.GetRelayUse(method), length, read);
             request ??= RpcFrames.ParseRequest(
                 await stream.ReadBodyAsync(length, head.AsMemory(0, read), () => timer.Restart(options.RequestTimeout), timer.Token).ConfigureAwait(false),
                 options

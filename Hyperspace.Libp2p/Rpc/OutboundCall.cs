@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Google.Protobuf;
 using Hyperspace.Libp2p.Rpc.Wire;
+using Hyperspace.Libp2p.Traffic;
 
 namespace Hyperspace.Libp2p.Rpc;
 
@@ -101,7 +102,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
         {
             var failure = TranslateException(e);
-            var explain = stopping.IsCancellationRequested ? null : options.ExplainOpenFailure;
+            var explain = stopping.IsCancellationRequested || e is RelayCapException ? null : options.ExplainOpenFailure;
             var isUnsent = !isSent || (e is StreamRejectedException && _otherCopy is null);
             throw failure is RpcException failed
                 ? new RpcException(failed.Status, explain?.Invoke(peer, failed.Message) ?? failed.Message, e) { IsUnsent = isUnsent }
@@ -120,6 +121,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         }
 
         stream.CountAs(@switch.Traffic, method, options.GetTrafficKind(peer, method, false));
+        stream.ApplyRelayCap(options.GetRelayUse(method), request.Length);
         stream.ExpectBytes(options.MaxFrameBytes + RpcFrames.Overhead, isSpeculative: true);
 
         // Not awaited, because the callee may reject the request before reading all of it and then stop opening its window.
@@ -236,6 +238,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
     private Exception TranslateException(Exception e) =>
         e switch
         {
+            _ when e.GetBaseException() is RelayCapException cap => new RpcException(RpcStatus.ResourceExhausted, cap.Message, e),
             MessageTooLargeException => new RpcException(RpcStatus.ResourceExhausted, $"The peer's response is too large: {e.Message}", e),
             MessageFramingException or InvalidProtocolBufferException => new RpcException(
                 RpcStatus.Internal,

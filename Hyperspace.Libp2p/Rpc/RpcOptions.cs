@@ -31,6 +31,9 @@ public sealed record RpcOptions
     /// <summary>The methods that transfer bulk data in the background. They are never called over a limited circuit.</summary>
     public IReadOnlySet<string> BulkMethods { get; init; } = new HashSet<string>();
 
+    /// <summary>The methods that the <see cref="RelayCap"/> neither counts nor refuses.</summary>
+    public IReadOnlySet<string> UncappedMethods { get; init; } = new HashSet<string>();
+
     /// <summary>
     /// A function that receives the peer and the error message when a call's stream cannot be opened, and returns the message to report instead. Applications
     /// use it to name the cause and the remedy.
@@ -60,6 +63,16 @@ public sealed record RpcOptions
 
     /// <inheritdoc cref="RpcLimits.RequestTimeout"/>
     public TimeSpan RequestTimeout { get; init; } = RpcLimits.RequestTimeout;
+
+    internal RelayUse GetRelayUse(string method)
+    {
+        if (UserMethods.Contains(method))
+        {
+            return RelayUse.Call;
+        }
+
+        return UncappedMethods.Contains(method) ? RelayUse.Control : RelayUse.Data;
+    }
 
     internal TimeSpan GetMaxDeadline(string method) => LongRunningMethods.Contains(method) ? RpcLimits.MaxLongRunningDeadline : MaxDeadline;
 }

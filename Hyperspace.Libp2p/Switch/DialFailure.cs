@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Hyperspace.Libp2p.Noise;
+using Hyperspace.Libp2p.Relay;
 
 namespace Hyperspace.Libp2p.Switch;
 
@@ -23,6 +24,9 @@ public enum DialFailureKind
 
     /// <summary>The remote peer's id does not match the id in the address.</summary>
     PeerIdMismatch,
+
+    /// <summary>The relay has spent its budget, or has no free circuit.</summary>
+    RelayExhausted,
 }
 
 /// <summary>The latest failed dial to an address.</summary>
@@ -40,6 +44,7 @@ public sealed record DialFailure(DialFailureKind Kind, string Reason, DateTimeOf
             failure switch
             {
                 DialTimeoutException => DialFailureKind.TimedOut,
+                RelayRefusedException { Status: RelayStatus.ResourceLimitExceeded } => DialFailureKind.RelayExhausted,
                 HostNotFoundException => DialFailureKind.HostNotFound,
                 NoiseException { ActualPeer: not null } => DialFailureKind.PeerIdMismatch,
                 ProtocolViolationException or EndOfStreamException => DialFailureKind.NotLibp2p,

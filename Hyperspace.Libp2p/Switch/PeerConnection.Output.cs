@@ -54,8 +54,10 @@ internal sealed partial class PeerConnection
         cancellationToken.ThrowIfCancellationRequested();
         var size = data.Length;
         var maxPending = data.Length < SliceBytes / 2 ? MaxPendingBytes : SliceBytes;
+        var isCharged = false;
         for (var hasTurn = false; ; hasTurn = true)
         {
+            isCharged = isCharged || ChargeRelayCap(stream, data.Length, isInsideWrite: data.Length < size);
             Task? wait = null;
             TaskCompletionSource? turn = null;
             using (Sending())

@@ -55,6 +55,35 @@ internal sealed partial class PeerConnection
         }
     }
 
+    public List<PeerStream> GetCappedCalls()
+    {
+        lock (_gate)
+        {
+            return [.. _session.Streams.Select(stream => stream.Host).OfType<PeerStream>().Where(stream => stream.IsCappedCall)];
+        }
+    }
+
+    /// <summary>Charges the rest of a write in advance, so that concurrent messages do not all break off. Returns false if the cap does not apply.</summary>
+    private bool ChargeRelayCap(PeerStream stream, int bytes, bool isInsideWrite)
+    {
+        if (!stream.IsUnderRelayCap)
+        {
+            return false;
+        }
+
+        if (stream.SpendRelayCap(bytes))
+        {
+            return true;
+        }
+
+        lock (_gate)
+        {
+            WakeNextWriter();
+        }
+
+        throw stream.FailAtRelayCap(isInsideWrite);
+    }
+
     // The members below are called under the lock.
 
     private void CountData(PeerStream stream, int sent, int received)

@@ -92,6 +92,8 @@ internal sealed partial class PeerConnection
     /// <summary>The switch's traffic meter.</summary>
     public TrafficMeter Meter => _host.Traffic;
 
+    public bool IsWithStranger => _host.IsStranger(RemotePeer);
+
     /// <summary>The switch's pool for strangers.</summary>
     public StrangerPool Strangers => _host.Strangers;
 
@@ -257,7 +259,7 @@ internal sealed partial class PeerConnection
         stream.OpenWindow();
     }
 
-    public void Reset(PeerStream stream)
+    public void Reset(PeerStream stream, IOException? reason = null)
     {
         using var sending = Sending();
         OnActivity();
@@ -272,7 +274,7 @@ internal sealed partial class PeerConnection
             }
         }
 
-        stream.Fault(new IOException("The stream was reset by this peer."));
+        stream.Fault(reason ?? new IOException("The stream was reset by this peer."));
         ReleaseSlotIfDisposed(stream);
     }
 

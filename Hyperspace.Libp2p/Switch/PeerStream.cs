@@ -30,6 +30,7 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     private uint _unreported;
     private ReaderState _reader;
     private bool _received;
+    private volatile RelayUse _relayUse;
     private StreamTraffic _traffic;
 
     public PeerStream(PeerConnection connection, YamuxStream state)
@@ -48,6 +49,12 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     public bool IsExempt { get; set; }
 
     public bool IsFaulted => _fault is not null;
+
+    /// <summary>Whether the stream's data counts toward the relay cap now. A connection can become limited at any time.</summary>
+    public bool IsUnderRelayCap => _relayUse != RelayUse.Control && _connection.Limited;
+
+    /// <summary>Whether the stream carries a call of this peer that the relay cap could break off.</summary>
+    public bool IsCappedCall => _relayUse == RelayUse.Call && _connection.Limited && !State.Inbound && !IsEndedByRemote;
 
     public PeerId RemotePeer => _connection.RemotePeer;
 
@@ -118,6 +125,38 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
 
     public void Exempt() => _connection.Exempt(this);
 
+    public void ApplyRelayCap(RelayUse use, int requestBytes, int readBytes = 0)
+    {
+        _relayUse = use;
+        if (IsUnderRelayCap && !(_connection.Meter.RelayCap.Admits(_connection.IsWithStranger, requestBytes) && SpendRelayCap(readBytes)))
+        {
+            throw FailAtRelayCap(isInsideWrite: false);
+        }
+
+        if (IsCappedCall && _connection.GetCappedCalls().Count > TrafficLimits.MaxCappedCalls)
+        {
+            _relayUse = RelayUse.Control;
+            throw new RelayCapException(
+                $"Public relays carry at most {TrafficLimits.MaxCappedCalls} concurrent calls to a peer. Retry after a call has ended, or forward a port."
+            );
+        }
+    }
+
+    public bool SpendRelayCap(int bytes) => _connection.Meter.RelayCap.Spend(_connection.IsWithStranger, bytes);
+
+    /// <summary>Resets the stream, unless it can still carry an error to the remote caller, and returns the exception to throw.</summary>
+    public RelayCapException FailAtRelayCap(bool isInsideWrite)
+    {
+        var failure = RelayCap.CreateError(_connection.IsWithStranger, State.Inbound);
+        _relayUse = RelayUse.Control;
+        if (isInsideWrite || !State.Inbound)
+        {
+            _connection.Reset(this, failure);
+        }
+
+        return failure;
+    }
+
     private async ValueTask<int> ReadFirstAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
         if (!await WaitForAcceptanceAsync(cancellationToken).ConfigureAwait(false))
@@ -156,6 +195,15 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
             taken.CopyTo(buffer.Span);
             _pipe.Reader.AdvanceTo(taken.End);
             Lease?.TryAdd(0, -count);
+
+            // A failure during the negotiation would be taken as proof that the request has not run.
+            if (_proposal is null && IsUnderRelayCap && !SpendRelayCap(count))
+            {
+                // The responses of the other calls would cross the relay only to be dropped.
+                _connection.GetCappedCalls().ForEach(call => call.FailAtRelayCap(isInsideWrite: false));
+                throw FailAtRelayCap(isInsideWrite: false);
+            }
+
             _unreported += (uint)count;
             if (_unreported >= State.TargetWindow / 4)
             {
@@ -203,7 +251,7 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     }
 
     /// <summary>Creates the exception for a stream that can no longer be used.</summary>
-    public IOException CreateClosedException() => new(_fault?.Message ?? "The stream is closed.", _fault);
+    public IOException CreateClosedException() => _fault as RelayCapException ?? new IOException(_fault?.Message ?? "The stream is closed.", _fault);
 
     // The members below are called under the connection's lock.
 

@@ -15,6 +15,21 @@ public static class TrafficLimits
     /// <summary>The estimated bytes in each direction for opening, securing and closing a connection.</summary>
     public const int HandshakeBytes = 650;
 
+    /// <summary>The application data that a peer sends and receives over all limited relay circuits per UTC day, in bytes.</summary>
+    public const long RelayCapBytes = 10_000_000;
+
+    /// <summary>The use of the relay cap at which traffic with strangers stops, in bytes. The rest is for members and trusted peers.</summary>
+    public const long StrangerRelayCapBytes = RelayCapBytes / 2;
+
+    /// <summary>The part of the relay cap that must remain after a new request, for the responses in flight, in bytes.</summary>
+    public const long RelayCapHeadroom = 500_000;
+
+    /// <summary>The maximum number of concurrent calls to a peer over limited circuits. A seller refunds this many if the relay cap ends them all.</summary>
+    public const int MaxCappedCalls = 16;
+
+    /// <summary>The growth after which the day's use of the relay cap or the relay budget is saved, in bytes.</summary>
+    public const long DailyBytesStep = 250_000;
+
     /// <summary>The burst size, expressed as a period of budget at the daily rate. A bucket can be overdrawn by at most the same amount.</summary>
     public static readonly TimeSpan Burst = TimeSpan.FromHours(6);
 

@@ -21,11 +21,18 @@ public sealed class TrafficMeter
     public TrafficMeter(TimeProvider time)
     {
         Budget = new BackgroundBudget(time);
+        RelayCap = new RelayCap(time);
         _connection = GetAccount("connection");
     }
 
     /// <summary>The budget for background traffic.</summary>
     public BackgroundBudget Budget { get; }
+
+    /// <summary>The cap on this peer's own data over limited relay circuits.</summary>
+    public RelayCap RelayCap { get; }
+
+    /// <summary>The bytes that this peer has relayed between strangers.</summary>
+    public DailyBytes Relayed { get; } = new();
 
     /// <summary>The accounts, in no particular order.</summary>
     public IEnumerable<TrafficAccount> Accounts => _accounts.Values;
@@ -97,7 +104,8 @@ public sealed class TrafficMeter
 
     private static int GetHeaderBytes(int bytes) => (1 + (bytes / TrafficLimits.PacketPayloadBytes)) * TrafficLimits.PacketHeaderBytes;
 
-    private static long GetWireBytes(int bytes) => bytes + YamuxFrameBytes + NoiseFrameBytes + (GetHeaderBytes(bytes) * 3L / 2);
+    /// <summary>Returns the size of a message with its framing and estimated packet headers.</summary>
+    internal static long GetWireBytes(int bytes) => bytes + YamuxFrameBytes + NoiseFrameBytes + (GetHeaderBytes(bytes) * 3L / 2);
 
     private static string? GetLabel(string protocol) =>
         protocol switch

@@ -1,21 +1,30 @@
+import assert from 'node:assert/strict';
 import { formCircle, publicPeer } from '../lib/scenarios.mjs';
 import { Trade } from '../lib/trade.mjs';
 
-export const summary = 'Without IPFS nodes, a public peer relays for strangers until their share is spent. A call then continues over limited circuits.';
+export const summary = 'Without IPFS nodes, a public peer relays for strangers until their share is spent. It then carries only calls of its members.';
 export const programs = [];
 
 export default async function (lab) {
   await lab.repeat(async () => {
-    // Each address may spend one eighth of the budget: 2 MB.
-    const volunteer = await publicPeer(lab, 'volunteer', { args: ['--relay-budget', '16'] });
+    // Each address may spend one eighth of the budget: 500 kB.
+    const volunteer = await publicPeer(lab, 'volunteer', { args: ['--relay-budget', '4'] });
     const homes = [await lab.home('alice', { symmetric: true }), await lab.home('bob', { symmetric: true })];
     const [alice, bob] = await lab.peers(homes, { args: ['--bootstrap', volunteer.address] });
     const trade = await Trade.open(alice, bob);
-    await trade.call({ bytes: 1_000_000 });
-    await lab.report.measure('3 MB result across the end of the share', () => trade.call({ bytes: 3_000_000 }));
+    const sent = await volunteer.host.countSent('oifname != "lo"');
+    await trade.call({ bytes: 200_000 });
+    for (let call = 0; call < 3; call++) {
+      const error = await trade.tryCall(3_000_000);
+      console.log(`  the volunteer has sent ${(await sent()).bytes} bytes: ${error}`);
+      assert.match(error, /Forward a port/);
+    }
+
+    // Both shares, and the volunteer's own traffic with the two peers.
+    assert.ok((await sent()).bytes < 1_500_000);
 
     await formCircle(volunteer, alice);
-    await lab.report.measure('4 MB result from a member', () => trade.call({ bytes: 4_000_000 }));
+    await lab.report.measure('4 MB result from a member', () => trade.callUntilDelivered({ bytes: 4_000_000 }));
     await trade.assertPaidOnce();
   });
 }

@@ -79,6 +79,15 @@ export class Trade {
     this.#delivered.add(key);
   }
 
+  /** Makes one paid call without an idempotency key, so that a lost result is refunded. Returns the error, or undefined if the result arrived. */
+  async tryCall(bytes) {
+    const key = randomUUID();
+    const request = { toolId: this.toolId, sessionId: this.#session, params: { key, bytes }, maxPrice: price };
+    const result = await this.buyer.rpc('tool.invoke', request).catch((error) => ({ error: error.message }));
+    if (result.content !== resultFor(key, bytes)) return result.error ?? 'The result is wrong.';
+    this.#delivered.add(key);
+  }
+
   /** Repeats one call with the same idempotency key until it succeeds, as an agent does after a lost response. */
   async callUntilDelivered({ key = randomUUID(), ...options } = {}) {
     await until(`a call from ${this.buyer.name} to ${this.seller.name}`, () => this.call({ ...options, key }).then(() => true));

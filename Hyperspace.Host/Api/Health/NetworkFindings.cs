@@ -117,6 +117,21 @@ internal static class NetworkFindings
         return $"{time.TotalMinutes:0} min";
     }
 
+    /// <summary>Returns a warning if the cap on public relays refuses calls, or null.</summary>
+    public static Finding? CheckRelayCap(RelayCap cap)
+    {
+        if (cap.Admits(isStranger: true))
+        {
+            return null;
+        }
+
+        var total = $"cap of {ByteSize.Format(TrafficLimits.RelayCapBytes)} a day on public relays";
+        var problem = cap.Admits(isStranger: false)
+            ? $"Half of this peer's {total} is used, and the rest is for members. Calls from and to strangers need another path."
+            : $"This peer has reached its {total}. Calls and circle records need another path. Membership changes and refunds still pass.";
+        return Findings.Warning("relay cap", problem, RelayCap.Remedy);
+    }
+
     /// <summary>Returns a warning if the cap on background traffic is reached, or null.</summary>
     public static Finding? CheckTraffic(BudgetState budget)
     {

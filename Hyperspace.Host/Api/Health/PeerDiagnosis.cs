@@ -91,6 +91,7 @@ internal sealed class PeerDiagnosis(
                 .. NetworkFindings.CheckBootstrap(options, identity.PeerId, neighbours.ConnectedPeers, network.GetLastDialFailure),
                 .. ConnectivityFindings.Check(state),
                 NetworkFindings.CheckTraffic(monitor.Traffic.Budget.State),
+                NetworkFindings.CheckRelayCap(monitor.Traffic.RelayCap),
                 .. await cluster,
                 .. await circles,
                 .. await unshared,

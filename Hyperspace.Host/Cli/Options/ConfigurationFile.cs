@@ -21,7 +21,16 @@ internal sealed class ConfigurationFile
     public const string Name = HostFiles.Configuration;
 
     // These settings no longer exist. They are ignored, so that a peer that saved them still starts.
-    private static readonly string[] RemovedSettings = ["reflector", "model-checks", "relay-reservations", "relay-reservations-per-ip", "relay-circuits", "relay-bytes", "relay-seconds"];
+    private static readonly string[] RemovedSettings =
+    [
+        "reflector",
+        "model-checks",
+        "relay-reservations",
+        "relay-reservations-per-ip",
+        "relay-circuits",
+        "relay-bytes",
+        "relay-seconds",
+    ];
 
     private const int MaxLength = 1_000_000;
     private const int MaxLockAttempts = 500;
@@ -51,7 +60,9 @@ internal sealed class ConfigurationFile
 
         var values =
             Parse(text ?? "{}", Name) as JsonObject ?? throw CommandException.Usage($"{FilePath}: expected a JSON object, such as {{\"profile\": \"light\"}}.");
-        var names = values.Select(value => value.Key).Except(PeerSettings.All.Select(setting => setting.Variable).Concat(RemovedSettings).Concat(RemovedSettings.Select(Setting.ToVariable)));
+        var names = values
+            .Select(value => value.Key)
+            .Except(PeerSettings.All.Select(setting => setting.Variable).Concat(RemovedSettings).Concat(RemovedSettings.Select(Setting.ToVariable)));
         if (NameSuggestions.Validate(names, [.. PeerSettings.All.Select(setting => setting.Name)], "setting") is { } unknown)
         {
             throw CommandException.Usage($"{FilePath}: {unknown}");

@@ -73,7 +73,10 @@ internal sealed class Settings
     /// <summary>The effective value of a setting.</summary>
     public SettingValue this[Setting setting] =>
         setting == PeerSettings.Listen && !IsSelected(setting)
-            ? setting.DefaultValue with { Text = GetDefaultListen(PeerOptions.DefaultPort) }
+            ? setting.DefaultValue with
+            {
+                Text = GetDefaultListen(PeerOptions.DefaultPort),
+            }
             : _given.GetValueOrDefault(setting) ?? File.Get(setting);
 
     /// <summary>Reads the settings for a command that has their options.</summary>

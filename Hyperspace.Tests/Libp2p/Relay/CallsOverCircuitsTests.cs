@@ -79,11 +79,12 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Call_continues_as_limited_when_the_daily_budget_of_the_relay_ends()
+    public async Task Call_continues_as_limited_in_the_last_tenth_of_the_relays_budget()
     {
-        await StartAsync(budget: 300_000 * RelayServiceLimits.BudgetShares);
+        await StartAsync(budget: 100_000_000);
+        _relay.Switch.Traffic.Relayed.Spend(89_800_000, long.MaxValue, _circuitTime.GetUtcNow());
         Assert.Contains(_callee.PeerId, _caller.Switch.ConnectedPeers);
-        await EchoAsync(400_000);
+        await EchoAsync(200_000);
         Assert.Equal([_callee.PeerId], _caller.Switch.LimitedPeers);
         Assert.Contains($"disconnected {_callee.PeerId}", _caller.Events);
     }
@@ -175,7 +176,7 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
         await CallAsync(requestBytes: 4, responseBytes: 1);
     }
 
-    private async Task StartAsync(RelayLimit? limit = null, long budget = 0)
+    private async Task StartAsync(RelayLimit? limit = null, long? budget = null)
     {
         _relay = await StartRelayAsync(limit, budget);
         (_caller, _callee) = (await StartPeerAsync(), await StartPeerAsync());
@@ -205,7 +206,7 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
         }
     }
 
-    private async Task<TestSwitch> StartRelayAsync(RelayLimit? limit, long budget = 0)
+    private async Task<TestSwitch> StartRelayAsync(RelayLimit? limit, long? budget = null)
     {
         var options = RelayPeer.HighLimits with { CircuitLimit = limit ?? new RelayLimit(TimeSpan.FromMinutes(2), 128 * 1024), DailyBudget = budget };
         return Own((await RelayPeer.StartRelayAsync(options, _circuitTime)).Peer);

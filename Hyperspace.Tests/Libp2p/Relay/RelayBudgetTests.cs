@@ -16,37 +16,37 @@ public class RelayBudgetTests
     [Fact]
     public void Address_that_spent_its_share_does_not_affect_other_addresses_and_recovers_the_next_day()
     {
-        var budget = new RelayBudget(Share * RelayServiceLimits.BudgetShares);
+        var budget = new RelayBudget(Share * RelayServiceLimits.BudgetShares, new());
         Assert.NotNull(budget.Charge(Ip(1), Share - 100, Noon));
-        Assert.False(budget.CanOpen(Ip(1), Noon));
+        Assert.False(budget.AllowsUnlimited(Ip(1), Noon));
         Assert.NotNull(budget.Charge(Ip(1), 100, Noon));
         Assert.Null(budget.Charge(Ip(1), 1, Noon));
-        Assert.True(budget.CanOpen(Ip(2), Noon));
-        Assert.True(budget.CanOpen(Ip(1), Noon.AddHours(12)));
+        Assert.True(budget.AllowsUnlimited(Ip(2), Noon));
+        Assert.True(budget.AllowsUnlimited(Ip(1), Noon.AddHours(12)));
     }
 
     [Fact]
     public void Many_addresses_cannot_spend_more_than_the_budget()
     {
-        var budget = new RelayBudget(Share * RelayServiceLimits.BudgetShares);
+        var budget = new RelayBudget(Share * RelayServiceLimits.BudgetShares, new());
         Assert.Equal(RelayServiceLimits.BudgetShares, Enumerable.Range(1, 50).Count(n => budget.Charge(Ip(n), Share, Noon) is not null));
-        Assert.False(budget.CanOpen(Ip(99), Noon));
+        Assert.False(budget.AllowsUnlimited(Ip(99), Noon));
     }
 
     [Fact]
     public void IPv6_subnets_of_one_site_have_one_share()
     {
-        var budget = new RelayBudget(Share * RelayServiceLimits.BudgetShares);
+        var budget = new RelayBudget(Share * RelayServiceLimits.BudgetShares, new());
         budget.Charge(IPAddress.Parse("2606:4700:1:1::"), Share, Noon);
-        Assert.False(budget.CanOpen(IPAddress.Parse("2606:4700:1:2::"), Noon));
-        Assert.True(budget.CanOpen(IPAddress.Parse("2606:4700:2:1::"), Noon));
+        Assert.False(budget.AllowsUnlimited(IPAddress.Parse("2606:4700:1:2::"), Noon));
+        Assert.True(budget.AllowsUnlimited(IPAddress.Parse("2606:4700:2:1::"), Noon));
     }
 
     [Fact]
     public void Bytes_beyond_the_burst_are_delayed_per_address_and_in_total()
     {
         const int Second = RelayServiceLimits.BytesPerSecondPerIp;
-        var budget = new RelayBudget(RelayServiceLimits.DailyBudget);
+        var budget = new RelayBudget(RelayServiceLimits.DailyBudget, new());
         Assert.Equal(TimeSpan.Zero, budget.Charge(Ip(1), Second, Noon));
         Assert.Equal(TimeSpan.FromSeconds(1), budget.Charge(Ip(1), Second, Noon));
         Assert.Equal(TimeSpan.FromSeconds(0.5), budget.Charge(Ip(2), Second, Noon));
@@ -54,9 +54,9 @@ public class RelayBudgetTests
     }
 
     [Fact]
-    public async Task Circuit_has_no_limit_until_the_share_is_spent_and_later_circuits_are_limited()
+    public async Task Circuit_has_no_limit_until_the_share_is_nearly_spent_and_later_circuits_are_limited()
     {
-        var options = RelayPeer.HighLimits with { DailyBudget = 400_000 * RelayServiceLimits.BudgetShares };
+        var options = RelayPeer.HighLimits with { DailyBudget = 500_000 * RelayServiceLimits.BudgetShares };
         var (relay, _) = await RelayPeer.StartRelayAsync(options, new FakeTimeProvider(Noon));
         await using var __ = relay;
         await using var target = await RelayPeer.StartAsync();
@@ -72,6 +72,14 @@ public class RelayBudgetTests
         await second.Switch.DialAsync(address);
         Assert.True(second.ConnectionTo(target.PeerId).Limited);
         Assert.Equal([1], await second.EchoLimitedAsync(target.PeerId, [1]));
+    }
+
+    [Fact]
+    public async Task Relay_with_a_spent_budget_refuses_the_reservations_of_strangers()
+    {
+        await using var relay = (await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { DailyBudget = 0 })).Peer;
+        await using var stranger = await RelayPeer.StartAsync();
+        await Assert.ThrowsAnyAsync<IOException>(() => stranger.ListenAtAsync(relay.Address));
     }
 
     [Fact]

@@ -46,6 +46,8 @@ internal sealed class Market(TestNetwork network)
 
     public TestPeer Seller { get; private set; } = null!;
 
+    public TestPeer? Relay { get; private set; }
+
     /// <summary>The buyer's link to the seller or to the relay.</summary>
     public Link Link { get; private set; } = null!;
 
@@ -54,9 +56,10 @@ internal sealed class Market(TestNetwork network)
     /// <summary>The number of runs that have reached their pause.</summary>
     public int Started => Volatile.Read(ref _started);
 
-    public async Task StartAsync(bool isRelayed)
+    public async Task StartAsync(bool isRelayed, long? relayBudget = null)
     {
-        var relay = isRelayed ? await network.StartRelayAsync() : null;
+        var relay = isRelayed ? await network.StartRelayAsync(relayBudget) : null;
+        Relay = relay;
         (Seller, Buyer) = (await network.StartAsync("seller", Configure), await network.StartAsync("buyer", Configure));
         _address = relay is null ? Seller.Address : $"{relay.Address}/p2p-circuit/p2p/{Seller.Id}";
         await ConnectAsync();

@@ -46,6 +46,24 @@ public class OnnxEmbedderTests : RealTimeTest
     }
 
     [Fact]
+    public async Task Large_tensor_is_read_from_its_place_in_the_file_even_behind_a_link()
+    {
+        using var large = new TinyOnnxModel([.. Enumerable.Range(0, 10_000).Select(n => ($"word{n}", new float[] { n, n })), .. Table]);
+        var path = large.Model.GetFilePath(OnnxModel.ModelFile);
+        Assert.InRange(MappedWeights.ReadModel(path).Length, 1, 1000);
+        if (!OperatingSystem.IsWindows())
+        {
+            var target = Path.Combine(Directory.CreateDirectory(path + ".blobs").FullName, "weights");
+            File.Move(path, target);
+            File.CreateSymbolicLink(path, target);
+        }
+
+        using var embedder = new OnnxEmbedder(large.Model, TimeProvider.System);
+        var vectors = await VectorsAsync(embedder, "wet soup");
+        Assert.Equal([9f / 4, 3f / 4], vectors[0]);
+    }
+
+    [Fact]
     public async Task Model_is_loaded_on_demand_and_released_when_idle()
     {
         using var tiny = new TinyOnnxModel(Table);

@@ -70,7 +70,7 @@ public sealed class NetworkStatusTests(PeerProcessFixture other) : IClassFixture
             Network = NetworkMode.Public,
             Listen = [Multiaddr.Parse("/ip4/203.0.113.1/tcp/0")],
         };
-        var service = new NetworkLifetime(null!, null!, options);
+        var service = new NetworkLifetime(null!, null!, null!, options);
         var failure = await Assert.ThrowsAsync<InvalidOperationException>(() => service.StartAsync(CancellationToken.None));
         Assert.Contains("Listen only on loopback", failure.Message, StringComparison.Ordinal);
     }

@@ -43,7 +43,7 @@ public class RelayProfileTests
             await using var dialer = await RelayPeer.StartAsync();
             var address = Multiaddr.Parse(circuit!.GetValue<string>());
             Assert.Equal(peer.PeerId, (await dialer.Switch.DialAsync(address)).ToString());
-            Assert.True(dialer.ConnectionTo(address.PeerId!).Limited);
+            Assert.False(dialer.ConnectionTo(address.PeerId!).Limited);
         }
 
         Array.ForEach(directories, d => Directory.Delete(d, recursive: true));

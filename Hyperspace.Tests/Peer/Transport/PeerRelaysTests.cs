@@ -29,10 +29,10 @@ public class PeerRelaysTests
     }
 
     [Fact]
-    public void Relay_outside_the_network_has_a_budget_only_if_one_is_specified()
+    public void Relay_outside_the_network_has_a_budget_too()
     {
         var relay = Joined with { Profile = PeerProfile.Relay, Network = NetworkMode.Off };
-        Assert.Equal(0, PeerRelays.GetServiceOptions(relay, null)!.DailyBudget);
+        Assert.Equal(RelayServiceLimits.DailyBudget, PeerRelays.GetServiceOptions(relay, null)!.DailyBudget);
         Assert.Equal(5, PeerRelays.GetServiceOptions(relay with { RelayBudget = 5 }, null)!.DailyBudget);
     }
 

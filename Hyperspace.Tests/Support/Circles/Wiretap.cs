@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text;
 using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Traffic;
 
 namespace Hyperspace.Tests.Circles;
 
@@ -89,6 +90,8 @@ internal sealed class Wiretap
             inner.WriteLastAsync(data, cancellationToken);
 
         public ValueTask CloseWriteAsync(CancellationToken cancellationToken = default) => inner.CloseWriteAsync(cancellationToken);
+
+        public void ApplyRelayCap(RelayUse use, int requestBytes, int readBytes) => inner.ApplyRelayCap(use, requestBytes, readBytes);
 
         public void Reset() => inner.Reset();
 

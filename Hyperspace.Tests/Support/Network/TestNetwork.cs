@@ -76,10 +76,10 @@ internal sealed class TestNetwork : IAsyncDisposable
     }
 
     /// <summary>Starts a public relay that runs no Hyperspace protocol. Peers use it if they list it in <c>Relays</c> and listen nowhere else.</summary>
-    public async Task<TestPeer> StartRelayAsync()
+    public async Task<TestPeer> StartRelayAsync(long? budget = null)
     {
         var relay = Add("relay");
-        _relays.Add(await Task.Run(relay.StartRelayAsync));
+        _relays.Add(await Task.Run(() => relay.StartRelayAsync(budget)));
         return relay;
     }
 

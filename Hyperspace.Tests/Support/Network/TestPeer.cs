@@ -25,6 +25,7 @@ using Hyperspace.Libp2p.Ping;
 using Hyperspace.Libp2p.Relay;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Libp2p.Switch;
+using Hyperspace.Libp2p.Traffic;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Libp2p.Relay;
@@ -143,8 +144,11 @@ internal sealed class TestPeer
         (Id, Api) = (_process.PeerId, new ApiClient(http, _process.Api, PeerLocation.Read(DataDirectory)!.Token));
     }
 
+    /// <summary>The traffic of the relay that <see cref="StartRelayAsync"/> started.</summary>
+    public TrafficMeter? RelayTraffic { get; private set; }
+
     /// <summary>Runs only a relay with kubo's limits per circuit on this machine, until the returned switch is disposed.</summary>
-    public async Task<Libp2pSwitch> StartRelayAsync()
+    public async Task<Libp2pSwitch> StartRelayAsync(long? budget)
     {
         var keys = KeyPair.Generate();
         var relay = new Libp2pSwitch(
@@ -156,9 +160,10 @@ internal sealed class TestPeer
             }
         );
         relay.AddTransport(Transport = new PeerTransport(Network, this));
-        _ = (new PingService(relay), new RelayService(relay, keys, RelayPeer.HighLimits, Clock));
+        _ = (new PingService(relay), new RelayService(relay, keys, RelayPeer.HighLimits with { DailyBudget = budget }, Clock));
         await relay.StartAsync();
         Id = relay.LocalPeer.ToString();
+        RelayTraffic = relay.Traffic;
         return relay;
     }
 

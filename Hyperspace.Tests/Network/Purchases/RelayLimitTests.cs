@@ -1,0 +1,114 @@
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Client.Api;
+using Hyperspace.Libp2p.Relay;
+using Hyperspace.Libp2p.Switch;
+using Hyperspace.Libp2p.Traffic;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
+
+namespace Hyperspace.Tests.Purchases;
+
+/// <summary>Tests that purchases stay within the limits of relays, and that a limit costs the buyer nothing.</summary>
+public sealed class RelayLimitTests : VirtualTimeTest
+{
+    private const int Left = 700_000;
+    private Market _market = null!;
+
+    private long RelayedBytes => _market.Relay!.RelayTraffic!.Accounts.Single(account => account.Label == "relay").Sent;
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Results_beyond_the_cap_are_refunded_and_later_calls_are_refused_before_payment(bool isSellerCapped)
+    {
+        await StartAsync(resultBytes: 200_000);
+        UseCap(isSellerCapped ? _market.Seller : _market.Buyer, TrafficLimits.RelayCapBytes - Left);
+        var before = RelayedBytes;
+
+        // There are more calls than the seller would refund.
+        var buying = Enumerable.Range(0, ChannelLimits.RefundsPerWindow + 8).Select(_ => _market.BuyAsync(Product.Tool)).ToList();
+        await Network.UntilAsync(() => _market.Started + buying.Count(order => order.IsCompleted) >= buying.Count);
+        _market.Release();
+        var orders = await Task.WhenAll(buying);
+        var started = _market.Started;
+        var refused = await Task.WhenAll(new[] { Product.Tool, Product.KeyedTool, Product.Stream, Product.Model }.Select(p => _market.BuyAsync(p)));
+
+        Assert.Contains(orders, order => order.Error?.Contains(RelayCap.Remedy, StringComparison.Ordinal) == true);
+        Assert.All(refused, order => Assert.Contains(RelayCap.Remedy, order.Error, StringComparison.Ordinal));
+        Assert.Equal(started, _market.Started);
+        await AssertOnlyResultsArePaidAsync([.. orders, .. refused]);
+        Assert.InRange(RelayedBytes - before, 0, Left + (2 * SwitchLimits.MaxCircuitWindow));
+    }
+
+    [Fact]
+    public async Task Cap_puts_members_first_survives_a_restart_and_lets_membership_changes_pass()
+    {
+        await StartAsync(resultBytes: 10);
+        _market.Release();
+        var buyer = _market.Buyer;
+        Assert.Null(await DiagnoseAsync(buyer));
+
+        UseCap(buyer, TrafficLimits.StrangerRelayCapBytes);
+        Assert.Contains("the rest is for members", await DiagnoseAsync(buyer), StringComparison.Ordinal);
+        Assert.Null((await _market.BuyAsync(Product.Tool)).Error);
+
+        UseCap(buyer, TrafficLimits.RelayCapBytes);
+        await Network.PassAsync(TimeSpan.FromSeconds(15));
+        await buyer.KillAsync();
+        await buyer.StartAsync();
+        await _market.ConnectAsync();
+        Assert.Contains("has reached its cap", await DiagnoseAsync(buyer), StringComparison.Ordinal);
+
+        await _market.Seller.CallAsync(new CircleRemove(TestNetwork.CircleName, buyer.Id));
+        await Network.UntilAsync(() => buyer.Get<Libp2pSwitch>().IsStranger(_market.Seller.PeerId));
+        Assert.Contains("5 MB a day for strangers", (await _market.BuyAsync(Product.Tool)).Error, StringComparison.Ordinal);
+
+        buyer.Clock.Skew = TimeSpan.FromDays(1);
+        Assert.True(buyer.Get<Libp2pSwitch>().Traffic.RelayCap.Admits(isStranger: true));
+    }
+
+    [Fact]
+    public async Task Volunteer_sends_no_more_than_its_budget_and_the_lost_result_is_refunded_once_it_renews()
+    {
+        const int Share = 1_000_000;
+        await StartAsync(resultBytes: 300_000, Share * RelayServiceLimits.BudgetShares);
+        _market.Release();
+        var delivered = await _market.BuyAsync(Product.Tool);
+        _market.Result = new('r', 3_000_000);
+
+        var lost = await _market.BuyAsync(Product.Tool);
+
+        // Each of the two peers can open circuits with its own share.
+        Assert.Null(delivered.Error);
+        Assert.Contains(RelayCap.Remedy, lost.Error, StringComparison.Ordinal);
+        Assert.InRange(RelayedBytes, Share / 2, 2 * Share);
+        _market.Relay!.Clock.Skew = TimeSpan.FromDays(1);
+        await _market.Seller.RestartAsync();
+        await _market.ConnectAsync();
+        await AssertOnlyResultsArePaidAsync(delivered, lost);
+    }
+
+    private static async Task<string?> DiagnoseAsync(TestPeer peer) =>
+        (await peer.CallAsync(new NodeDiagnose())).Findings.SingleOrDefault(finding => finding.Remedy == RelayCap.Remedy)?.Problem;
+
+    private void UseCap(TestPeer peer, long total) => peer.Get<Libp2pSwitch>().Traffic.RelayCap.Spent.Spend(total, total, Network.Time.GetUtcNow());
+
+    private async Task StartAsync(int resultBytes, long? budget = null)
+    {
+        _market = new Market(Network) { Result = new('r', resultBytes) };
+        await _market.StartAsync(isRelayed: true, budget);
+    }
+
+    private async Task AssertOnlyResultsArePaidAsync(params Order[] orders)
+    {
+        foreach (var order in orders)
+        {
+            var due = order.Error is null ? Trading.Price : 0;
+            await Network.PollAsync(order.Session.GetBudgetAsync, budget => budget == (due, 0), TimeSpan.FromMinutes(4), $"{order} costs {due}");
+        }
+
+        var total = orders.Count(order => order.Error is null) * Trading.Price;
+        await Network.PollAsync(() => _market.Seller.GetBalanceAsync("peer:"), balance => balance == total);
+        await Task.WhenAll(_market.Buyer.AuditAsync(), _market.Seller.AuditAsync());
+    }
+}
