@@ -346,7 +346,9 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         }
 
         var control = commit.Added.Concat(commit.Deleted).Where(header => CirclePolicy.ControlTypes.Contains(header.Type));
-        foreach (var circleId in control.Select(header => header.CircleId).Distinct())
+
+        // Revise adds to the lists that this query reads.
+        foreach (var circleId in control.Select(header => header.CircleId).Distinct().ToList())
         {
             Revise(circleId, commit);
         }
