@@ -256,6 +256,15 @@ class AgentGuidance(Record):
     """The ID of the recorded run, or null if none was stored."""
 
 
+class AkkaListener(Record):
+    """The listener for other actor systems."""
+
+    address: str
+    """The address that clients use."""
+    fingerprint: str
+    """The SHA-256 hash of the listener's certificate, in hex."""
+
+
 class AnnouncedAgent(Record):
     """An A2A agent that was announced as a tool."""
 
@@ -1549,6 +1558,8 @@ class PeerInfo(Record):
     """The traffic per protocol, and the cap on background traffic."""
     variables: List[str]
     """The names of the deployment variables, such as HYPERSPACE_DATABASE, that are set in the peer's environment."""
+    akka: Optional[AkkaListener]
+    """The leader's Akka.Remote listener, or null if akka-listen is off."""
 
 
 class PeerName(Record):
@@ -2408,11 +2419,11 @@ class TokenInfo(Record):
     audience: Optional[str]
     """The only audience that the token may use, or null if the token is not bound."""
     limit: Optional[float]
-    """The maximum amount, in USDC, that a "models" token can spend in total. Null for other scopes."""
+    """The maximum amount, in USDC, that an "agent" or "models" token can spend in total. Null for other scopes."""
     spent: float
-    """The amount spent on models, in USDC. It includes the reservations of requests that a crash interrupted."""
+    """The amount spent, in USDC. It includes the reservations of requests that a crash interrupted."""
     reserved: float
-    """The amount, in USDC, that is reserved for model requests in flight."""
+    """The amount, in USDC, that is reserved for requests in flight."""
     expires_at: Optional[str]
     """The expiry time, or null for an inference key of an earlier version."""
 
@@ -2735,7 +2746,7 @@ ListedSession._records = {"budget": Budget}
 ModelCatalog._records = {"sold": OfferedModel, "available": AvailableModel}
 NetworkStatus._records = {"steps": NetworkStep}
 PeerEvents._records = {"events": PeerEvent}
-PeerInfo._records = {"gossip": GossipCounters, "underway": LongWork, "network": NetworkStatus, "traffic": TrafficStatus}
+PeerInfo._records = {"gossip": GossipCounters, "underway": LongWork, "network": NetworkStatus, "traffic": TrafficStatus, "akka": AkkaListener}
 PeerReputation._records = {"reasons": ReputationReason}
 PendingPage._records = {"records": PendingRecord}
 PlaybookBullets._records = {"bullets": Bullet, "publicBullets": PublicBullet}
@@ -2807,6 +2818,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "lessons.get",
         "lessons.list",
         "lessons.pending",
+        "lessons.poll",
         "lessons.publish",
         "lessons.recordTest",
         "lessons.review",
@@ -2841,7 +2853,6 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "recursive.cancel",
         "recursive.get",
         "recursive.list",
-        "recursive.plan",
         "recursive.progress",
         "recursive.rate",
         "recursive.serve",

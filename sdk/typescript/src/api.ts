@@ -111,6 +111,7 @@ export const methods = {
   "lessons.get": true,
   "lessons.list": true,
   "lessons.pending": true,
+  "lessons.poll": true,
   "lessons.publish": true,
   "lessons.rate": false,
   "lessons.recordTest": true,
@@ -155,7 +156,7 @@ export const methods = {
   "recursive.fail": false,
   "recursive.get": true,
   "recursive.list": true,
-  "recursive.plan": true,
+  "recursive.plan": false,
   "recursive.progress": true,
   "recursive.rate": true,
   "recursive.resume": false,
@@ -342,6 +343,8 @@ export interface Api {
     list(params?: LessonsListParams, options?: CallOptions): Promise<LessonPage>
     /** Lists the records that await an admin's approval, then the lessons and notes that agents wrote after reading outside text. */
     pending(params?: LessonsPendingParams, options?: CallOptions): Promise<PendingPage>
+    /** Returns up to 100 new lessons, oldest first, and can wait for the next lesson. Held, withheld and replaced lessons are left out. */
+    poll(params?: LessonsPollParams, options?: CallOptions): Promise<Lesson[]>
     /** Shares one of this peer's lessons with an additional audience. */
     publish(params: LessonsPublishParams, options?: CallOptions): Promise<Lesson>
     /** Reports that a lesson helped or was wrong. The lesson's audience counts one rating per person, and none from its author. */
@@ -1127,6 +1130,18 @@ export interface LessonsPendingParams {
   limit?: number | null | undefined
 }
 
+/** The parameters of lessons.poll. */
+export interface LessonsPollParams {
+  /** The earliest creation time, by the author's clock. Defaults to no limit. */
+  since?: string | null | undefined
+  /** The IDs of the lessons that the caller already has. Lessons can arrive out of order, so a later time alone would skip some. */
+  known?: string[] | null | undefined
+  /** The task type. Defaults to all task types. */
+  taskType?: string | null | undefined
+  /** How long to wait if there is no new lesson, in milliseconds. Default: 0. */
+  waitMs?: number | null | undefined
+}
+
 /** The parameters of lessons.publish. */
 export interface LessonsPublishParams {
   /** The lesson's ID, or a unique prefix. */
@@ -1343,7 +1358,7 @@ export interface MicropaymentsChannelPayParams {
   memo?: string | null | undefined
   /** The idempotency key. Requests with the same ID are charged only once. If omitted, an ID is generated. */
   requestId?: string | null | undefined
-  /** The ID of the session to charge. If omitted, only the channel's deposit limits the payment. */
+  /** The ID of the session to charge. If omitted, only the channel's deposit limits the payment. A scoped token must pass a session, and the same session in a retry. */
   sessionId?: string | null | undefined
 }
 
@@ -1777,7 +1792,7 @@ export interface TokenCreateParams {
   expiresInSeconds?: number | null | undefined
   /** The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project. */
   audience?: string | null | undefined
-  /** The maximum amount, in USDC, that a "models" token can spend in total. Defaults to 1. With 0, it can use only free models. */
+  /** The maximum amount, in USDC, that an "agent" or "models" token can spend in total. Defaults to 1. With 0, it cannot pay. */
   limit?: number | string | null | undefined
 }
 
@@ -2165,6 +2180,14 @@ export interface AgentGuidance {
   sessionId?: string | null
   /** The ID of the recorded run, or null if none was stored. */
   trajectoryId?: string | null
+}
+
+/** The listener for other actor systems. */
+export interface AkkaListener {
+  /** The address that clients use. */
+  address: string
+  /** The SHA-256 hash of the listener's certificate, in hex. */
+  fingerprint: string
 }
 
 /** An A2A agent that was announced as a tool. */
@@ -3373,6 +3396,8 @@ export interface PeerInfo {
   traffic: TrafficStatus
   /** The names of the deployment variables, such as HYPERSPACE_DATABASE, that are set in the peer's environment. */
   variables: string[]
+  /** The leader's Akka.Remote listener, or null if akka-listen is off. */
+  akka?: AkkaListener | null
 }
 
 /** The name under which a peer is shown. */
@@ -4165,11 +4190,11 @@ export interface TokenInfo {
   scope: string
   /** The only audience that the token may use, or null if the token is not bound. */
   audience: string | null
-  /** The maximum amount, in USDC, that a "models" token can spend in total. Null for other scopes. */
+  /** The maximum amount, in USDC, that an "agent" or "models" token can spend in total. Null for other scopes. */
   limit: number | null
-  /** The amount spent on models, in USDC. It includes the reservations of requests that a crash interrupted. */
+  /** The amount spent, in USDC. It includes the reservations of requests that a crash interrupted. */
   spent: number
-  /** The amount, in USDC, that is reserved for model requests in flight. */
+  /** The amount, in USDC, that is reserved for requests in flight. */
   reserved: number
   /** The expiry time, or null for an inference key of an earlier version. */
   expiresAt: string | null

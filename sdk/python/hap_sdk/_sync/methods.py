@@ -964,6 +964,26 @@ class LessonsMethods(Methods):
         params = {"limit": limit}
         return self._caller.call("lessons.pending", params, api.PendingPage)
 
+    def poll(
+        self,
+        *,
+        since: Optional[str] = None,
+        known: Optional[Sequence[str]] = None,
+        task_type: Optional[str] = None,
+        wait_ms: Optional[int] = None,
+    ) -> List[api.Lesson]:
+        """Returns up to 100 new lessons, oldest first, and can wait for the next lesson. Held, withheld and replaced lessons are left
+        out.
+
+        since: The earliest creation time, by the author's clock. Defaults to no limit.
+        known: The IDs of the lessons that the caller already has. Lessons can arrive out of order, so a later time alone would skip
+            some.
+        task_type: The task type. Defaults to all task types.
+        wait_ms: How long to wait if there is no new lesson, in milliseconds. Default: 0.
+        """
+        params = {"since": since, "known": known, "taskType": task_type, "waitMs": wait_ms}
+        return self._caller.call("lessons.poll", params, api.Lesson)
+
     def publish(self, id: str, audience: str) -> api.Lesson:
         """Shares one of this peer's lessons with an additional audience.
 
@@ -1359,7 +1379,8 @@ class MicropaymentsChannelMethods(Methods):
         amount: The amount to pay, in the channel's currency.
         memo: A description of the payment.
         request_id: The idempotency key. Requests with the same ID are charged only once. If omitted, an ID is generated.
-        session_id: The ID of the session to charge. If omitted, only the channel's deposit limits the payment.
+        session_id: The ID of the session to charge. If omitted, only the channel's deposit limits the payment. A scoped token must pass
+            a session, and the same session in a retry.
         """
         params = {"channelId": channel_id, "amount": amount, "memo": memo, "requestId": request_id, "sessionId": session_id}
         return self._caller.call("micropayments.channel.pay", params, api.ChannelPayment)
@@ -2032,8 +2053,7 @@ class TokenMethods(Methods):
             "search". Default: agent.
         expires_in_seconds: The token's lifetime, in seconds. The default is 90 days. Default: 7776000.
         audience: The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project.
-        limit: The maximum amount, in USDC, that a "models" token can spend in total. Defaults to 1. With 0, it can use only free
-            models.
+        limit: The maximum amount, in USDC, that an "agent" or "models" token can spend in total. Defaults to 1. With 0, it cannot pay.
         """
         params = {"name": name, "scope": scope, "expiresInSeconds": expires_in_seconds, "audience": audience, "limit": limit}
         return self._caller.call("token.create", params, api.CreatedToken)
