@@ -14,7 +14,7 @@ internal static class ClusterCommand
         {
             Description =
                 "A checkout with a release build of an older commit, or a folder that contains its hyperspace.dll. "
-                + "The processes alternate between the two builds.",
+                + "The cluster is upgraded from it under load.",
         };
         var build = new Option<DirectoryInfo?>("--build")
         {

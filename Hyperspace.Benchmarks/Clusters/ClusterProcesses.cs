@@ -9,7 +9,7 @@ namespace Hyperspace.Benchmarks.Clusters;
 
 /// <summary>
 /// Manages the processes of the payee: one leader and its followers. Each process that exits is restarted. If two builds are in use, the process restarts with
-/// the build that the leader does not run.
+/// this build, because an older build refuses newer journal formats.
 /// </summary>
 internal sealed class ClusterProcesses : IAsyncDisposable
 {
@@ -34,9 +34,6 @@ internal sealed class ClusterProcesses : IAsyncDisposable
 
     /// <summary>The number of failovers from the older build to this build.</summary>
     public int Upgrades { get; private set; }
-
-    /// <summary>The number of failovers from this build to the older build.</summary>
-    public int Downgrades { get; private set; }
 
     /// <summary>Returns the environment variables that make a process part of the cluster.</summary>
     public static Dictionary<string, string> CreateEnvironment(string database) =>
@@ -87,10 +84,9 @@ internal sealed class ClusterProcesses : IAsyncDisposable
         _followers.Remove(next, out _leader!);
         _pair.Payee = await next;
         Upgrades += slot.IsBaseline && !_leader.IsBaseline ? 1 : 0;
-        Downgrades += _leader.IsBaseline && !slot.IsBaseline ? 1 : 0;
         await former.DisposeAsync();
         await Task.Delay(RestartDelay);
-        await StartFollowerAsync(slot with { IsBaseline = _baselineProgram is not null && !_leader.IsBaseline });
+        await StartFollowerAsync(slot with { IsBaseline = false });
     }
 
     /// <summary>Waits until all followers have joined the cluster as members that share the work.</summary>
@@ -164,7 +160,7 @@ internal sealed class ClusterProcesses : IAsyncDisposable
             Bootstrap: string.Join(',', _pair.Payers.Select(payer => payer.Listen))
         )
         {
-            Program = _baselineProgram is null || slot.IsBaseline ? _pair.PayeeProgram : null,
+            Program = _baselineProgram is null ? _pair.PayeeProgram : null,
             Environment = _createEnvironment?.Invoke() ?? CreateEnvironment(_database),
             StartTimeout = Timeout.InfiniteTimeSpan,
         };

@@ -13,7 +13,7 @@ namespace Hyperspace.Benchmarks.Clusters;
 /// <param name="server">The server that hosts the peer's database.</param>
 /// <param name="progress">Receives progress messages.</param>
 /// <param name="baselineProgram">
-/// The <c>hyperspace.dll</c> of an older build that half of the processes run, or null to use only this build. With an older build, processes are only stopped
+/// The <c>hyperspace.dll</c> of an older build that the first leader runs, or null to use only this build. With an older build, processes are only stopped
 /// gracefully.
 /// </param>
 internal sealed class ClusterScenario(LocalPostgres server, Action<string> progress, string? baselineProgram = null)
@@ -140,7 +140,6 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
     private static Figure[] GetUpgradeFigures(ClusterProcesses processes) =>
         [
             new("failovers from the older build to this build", processes.Upgrades, "", AtLeast: 1),
-            new("failovers from this build to the older build", processes.Downgrades, "", AtLeast: 1),
         ];
 
     private Figure[] GetDowntimeFigures(Goal goal, int count) =>

@@ -197,10 +197,9 @@ internal sealed class PaidPair : IAsyncDisposable
         _directory.Delete(recursive: true);
     }
 
-    // An older build has no trust settings. The benchmark that starts one lifts the limits for strangers instead.
     private Task TrustAsync(ChildPeer payer) =>
         Task.WhenAll(
-            PayeeProgram is null ? TestCircles.TrustAsync(Payee.Api, payer.PeerId) : Task.CompletedTask,
+            TestCircles.TrustAsync(Payee.Api, payer.PeerId),
             TestCircles.TrustAsync(payer.Api, Payee.PeerId)
         );
 
