@@ -138,9 +138,7 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
     }
 
     private static Figure[] GetUpgradeFigures(ClusterProcesses processes) =>
-        [
-            new("failovers from the older build to this build", processes.Upgrades, "", AtLeast: 1),
-        ];
+        [new("failovers from the older build to this build", processes.Upgrades, "", AtLeast: 1)];
 
     private Figure[] GetDowntimeFigures(Goal goal, int count) =>
         [

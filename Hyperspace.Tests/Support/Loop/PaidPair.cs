@@ -197,11 +197,7 @@ internal sealed class PaidPair : IAsyncDisposable
         _directory.Delete(recursive: true);
     }
 
-    private Task TrustAsync(ChildPeer payer) =>
-        Task.WhenAll(
-            TestCircles.TrustAsync(Payee.Api, payer.PeerId),
-            TestCircles.TrustAsync(payer.Api, Payee.PeerId)
-        );
+    private Task TrustAsync(ChildPeer payer) => Task.WhenAll(TestCircles.TrustAsync(Payee.Api, payer.PeerId), TestCircles.TrustAsync(payer.Api, Payee.PeerId));
 
     private Task FindToolAsync(ChildPeer payer) =>
         UntilAsync("the payer finds the tool", async () =>
