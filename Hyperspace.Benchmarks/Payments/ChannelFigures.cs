@@ -225,7 +225,11 @@ internal sealed class ChannelFigures : IAsyncDisposable
             TokensPerVoucher: 1,
             AskTimeout
         );
-        Func<StreamedTokens, bool> onTokens = streamed => (total = streamed.Total) > 0;
+        Func<StreamedTokens, Task<bool>> onTokens = streamed =>
+        {
+            total = streamed.Total;
+            return Task.FromResult(true);
+        };
         _system.ActorOf(Props.Create(() => new Hyperspace.Host.Api.Methods.StreamReceiverActor(_tools, stream, onTokens, ended)));
         return await ended.Task.WaitAsync(AskTimeout, cancellationToken) is InvocationResult { Ok: true }
             ? total

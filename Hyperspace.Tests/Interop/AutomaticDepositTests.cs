@@ -155,13 +155,13 @@ public sealed class AutomaticDepositTests(BaseChainFixture fixture) : RealTimeTe
             await liar.ConnectAsync(seller);
             var receipt = (await (await liar.BeginAsync(seller)).InvokeAsync()).Receipt!;
             var channel = ByteString.CopyFrom(ChannelIds.ToBytes(new(receipt.ChannelId)));
-            var claim = new Contracts.Wire.ChannelQuery
+            var claim = new Hyperspace.Contracts.Wire.ChannelQuery
             {
                 ChannelId = channel,
                 RequestId = receipt.RequestId,
                 Abandoned = true,
             };
-            await liar.Get<IRpc>().CallUnaryAsync(seller.PeerId, Contracts.RpcMethods.ChannelStatus, claim.ToByteArray(), HangGuard.Timeout);
+            await liar.Get<IRpc>().CallUnaryAsync(seller.PeerId, Hyperspace.Contracts.RpcMethods.ChannelStatus, claim.ToByteArray(), HangGuard.Timeout);
             await liar.StopAsync();
         }
 
