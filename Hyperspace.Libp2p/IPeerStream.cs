@@ -82,6 +82,10 @@ public interface IPeerStream : IAsyncDisposable
     /// <exception cref="RelayCapException">The cap does not admit the request.</exception>
     void ApplyRelayCap(RelayUse use, int requestBytes, int readBytes = 0) { }
 
+    /// <summary>Counts the bytes of a later write toward the <see cref="RelayCap"/> now, if the cap applies.</summary>
+    /// <exception cref="RelayCapException">The bytes do not fit.</exception>
+    void ReserveRelayCap(int bytes) { }
+
     /// <summary>Aborts the stream in both directions (RST). This method is idempotent.</summary>
     void Reset();
 }

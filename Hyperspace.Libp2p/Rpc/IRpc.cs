@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Hyperspace.Libp2p.Traffic;
 
 namespace Hyperspace.Libp2p.Rpc;
 
@@ -9,7 +10,27 @@ namespace Hyperspace.Libp2p.Rpc;
 /// <param name="Deadline">
 /// The time at which the caller stops waiting. The handler's token is canceled at this time, or earlier if the caller cancels or disconnects.
 /// </param>
-public sealed record RpcCall(PeerId Caller, string Method, ReadOnlyMemory<byte> Payload, DateTimeOffset Deadline);
+public sealed record RpcCall(PeerId Caller, string Method, ReadOnlyMemory<byte> Payload, DateTimeOffset Deadline)
+{
+    // The length prefix and tags of a frame, and the marker that ends the call.
+    private const int FramingBytes = 32;
+
+    internal IPeerStream? Stream { get; init; }
+
+    /// <summary>Reserves room in the <see cref="RelayCap"/> for the next frame, for a handler that must know whether the frame can have left.</summary>
+    /// <exception cref="RpcException">The frame does not fit. The status is <see cref="RpcStatus.ResourceExhausted"/>.</exception>
+    public void ReserveFrame(int bytes)
+    {
+        try
+        {
+            Stream?.ReserveRelayCap(bytes + FramingBytes);
+        }
+        catch (RelayCapException e)
+        {
+            throw new RpcException(RpcStatus.ResourceExhausted, e.Message, e);
+        }
+    }
+}
 
 /// <summary>
 /// Handles an RPC method by yielding one frame (unary) or several frames (server streaming). Throw <see cref="RpcException"/> to return an error status.

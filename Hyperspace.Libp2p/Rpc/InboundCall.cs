@@ -187,7 +187,7 @@ internal sealed class InboundCall(
     {
         var allowed = RpcFrames.GetTimeout(request, options);
         using var timer = new TimedCancellation(allowed, time, stopping, cancellationToken);
-        var call = new RpcCall(stream.RemotePeer, request.Method, request.Payload.Memory, time.GetUtcNow() + allowed);
+        var call = new RpcCall(stream.RemotePeer, request.Method, request.Payload.Memory, time.GetUtcNow() + allowed) { Stream = stream };
         var callerWatch = WatchCallerAsync(timer);
         try
         {

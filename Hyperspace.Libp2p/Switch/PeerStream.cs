@@ -30,6 +30,7 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     private uint _unreported;
     private ReaderState _reader;
     private bool _received;
+    private int _reservedRelayBytes;
     private volatile RelayUse _relayUse;
     private StreamTraffic _traffic;
 
@@ -142,7 +143,27 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
         }
     }
 
-    public bool SpendRelayCap(int bytes) => _connection.Meter.RelayCap.Spend(_connection.IsWithStranger, bytes);
+    public void ReserveRelayCap(int bytes)
+    {
+        if (!IsUnderRelayCap)
+        {
+            return;
+        }
+
+        if (!SpendRelayCap(bytes))
+        {
+            throw FailAtRelayCap(isInsideWrite: false);
+        }
+
+        Interlocked.Add(ref _reservedRelayBytes, bytes);
+    }
+
+    public bool SpendRelayCap(int bytes)
+    {
+        var reserved = Math.Clamp(Volatile.Read(ref _reservedRelayBytes), 0, bytes);
+        Interlocked.Add(ref _reservedRelayBytes, -reserved);
+        return _connection.Meter.RelayCap.Spend(_connection.IsWithStranger, bytes - reserved);
+    }
 
     /// <summary>Resets the stream, unless it can still carry an error to the remote caller, and returns the exception to throw.</summary>
     public RelayCapException FailAtRelayCap(bool isInsideWrite)

@@ -124,12 +124,15 @@ internal sealed class ToolRpc(Seller seller)
 
         var result = await running.ConfigureAwait(false);
         stop.ThrowIfCancellationRequested();
+        var frame = result.IsRefused ? Refuse(result.Refusal, voucher?.Standing) : new ToolInvocationFrame { Outcome = result.Value }.ToByteArray();
+
+        // A result that the relay cap stops must not count as sent, or its refund would need the strangers' allowance.
+        call.ReserveFrame(frame.Length);
         if (result.Value is { Refund.IsEmpty: true })
         {
             voucher?.BeginDelivery();
         }
 
-        var frame = result.IsRefused ? Refuse(result.Refusal, voucher?.Standing) : new ToolInvocationFrame { Outcome = result.Value }.ToByteArray();
         using var unsent = seller.Responses.Track(payment.Account, frame.Length);
         yield return frame;
     }

@@ -134,6 +134,19 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Reserved_frame_counts_once_and_its_handler_learns_when_it_exceeds_the_relay_cap()
+    {
+        await StartAsync();
+        await _rpc.CallUnaryAsync(_callee.PeerId, "reserved", BitConverter.GetBytes(50_000), TestSwitch.Timeout);
+        Assert.InRange(_callee.Switch.Traffic.RelayCap.Spent.Get(DateTimeOffset.UtcNow), 0, 51_000);
+
+        var tooLarge = BitConverter.GetBytes(11_000_000);
+        var error = await Assert.ThrowsAsync<RpcException>(() => _rpc.CallUnaryAsync(_callee.PeerId, "reserved", tooLarge, TestSwitch.Timeout));
+        Assert.Contains("cap of 10 MB", error.Message, StringComparison.Ordinal);
+        Assert.Equal(1, _executions);
+    }
+
+    [Fact]
     public async Task Bulk_method_does_not_use_a_limited_circuit()
     {
         await StartAsync();
@@ -184,6 +197,11 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
         var server = Own(new RpcService(_callee.Switch));
         server.Handle("sized", ServeSizedAsync);
         server.Handle("echo", (call, _) => new[] { call.Payload }.ToAsyncEnumerable());
+        server.Handle("reserved", (call, stop) =>
+        {
+            call.ReserveFrame(BitConverter.ToInt32(call.Payload.Span));
+            return ServeSizedAsync(call, stop);
+        });
         server.Handle("bulk", ServeSizedAsync);
         server.Handle("stream", (_, stop) => ServeStreamAsync(stop));
         await _caller.Switch.DialAsync(await _callee.ListenAtAsync(_relay.Address));

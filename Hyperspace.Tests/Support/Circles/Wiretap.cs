@@ -93,6 +93,8 @@ internal sealed class Wiretap
 
         public void ApplyRelayCap(RelayUse use, int requestBytes, int readBytes) => inner.ApplyRelayCap(use, requestBytes, readBytes);
 
+        public void ReserveRelayCap(int bytes) => inner.ReserveRelayCap(bytes);
+
         public void Reset() => inner.Reset();
 
         public ValueTask DisposeAsync() => inner.DisposeAsync();
