@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>Stores the day's use of the relay cap and of the relay budget, so that a restart renews neither. A crash loses the latest growth.</summary>
+/// <summary>Stores the day's use of the relay cap and of the relay budget, across restarts and failovers. A crash loses the latest growth.</summary>
 internal sealed class RelayUsageFile(Libp2pSwitch network, PeerOptions options, TimeProvider time, ILogger<RelayUsageFile> logger)
 {
     /// <summary>The name of the file in the data directory.</summary>
@@ -17,7 +17,7 @@ internal sealed class RelayUsageFile(Libp2pSwitch network, PeerOptions options, 
     private static readonly TimeSpan SaveDelay = TimeSpan.FromSeconds(10);
 
     private readonly Lock _gate = new();
-    private readonly SmallFiles _files = new(options.DataDirectory);
+    private readonly SmallFiles _files = new(options.DataDirectory, options.Database);
     private readonly DailyBytes[] _counters = [network.Traffic.RelayCap.Spent, network.Traffic.Relayed];
     private ITimer? _timer;
     private bool _isScheduled;
@@ -57,7 +57,7 @@ internal sealed class RelayUsageFile(Libp2pSwitch network, PeerOptions options, 
                 counter.Spend(long.Parse(bytes, NumberStyles.AllowTrailingWhite, CultureInfo.InvariantCulture), long.MaxValue / 2, now);
             }
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or OverflowException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or DatabaseException or FormatException or OverflowException)
         {
             logger.LogWarning("Cannot read {File}, so today's relay traffic counts from zero: {Reason}", _files.Describe(FileName), e.Message);
         }

@@ -10,7 +10,7 @@ public static class TransportStores
         new(
             new DataFile(PeersFile.FileName, DataFileUses.Backup | DataFileUses.Failover),
             new DataFile(PeersFile.NetworkFileName, DataFileUses.Backup | DataFileUses.Failover),
-            new DataFile(RelayUsageFile.FileName),
+            new DataFile(RelayUsageFile.FileName, DataFileUses.Backup | DataFileUses.Failover),
             new DataFile(RoutingTableFile.FileName),
             new DataFile(RoutingTableFile.NetworkFileName),
             new DataFile(RoutingTableFile.PublicDhtFileName, DataFileUses.Backup | DataFileUses.Failover)

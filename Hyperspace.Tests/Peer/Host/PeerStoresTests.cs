@@ -42,14 +42,14 @@ public class PeerStoresTests
     [InlineData(
         DataFileUses.Backup,
         "identity.key wallet.key identity.binding memory.key cluster.pfx chains.json chain-mode config.json challenge-key akka.pfx database "
-            + "mcp-logins.json data-version network-peers ipfs-servers replaced-wallets "
+            + "mcp-logins.json data-version network-peers ipfs-servers relay-usage replaced-wallets "
             + "webhooks.json peers imported-runs threads records.db shared.db prices.db matrix.db memory.db journal.db payments.db"
     )]
     [InlineData(
         DataFileUses.Export,
         "identity.key wallet.key identity.binding memory.key cluster.pfx challenge-key akka.pfx chains.json chain-mode " + "api-token database"
     )]
-    [InlineData(DataFileUses.Failover, "mcp-logins.json webhooks.json peers network-peers ipfs-servers threads")]
+    [InlineData(DataFileUses.Failover, "mcp-logins.json webhooks.json peers network-peers ipfs-servers relay-usage threads")]
     [InlineData(DataFileUses.RequiredKey, "identity.key wallet.key")]
     public void Operation_includes_exactly_the_expected_files(DataFileUses use, string names) =>
         Assert.Equal(names.Split(' ').Order(StringComparer.Ordinal), PeerStores.All.GetFiles(use).Select(file => file.Name).Order(StringComparer.Ordinal));
