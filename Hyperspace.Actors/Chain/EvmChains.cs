@@ -23,7 +23,12 @@ internal sealed class EvmChains(PeerOptions options) : IChains, IEvmNodes, IChai
     public IChainReader? Find(ulong chainId)
     {
         var (chains, nodes) = _current;
-        return nodes.TryGetValue(chainId, out var node) ? new EvmChainReader(chains.First(chain => chain.ChainId == chainId), node) : null;
+        if (!nodes.TryGetValue(chainId, out var node))
+        {
+            return null;
+        }
+
+        return new EvmChainReader(chains.First(chain => chain.ChainId == chainId), node);
     }
 
     /// <inheritdoc/>
@@ -82,7 +87,8 @@ internal sealed class EvmChains(PeerOptions options) : IChains, IEvmNodes, IChai
             return $"the token of {old.Name}";
         }
 
-        if (!IsRetained(old.Escrow, next.Escrow) || !IsRetained(old.LegacyEscrow, next.LegacyEscrow) || (old.UsesBatchEscrow && !next.UsesBatchEscrow))
+        var dropsBatchEscrow = old.UsesBatchEscrow && !next.UsesBatchEscrow;
+        if (!IsRetained(old.Escrow, next.Escrow) || !IsRetained(old.LegacyEscrow, next.LegacyEscrow) || dropsBatchEscrow)
         {
             return $"an escrow of {old.Name}";
         }

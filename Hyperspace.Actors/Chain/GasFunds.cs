@@ -29,7 +29,8 @@ internal static class GasFunds
     public static async Task<string?> CheckAsync(IEvmNode node, ReadOnlyMemory<byte> wallet, ulong chainId, ulong gas, GasPrice price, CancellationToken stop)
     {
         var balance = RpcValue.ReadQuantity(await node.InvokeAsync("eth_getBalance", stop, Hex.Encode(wallet.Span), "latest"));
-        return balance < ((BigInteger)gas + (gas / 4)) * GetMaxFee(price) ? Describe(wallet.Span, chainId) : null;
+        var gasLimit = (BigInteger)gas + (gas / 4);
+        return balance < gasLimit * GetMaxFee(price) ? Describe(wallet.Span, chainId) : null;
     }
 
     /// <summary>Returns the message for a wallet that cannot pay for gas.</summary>
@@ -37,5 +38,5 @@ internal static class GasFunds
         $"{Shortage}. Send a little ETH to {Hex.Checksummed(wallet)} on chain {chainId}, and the peer continues by itself.";
 
     /// <summary>Returns whether an error is a message from <see cref="Describe"/>.</summary>
-    public static bool IsShortage(string? error) => error?.StartsWith(Shortage, StringComparison.Ordinal) == true;
+    public static bool IsShortage(string? error) => error is not null && error.StartsWith(Shortage, StringComparison.Ordinal);
 }

@@ -33,23 +33,20 @@ internal sealed class PendingTransactionPolicy(ChainOptions chain, ChainQueryRes
             return IsConfirmed(mined) ? (CreateExecuted(intent, mined), false, updated) : (null, false, updated);
         }
 
-        if (result.LatestCount > newest.Nonce && newest.From.Span.SequenceEqual(wallet.Address.Span))
+        if (result.LatestCount > newest.Nonce && IsFromWallet(newest))
         {
             // The node may be inconsistent, or the chain may reorganize. Trust a nonce conflict only after it lasts for many consecutive blocks.
             var since = Math.Min(intent.NonceConflictSince ?? result.Head, result.Head);
             var updated = intent with { NonceConflictSince = since };
-            return result.Head - since >= times.NonceConflictBlocks + (ulong)chain.Confirmations
-                ? (
-                    new ChainEvents.Rejected(
-                        intent.Id,
-                        $"The transaction was not executed, because another program used its nonce ({newest.Nonce}) to send a different transaction "
-                            + $"from this peer's wallet.",
-                        now
-                    ),
-                    false,
-                    updated
-                )
-                : (null, false, updated);
+            if (result.Head - since < times.NonceConflictBlocks + (ulong)chain.Confirmations)
+            {
+                return (null, false, updated);
+            }
+
+            var reason =
+                $"The transaction was not executed, because another program used its nonce ({newest.Nonce}) to send a different transaction "
+                + "from this peer's wallet.";
+            return (new ChainEvents.Rejected(intent.Id, reason, now), false, updated);
         }
 
         intent = intent with { NonceConflictSince = null };
@@ -58,7 +55,8 @@ internal sealed class PendingTransactionPolicy(ChainOptions chain, ChainQueryRes
             return (replacement, true, intent);
         }
 
-        return (null, intent.SentAt is not { } sent || now - sent >= times.ResendInterval, intent);
+        var isSendDue = intent.SentAt is not { } sent || now - sent >= times.ResendInterval;
+        return (null, isSendDue, intent);
     }
 
     /// <summary>Signs the first transaction for an intent.</summary>
@@ -73,10 +71,16 @@ internal sealed class PendingTransactionPolicy(ChainOptions chain, ChainQueryRes
         var newest = intent.Signed[^1];
         var priority = BigInteger.Max(result.Price.PriorityFee, BumpFee(newest.PriorityFee));
         var max = BigInteger.Max(MaxFee(priority), BumpFee(newest.MaxFee));
-        return intent.Signed.Count > MaxReplacements || max > chain.MaxFeePerGasWei || priority > max || !newest.From.Span.SequenceEqual(wallet.Address.Span)
-            ? null
-            : Sign(intent, newest.Nonce, max, priority, newest.GasLimit);
+        var exceedsFeeLimit = max > chain.MaxFeePerGasWei || priority > max;
+        if (intent.Signed.Count > MaxReplacements || exceedsFeeLimit || !IsFromWallet(newest))
+        {
+            return null;
+        }
+
+        return Sign(intent, newest.Nonce, max, priority, newest.GasLimit);
     }
+
+    private bool IsFromWallet(ChainEvents.Signed transaction) => transaction.From.Span.SequenceEqual(wallet.Address.Span);
 
     private BigInteger MaxFee(BigInteger priority) => BigInteger.Min((2 * result.Price.BaseFee) + priority, chain.MaxFeePerGasWei);
 

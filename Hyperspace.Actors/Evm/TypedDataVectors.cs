@@ -35,19 +35,18 @@ public static class TypedDataVectors
 
         // Third-party files can have extra metadata. Reject only near-miss names, because a misspelled section would be skipped silently.
         string[] kinds = ["vectors", "malleability", "mustReject"];
-        if (
-            file.EnumerateObject().Select(p => p.Name).FirstOrDefault(name => !kinds.Contains(name) && NameSuggestions.FindClosest(name, kinds) is not null) is
-            { } misspelled
-        )
+        var unknown = file.EnumerateObject().Select(member => member.Name).Where(name => !kinds.Contains(name));
+        if (unknown.FirstOrDefault(name => NameSuggestions.FindClosest(name, kinds) is not null) is { } misspelled)
         {
             throw new FormatException(NameSuggestions.Validate([misspelled], kinds, "member"));
         }
 
         var passed = 0;
         var failures = new List<Failure>();
-        foreach (var (kind, check) in kinds.Zip<string, Func<JsonElement, ISecp256k1, string?>>([CheckVector, CheckMalleability, CheckMustReject]))
+        Func<JsonElement, ISecp256k1, string?>[] checks = [CheckVector, CheckMalleability, CheckMustReject];
+        foreach (var (kind, check) in kinds.Zip(checks))
         {
-            foreach (var (row, index) in GetRows(file, kind).Select((row, index) => (row, index)))
+            foreach (var (index, row) in GetRows(file, kind).Index())
             {
                 if (RunCheck(check, row, library) is { } reason)
                 {
@@ -112,10 +111,12 @@ public static class TypedDataVectors
 
     private static string? CheckMalleability(JsonElement row, ISecp256k1 library)
     {
-        var accepts =
-            row.TryGetProperty("strictAccept", out var strict) && strict.ValueKind is JsonValueKind.True or JsonValueKind.False
-                ? strict.GetBoolean()
-                : throw new FormatException("'strictAccept' must be true or false.");
+        if (!row.TryGetProperty("strictAccept", out var strict) || strict.ValueKind is not (JsonValueKind.True or JsonValueKind.False))
+        {
+            throw new FormatException("'strictAccept' must be true or false.");
+        }
+
+        var mustAccept = strict.GetBoolean();
         var digest = Hex.Parse(TypedDataJson.GetString(row, "digest"));
         var signer = Hex.Parse(TypedDataJson.GetString(row, "signer"));
         if (digest.Length != Secp256k1.DigestSize || signer.Length != Secp256k1.AddressSize)
@@ -125,7 +126,7 @@ public static class TypedDataVectors
 
         // A signature that is not valid hex also counts as rejected.
         var accepted = Hex.TryParse(TypedDataJson.GetString(row, "signature"), out var signature) && library.IsSignedBy(signer, digest, signature);
-        if (accepted == accepts)
+        if (accepted == mustAccept)
         {
             return null;
         }

@@ -34,10 +34,8 @@ internal sealed partial class BatchEscrow
         }
 
         // A contract wallet runs its own code to validate a signature, and could use far more gas than the estimate that the budget is charged.
-        if (
-            budget is not null
-            && await HasCodeAsync(calls.Deposit is null ? calls.Terms.Payee.Memory : calls.Terms.Payer.Memory, CancellationToken.None).ConfigureAwait(false)
-        )
+        var signer = calls.Deposit is null ? calls.Terms.Payee.Memory : calls.Terms.Payer.Memory;
+        if (budget is not null && await HasCodeAsync(signer, CancellationToken.None).ConfigureAwait(false))
         {
             return "This peer does not relay for a stranger's contract wallet.";
         }
@@ -49,7 +47,8 @@ internal sealed partial class BatchEscrow
         }
 
         var price = await _node.GetGasPriceAsync(CancellationToken.None).ConfigureAwait(false);
-        if (GasFunds.GetMaxFee(price) > ChannelLimits.MaxRelayFeePerGasWei || await CheckGasAsync(gas, price).ConfigureAwait(false) is not null)
+        var isTooExpensive = GasFunds.GetMaxFee(price) > ChannelLimits.MaxRelayFeePerGasWei;
+        if (isTooExpensive || await CheckGasAsync(gas, price).ConfigureAwait(false) is not null)
         {
             return "This peer cannot pay the gas at the current price.";
         }
@@ -59,9 +58,8 @@ internal sealed partial class BatchEscrow
             return exhausted.Message;
         }
 
-        return await _services.Submitter.QueueAsync(intentId, Chain.ChainId, Address, data).ConfigureAwait(false)
-            ? null
-            : "This peer could not queue the transaction. Try again.";
+        var isQueued = await _services.Submitter.QueueAsync(intentId, Chain.ChainId, Address, data).ConfigureAwait(false);
+        return isQueued ? null : "This peer could not queue the transaction. Try again.";
     }
 
     /// <summary>Returns whether the calls are a deposit that pays this peer, or concern only this peer's own deposits with one payee.</summary>
@@ -85,7 +83,8 @@ internal sealed partial class BatchEscrow
     {
         var first = state.First;
         UInt128 moved = calls.Deposit?.AmountMicro ?? 0;
-        foreach (var (claim, channel) in calls.Claims.Zip(state.Channels.Skip(1)).DistinctBy(pair => ChannelIds.ToId(ChannelIds.Compute(pair.First.Terms))))
+        var claims = calls.Claims.Zip(state.Channels.Skip(1)).DistinctBy(pair => ChannelIds.ToId(ChannelIds.Compute(pair.First.Terms)));
+        foreach (var (claim, channel) in claims)
         {
             moved += claim.TotalMicro - UInt128.Min(claim.TotalMicro, channel.Settled);
         }

@@ -21,8 +21,8 @@ public static class ChainCheck
             RealTime.Clock,
             new EscrowTimeouts()
         );
-        var refusals = await Task.WhenAll(new Escrows(chains, chains, readOnly).All.Select(escrow => escrow.VerifyAsync(cancellationToken)))
-            .ConfigureAwait(false);
+        var escrows = new Escrows(chains, chains, readOnly).All;
+        var refusals = await Task.WhenAll(escrows.Select(escrow => escrow.VerifyAsync(cancellationToken))).ConfigureAwait(false);
         cancellationToken.ThrowIfCancellationRequested();
         if (refusals.Length == 0)
         {
@@ -38,8 +38,14 @@ public static class ChainCheck
     }
 
     /// <summary>Returns the problem with the chain's facilitator, or null if it supports the standard escrow or the chain has no facilitator.</summary>
-    public static async Task<string?> CheckFacilitatorAsync(ChainOptions chain, CancellationToken cancellationToken) =>
-        chain is { FacilitatorUrl: { } url, UsesBatchEscrow: true }
-            ? (await FacilitatorClient.GetSupportedAsync(url, "batch-settlement", chain.ChainId, cancellationToken).ConfigureAwait(false)).Error
-            : null;
+    public static async Task<string?> CheckFacilitatorAsync(ChainOptions chain, CancellationToken cancellationToken)
+    {
+        if (chain is not { FacilitatorUrl: { } url, UsesBatchEscrow: true })
+        {
+            return null;
+        }
+
+        var supported = await FacilitatorClient.GetSupportedAsync(url, "batch-settlement", chain.ChainId, cancellationToken).ConfigureAwait(false);
+        return supported.Error;
+    }
 }

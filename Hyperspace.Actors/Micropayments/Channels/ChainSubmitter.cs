@@ -29,8 +29,13 @@ internal sealed class ChainSubmitter(IReadOnlyActorRegistry registry)
     public async Task<EscrowResult> RunAsync(string intentId, ulong chainId, ReadOnlyMemory<byte> to, byte[] data)
     {
         var reply = await AskAsync(new ChainCommands.Submit(intentId, chainId, Hex.Encode(to.Span), Hex.Encode(data))).ConfigureAwait(false);
-        for (var i = 0; i < Waits && reply.Value is { Status: ChainIntentStatus.Pending } pending && (i == 0 || !GasFunds.IsShortage(pending.Error)); i++)
+        for (var i = 0; i < Waits && reply.Value is { Status: ChainIntentStatus.Pending } pending; i++)
         {
+            if (i > 0 && GasFunds.IsShortage(pending.Error))
+            {
+                break;
+            }
+
             reply = await AskAsync(new ChainCommands.Await(intentId, WaitTimeout)).ConfigureAwait(false);
         }
 
@@ -49,9 +54,13 @@ internal sealed class ChainSubmitter(IReadOnlyActorRegistry registry)
     {
         try
         {
-            return registry.TryGet<ActorKeys.Chain>(out var chain)
-                ? Reply<ChainIntentView>.FromMessage(await chain.AskAsync<object>(command, WaitTimeout + ChannelLimits.AskTimeout).ConfigureAwait(false))
-                : new Refusal(ErrorCodes.Timeout, "The peer is still starting.");
+            if (!registry.TryGet<ActorKeys.Chain>(out var chain))
+            {
+                return new Refusal(ErrorCodes.Timeout, "The peer is still starting.");
+            }
+
+            var reply = await chain.AskAsync<object>(command, WaitTimeout + ChannelLimits.AskTimeout).ConfigureAwait(false);
+            return Reply<ChainIntentView>.FromMessage(reply);
         }
         catch (AskTimeoutException)
         {

@@ -50,15 +50,27 @@ internal sealed class EscrowVerification(Func<CancellationToken, Task<string?>> 
         }
     }
 
-    private bool IsExpired(Task<Refusal?> completed) =>
-        !completed.IsCompletedSuccessfully
-        || (completed.Result is { } refusal && (refusal.Code != ErrorCodes.ChannelRefused || time.GetElapsedTime(_startedAt) > MismatchLifetime));
+    private bool IsExpired(Task<Refusal?> completed)
+    {
+        if (!completed.IsCompletedSuccessfully)
+        {
+            return true;
+        }
+
+        return completed.Result switch
+        {
+            null => false,
+            { Code: ErrorCodes.ChannelRefused } => time.GetElapsedTime(_startedAt) > MismatchLifetime,
+            _ => true,
+        };
+    }
 
     private async Task<Refusal?> CheckAsync()
     {
         try
         {
-            return await check(CancellationToken.None).ConfigureAwait(false) is { } mismatch ? new Refusal(ErrorCodes.ChannelRefused, mismatch) : null;
+            var mismatch = await check(CancellationToken.None).ConfigureAwait(false);
+            return mismatch is null ? null : new Refusal(ErrorCodes.ChannelRefused, mismatch);
         }
         catch (IOException e)
         {

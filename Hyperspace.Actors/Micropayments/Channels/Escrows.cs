@@ -25,9 +25,14 @@ internal sealed class Escrows(IChains? chains, IEvmNodes? nodes, EscrowServices 
             // The list of chains is replaced when the settings change. Racing threads create equivalent escrows, so no lock is needed.
             var current = _current;
             var configured = chains?.All ?? [];
-            return current.Chains.Equals(configured) || current.Chains.SequenceEqual(configured, ReferenceEqualityComparer.Instance)
-                ? current.Escrows
-                : (_current = new(configured, [.. configured.SelectMany(Create)])).Escrows;
+            if (current.Chains.Equals(configured) || current.Chains.SequenceEqual(configured, ReferenceEqualityComparer.Instance))
+            {
+                return current.Escrows;
+            }
+
+            var updated = new Snapshot(configured, [.. configured.SelectMany(Create)]);
+            _current = updated;
+            return updated.Escrows;
         }
     }
 

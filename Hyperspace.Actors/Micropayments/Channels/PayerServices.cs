@@ -50,7 +50,8 @@ internal sealed class PayerServices(
         }
         catch (Exception e) when (e is RpcException or InvalidProtocolBufferException)
         {
-            return new Refusal(e is RpcException { Status: RpcStatus.PermissionDenied } ? ErrorCodes.OperationDenied : ErrorCodes.PeerUnreachable, e.Message);
+            var isDenied = e is RpcException { Status: RpcStatus.PermissionDenied };
+            return new Refusal(isDenied ? ErrorCodes.OperationDenied : ErrorCodes.PeerUnreachable, e.Message);
         }
     }
 
@@ -75,8 +76,7 @@ internal sealed class PayerServices(
             PayerEffect.Deposit e => await RunAsync(SendAsync(e.Terms, (escrow, to) => escrow.DepositAsync(to, e.FromMicro, e.ToMicro, e.ValidBefore))),
             PayerEffect.Withdraw { IsStart: true } e => await RunAsync(SendAsync(e.Terms, (escrow, to) => escrow.StartWithdrawalAsync(to, e.Attempt))),
             PayerEffect.Withdraw e => await RunAsync(SendAsync(e.Terms, (escrow, to) => escrow.FinishWithdrawalAsync(to, e.Attempt))),
-            PayerEffect.ReadEscrow e when await actor.AwaitAsync(ReadAsync(e.Terms), error => (null, ToRefusal(error))) is var read => (object?)read.Refusal
-                ?? read.State,
+            PayerEffect.ReadEscrow e => ToResult(await actor.AwaitAsync(ReadAsync(e.Terms), error => (null, ToRefusal(error)))),
 
             // The hash is informational, and some nodes serve no logs.
             PayerEffect.FindTransaction e when nodes?.FindNode(e.Terms.ChainId) is { } node => await actor.AwaitAsync(FindTransactionAsync(node, e.Terms), _ =>
@@ -88,11 +88,20 @@ internal sealed class PayerServices(
 
         static Refusal ToRefusal(Exception e) => new(ErrorCodes.Internal, e.Message);
 
+        static object? ToResult((EscrowChannel? State, Refusal? Refusal) read) => (object?)read.Refusal ?? read.State;
+
         async Flow<object> RunAsync<T>(Task<Reply<T>> task)
             where T : class => (await actor.AwaitAsync(task, e => ToRefusal(e))).ToMessage();
 
-        async Task<Reply<EscrowResult>> SendAsync(ChannelTerms terms, Func<IEscrow, EscrowTarget, Task<EscrowResult>> operation) =>
-            escrows.Find(terms) is { } escrow ? await operation(escrow, EscrowTarget.FromTerms(terms, key.PayeePeerId)) : Escrows.NotConfigured(terms).Refusal!;
+        async Task<Reply<EscrowResult>> SendAsync(ChannelTerms terms, Func<IEscrow, EscrowTarget, Task<EscrowResult>> operation)
+        {
+            if (escrows.Find(terms) is not { } escrow)
+            {
+                return Escrows.NotConfigured(terms).Refusal!;
+            }
+
+            return await operation(escrow, EscrowTarget.FromTerms(terms, key.PayeePeerId));
+        }
     }
 
     // Both escrows index events by channel ID.

@@ -18,7 +18,8 @@ internal sealed partial class ChargeActor
 
     private void Settle(IEnumerable<ChargePayment> payments)
     {
-        foreach (var payment in payments.Where(p => !_unwritten.Contains(p.Authorization.PaymentId)).OrderBy(p => p.Authorization.ValidBefore).ToList())
+        var written = payments.Where(payment => !_unwritten.Contains(payment.Authorization.PaymentId));
+        foreach (var payment in written.OrderBy(p => p.Authorization.ValidBefore).ToList())
         {
             if (_settling.Count >= MaxSettling)
             {
@@ -48,20 +49,18 @@ internal sealed partial class ChargeActor
         }
 
         _settling.Remove(progress.PaymentId);
-        switch (_state.Decide(progress.PaymentId, progress.View!))
+        if (_state.Decide(progress.PaymentId, progress.View!) is not { } evt)
         {
-            case null:
-                // A pending transaction is not a failure. The next settlement check polls it again.
-                break;
-            case var evt:
-                if (evt is ChargeEvents.Failed failed)
-                {
-                    Log.Warning("On-chain settlement of a payment from {0} failed; the amount is now owed by that payer: {1}", _state.PayerKey, failed.Reason);
-                }
-
-                PersistAndReply(new ChargeDecision(evt, new object()), ActorRefs.Nobody);
-                break;
+            // A pending transaction is not a failure. The next settlement check polls it again.
+            return;
         }
+
+        if (evt is ChargeEvents.Failed failed)
+        {
+            Log.Warning("On-chain settlement of a payment from {0} failed; the amount is now owed by that payer: {1}", _state.PayerKey, failed.Reason);
+        }
+
+        PersistAndReply(new ChargeDecision(evt, new object()), ActorRefs.Nobody);
     }
 
     private void UpdateSettlementTimer()

@@ -41,6 +41,9 @@ internal sealed record ChargePayment(ChargeAuthorization Authorization, string F
     public string IntentId => $"charge-{Authorization.ChainId}-{Authorization.From}-{Authorization.Nonce}" + (Attempt > 0 ? $"-{Attempt}" : "");
 
     /// <summary>Creates the event that charges this payment. Only a Permit2 payment can be charged in part, and the charge is never zero.</summary>
-    public ChargeEvents.Served Serve(PaidOutcome? outcome, ulong? usedMicro) =>
-        new(Authorization.PaymentId) { Outcome = outcome, UnusedMicro = Authorization.Settler is null ? 0 : Micro - Math.Clamp(usedMicro ?? Micro, 1, Micro) };
+    public ChargeEvents.Served Serve(PaidOutcome? outcome, ulong? usedMicro)
+    {
+        var chargedMicro = Authorization.Settler is null ? Micro : Math.Clamp(usedMicro ?? Micro, 1, Micro);
+        return new(Authorization.PaymentId) { Outcome = outcome, UnusedMicro = Micro - chargedMicro };
+    }
 }

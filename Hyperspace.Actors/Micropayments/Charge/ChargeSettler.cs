@@ -33,10 +33,7 @@ internal sealed class ChargeSettler(
         }
 
         var reader = new ChargeChainReader(node, authorization, payment.Micro);
-        var usesFacilitator = authorization.Settler is { } settler
-            ? settler != Hex.Encode(wallet.Span)
-            : chain.FacilitatorUrl is not null
-                && (await AskChainAsync(new ChainCommands.Get(payment.IntentId)) is not { Value: { } sent } || GasFunds.IsShortage(sent.Error));
+        var usesFacilitator = await UsesFacilitatorAsync(payment, chain);
         if (usesFacilitator && await SendToFacilitatorAsync(payment, chain, node, reader) is { } result)
         {
             return result;
@@ -44,7 +41,28 @@ internal sealed class ChargeSettler(
 
         // The wallet's transaction also fails if another account has submitted the same authorization first.
         var view = await SendFromWalletAsync(payment);
-        return view.Status is ChainIntentStatus.Reverted or ChainIntentStatus.Rejected ? await ConfirmAsync(payment, node, reader) ?? view : view;
+        if (view.Status is ChainIntentStatus.Reverted or ChainIntentStatus.Rejected)
+        {
+            return await ConfirmAsync(payment, node, reader) ?? view;
+        }
+
+        return view;
+    }
+
+    private async Task<bool> UsesFacilitatorAsync(ChargePayment payment, ChainOptions chain)
+    {
+        if (payment.Authorization.Settler is { } settler)
+        {
+            return settler != Hex.Encode(wallet.Span);
+        }
+
+        if (chain.FacilitatorUrl is null)
+        {
+            return false;
+        }
+
+        var intent = await AskChainAsync(new ChainCommands.Get(payment.IntentId));
+        return intent is not { Value: { } sent } || GasFunds.IsShortage(sent.Error);
     }
 
     /// <summary>Submits a payment through the facilitator. Returns null if that failed and the wallet can submit the payment instead.</summary>
@@ -58,9 +76,12 @@ internal sealed class ChargeSettler(
         }
 
         var (payload, requirements) = ChargeTransactionBuilder.CreateFacilitatorRequest(payment, chain.Token);
-        var reply = chain.FacilitatorUrl is { } url
-            ? await FacilitatorClient.SettleAsync(url, payload, requirements, default)
-            : throw new IOException($"Only the facilitator {authorization.Settler} can settle the payment. Restore its facilitatorUrl in chains.json.");
+        if (chain.FacilitatorUrl is not { } url)
+        {
+            throw new IOException($"Only the facilitator {authorization.Settler} can settle the payment. Restore its facilitatorUrl in chains.json.");
+        }
+
+        var reply = await FacilitatorClient.SettleAsync(url, payload, requirements, default);
         if (reply.MayHaveSubmitted && await PollAsync(() => reader.IsNonceUsedAsync()))
         {
             return await ConfirmAsync(payment, node, reader, reply.TransactionHash) ?? ToView(payment, ChainIntentStatus.Pending);
@@ -86,7 +107,12 @@ internal sealed class ChargeSettler(
         }
 
         EvmBlock? block = null;
-        if (!await PollAsync(async () => await reader.IsNonceUsedAsync(block = await node.Confirmed.GetAsync(default))))
+        var isConfirmed = await PollAsync(async () =>
+        {
+            block = await node.Confirmed.GetAsync(default);
+            return await reader.IsNonceUsedAsync(block);
+        });
+        if (!isConfirmed)
         {
             return ToView(payment, ChainIntentStatus.Pending);
         }

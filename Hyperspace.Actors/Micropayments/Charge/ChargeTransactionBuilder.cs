@@ -14,10 +14,17 @@ internal static class ChargeTransactionBuilder
     private const ulong FacilitatorTimeoutSeconds = 60;
 
     /// <summary>Returns the contract and the call data (<c>0x…</c>) that transfer an amount. EIP-3009 always transfers the authorized amount.</summary>
-    public static (string To, string Data) CreateCall(ChargeAuthorization a, ulong micro) =>
-        a.Settler is null
-            ? (a.Token, Hex.Encode(TokenCalls.TransferWithAuthorization(ToTransfer(a), Hex.Parse(a.Signature))))
-            : (Hex.Encode(Permit2Authorization.UptoProxy.Span), Hex.Encode(Permit2Calls.Settle(ToPermit(a), micro, Hex.Parse(a.Signature))));
+    public static (string To, string Data) CreateCall(ChargeAuthorization a, ulong micro)
+    {
+        if (a.Settler is null)
+        {
+            var transfer = TokenCalls.TransferWithAuthorization(ToTransfer(a), Hex.Parse(a.Signature));
+            return (a.Token, Hex.Encode(transfer));
+        }
+
+        var settlement = Permit2Calls.Settle(ToPermit(a), micro, Hex.Parse(a.Signature));
+        return (Hex.Encode(Permit2Authorization.UptoProxy.Span), Hex.Encode(settlement));
+    }
 
     /// <summary>Creates a facilitator's settlement request. An MPP charge is sent as the equivalent x402 <c>exact</c> payment.</summary>
     public static (JsonObject Payload, JsonObject Requirements) CreateFacilitatorRequest(ChargePayment payment, ChainToken token)
@@ -25,9 +32,13 @@ internal static class ChargeTransactionBuilder
         var a = payment.Authorization;
         var signature = Hex.Parse(payment.Authorization.Signature);
         var exact = new X402Requirements(a.ChainId, payment.Micro, Hex.Parse(a.Token), Hex.Parse(a.To), FacilitatorTimeoutSeconds, token.Name, token.Version);
-        return a.Settler is null
-            ? (new JsonObject { ["signature"] = a.Signature, ["authorization"] = new SignedTransfer(ToTransfer(a), signature).ToJson() }, exact.ToJson())
-            : (UptoPayment.CreatePayload(ToPermit(a), signature), UptoPayment.CreateRequirements(exact, a.Settler));
+        if (a.Settler is not null)
+        {
+            return (UptoPayment.CreatePayload(ToPermit(a), signature), UptoPayment.CreateRequirements(exact, a.Settler));
+        }
+
+        var transfer = new SignedTransfer(ToTransfer(a), signature);
+        return (new JsonObject { ["signature"] = a.Signature, ["authorization"] = transfer.ToJson() }, exact.ToJson());
     }
 
     private static TransferAuthorization ToTransfer(ChargeAuthorization a) =>

@@ -22,8 +22,16 @@ internal static class ChargedPayerEvents
 internal sealed record ChargedPayersState(ImmutableHashSet<PayerKey> Payers)
 {
     /// <summary>Returns the state after applying an event.</summary>
-    public ChargedPayersState Apply(object evt) =>
-        new(evt is ChargedPayerEvents.Listed listed ? Payers.Add(listed.PayerKey) : Payers.Remove(((ChargedPayerEvents.Removed)evt).PayerKey));
+    public ChargedPayersState Apply(object evt)
+    {
+        if (evt is ChargedPayerEvents.Listed listed)
+        {
+            return new(Payers.Add(listed.PayerKey));
+        }
+
+        var removed = (ChargedPayerEvents.Removed)evt;
+        return new(Payers.Remove(removed.PayerKey));
+    }
 }
 
 /// <summary>

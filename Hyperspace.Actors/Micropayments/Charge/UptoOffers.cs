@@ -50,7 +50,12 @@ internal sealed class UptoOffers(IChains chains, IEvmNodes nodes, ReadOnlyMemory
         var micro = authorization.Value.MicroUnits;
         var query = TokenCalls.Allowance(Hex.Parse(authorization.From), permit2.Span);
         var word = await node.CallAsync(lookup.Chain.Token.Address, query, default).ConfigureAwait(false);
-        var allowance = word.Length == 32 ? new AbiWords(word).UInt256(0) : throw new IOException("The node returned an invalid allowance.");
+        if (word.Length != 32)
+        {
+            throw new IOException("The node returned an invalid allowance.");
+        }
+
+        var allowance = new AbiWords(word).UInt256(0);
         if (allowance < micro + unsettledMicro)
         {
             var detail =
@@ -59,11 +64,15 @@ internal sealed class UptoOffers(IChains chains, IEvmNodes nodes, ReadOnlyMemory
             return PaymentProblem.Insufficient(detail) with { Status = 412, X402Error = "permit2_allowance_required" };
         }
 
-        return (await new ChargeChainReader(node, authorization, micro).SimulateAsync().ConfigureAwait(false)).Revert is null
-            ? null
-            : PaymentProblem.NotVerified(
-                $"The chain rejects this permit. Nothing was charged. Check that the wallet holds {authorization.Value}, and sign a permit with a new nonce."
-            );
+        var simulation = await new ChargeChainReader(node, authorization, micro).SimulateAsync().ConfigureAwait(false);
+        if (simulation.Revert is null)
+        {
+            return null;
+        }
+
+        return PaymentProblem.NotVerified(
+            $"The chain rejects this permit. Nothing was charged. Check that the wallet holds {authorization.Value}, and sign a permit with a new nonce."
+        );
     }
 
     private Lookup GetLookup(ChainOptions chain)
@@ -77,13 +86,18 @@ internal sealed class UptoOffers(IChains chains, IEvmNodes nodes, ReadOnlyMemory
             }
 
             var current = Task.Run(() => FindSettlerAsync(chain));
-            return _lookups[chain.ChainId] = new Lookup(chain, current, known?.Current ?? WaitBrieflyAsync(current), time.GetTimestamp());
+            var lookup = new Lookup(chain, current, known?.Current ?? WaitBrieflyAsync(current), time.GetTimestamp());
+            _lookups[chain.ChainId] = lookup;
+            return lookup;
         }
     }
 
     // A slow node or facilitator must not delay the offers of the other schemes.
-    private async Task<string?> WaitBrieflyAsync(Task<string?> lookup) =>
-        await Task.WhenAny(lookup, Task.Delay(ChannelLimits.OfferTimeout, time)).ConfigureAwait(false) == lookup ? await lookup.ConfigureAwait(false) : null;
+    private async Task<string?> WaitBrieflyAsync(Task<string?> lookup)
+    {
+        var first = await Task.WhenAny(lookup, Task.Delay(ChannelLimits.OfferTimeout, time)).ConfigureAwait(false);
+        return first == lookup ? await lookup.ConfigureAwait(false) : null;
+    }
 
     private async Task<string?> FindSettlerAsync(ChainOptions chain)
     {

@@ -23,7 +23,8 @@ internal static class FetchValidator
             return (null, new Refusal(ErrorCodes.InvalidParams, error));
         }
 
-        return (new HttpCall(url!, command.Method, command.Headers, command.Body is null ? null : Encoding.UTF8.GetBytes(command.Body)), null);
+        var body = command.Body is null ? null : Encoding.UTF8.GetBytes(command.Body);
+        return (new HttpCall(url!, command.Method, command.Headers, body), null);
     }
 
     private static string? ValidateUrl(Uri? url, int length)
@@ -76,5 +77,7 @@ internal static class FetchValidator
         return null;
     }
 
-    private static bool IsValidKey(string key) => key.Length is > 0 and <= MaxKeyLength && key.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-');
+    private static bool IsValidKey(string key) => key.Length is > 0 and <= MaxKeyLength && key.All(IsKeyCharacter);
+
+    private static bool IsKeyCharacter(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-';
 }

@@ -35,6 +35,8 @@ internal sealed class StripeClient : IDisposable
 
     public void Dispose() => _http.Dispose();
 
+    private string TokensPath => _options.IsTest ? "/v1/test_helpers/shared_payment/granted_tokens" : "/v1/shared_payment/issued_tokens";
+
     /// <summary>Creates a token that is limited to the offer's exact amount and expiry time.</summary>
     /// <param name="offer">The offer to pay.</param>
     /// <param name="idempotencyKey">The Stripe idempotency key. Repeated requests with the same key create only one token.</param>
@@ -54,10 +56,7 @@ internal sealed class StripeClient : IDisposable
             form["seller_details[network_business_profile]"] = offer.Seller;
         }
 
-        using var request = new HttpRequestMessage(
-            HttpMethod.Post,
-            _options.IsTest ? "/v1/test_helpers/shared_payment/granted_tokens" : "/v1/shared_payment/issued_tokens"
-        )
+        using var request = new HttpRequestMessage(HttpMethod.Post, TokensPath)
         {
             Content = new FormUrlEncodedContent(form),
             Headers = { { "Idempotency-Key", idempotencyKey } },
@@ -92,10 +91,7 @@ internal sealed class StripeClient : IDisposable
         var token = await SendAsync(get, cancellationToken).ConfigureAwait(false);
         if (authorization.Outcome == FetchOutcome.Refused && !IsUsed(token) && !IsExpiredOrRevoked(token))
         {
-            using var revoke = new HttpRequestMessage(
-                HttpMethod.Post,
-                _options.IsTest ? $"/v1/test_helpers/shared_payment/granted_tokens/{id}/revoke" : $"/v1/shared_payment/issued_tokens/{id}/revoke"
-            );
+            using var revoke = new HttpRequestMessage(HttpMethod.Post, $"{TokensPath}/{id}/revoke");
             token = await SendAsync(revoke, cancellationToken).ConfigureAwait(false);
         }
 
@@ -113,9 +109,20 @@ internal sealed class StripeClient : IDisposable
     }
 
     // A seller can also charge the card outside Stripe ("resolved"). Stripe has no record of that amount, so assume the full amount was charged.
-    private static bool IsUsed(JsonObject token) =>
-        token["deactivated_reason"]?.ToString() is "consumed" or "resolved"
-        || (token["usage_details"]?["amount_captured"]?["value"] is JsonValue captured && !(captured.TryGetValue<long>(out var cents) && cents == 0));
+    private static bool IsUsed(JsonObject token)
+    {
+        if (token["deactivated_reason"]?.ToString() is "consumed" or "resolved")
+        {
+            return true;
+        }
+
+        if (token["usage_details"]?["amount_captured"]?["value"] is not JsonValue captured)
+        {
+            return false;
+        }
+
+        return !captured.TryGetValue<long>(out var cents) || cents != 0;
+    }
 
     private static bool IsExpiredOrRevoked(JsonObject token) => token["deactivated_reason"]?.ToString() is "expired" or "revoked";
 

@@ -20,19 +20,10 @@ internal static class FetchPostings
             return null;
         }
 
-        var book = new FetchBook(
-            e.Wire == PaymentOffer.Stripe ? "stripe:" + Encoding.UTF8.GetString(e.Payee) : Account.FormatAccountId(e.ChainId, e.Payee),
-            e.ChainId,
-            Convert.ToHexStringLower(e.Token),
-            currency.Value,
-            e.Micro,
-            e.SessionId,
-            e.Resource
-        );
-        return new Posting(
-            book,
-            Entry.Create(e.Resource, Entry.Transfer(LineKind.Charged, currency.Value, e.Micro, GetExpenseAccount(book), Account.Peer(book.Payee)))
-        );
+        var payee = e.Wire == PaymentOffer.Stripe ? "stripe:" + Encoding.UTF8.GetString(e.Payee) : Account.FormatAccountId(e.ChainId, e.Payee);
+        var book = new FetchBook(payee, e.ChainId, Convert.ToHexStringLower(e.Token), currency.Value, e.Micro, e.SessionId, e.Resource);
+        var lines = Entry.Transfer(LineKind.Charged, currency.Value, e.Micro, GetExpenseAccount(book), Account.Peer(book.Payee));
+        return new Posting(book, Entry.Create(e.Resource, lines));
     }
 
     /// <summary>Returns the ledger changes for an event about an existing payment authorization, or null if the event is unexpected.</summary>
@@ -40,11 +31,8 @@ internal static class FetchPostings
         evt switch
         {
             FetchEvents.Minted or FetchEvents.Refused => new Posting(book),
-            FetchEvents.Paid e => new Posting(null, Entry.Create(book.Resource, DebitPayee(book, LineKind.Settled, GetFundingAccount(book)))).WithTransaction(
-                book.ChainId,
-                GetHash(book, e)
-            ),
-            FetchEvents.Unused => new Posting(null, Entry.Create(book.Resource, DebitPayee(book, LineKind.Charged, GetExpenseAccount(book)))),
+            FetchEvents.Paid e => Close(book, LineKind.Settled, GetFundingAccount(book)).WithTransaction(book.ChainId, GetHash(book, e)),
+            FetchEvents.Unused => Close(book, LineKind.Charged, GetExpenseAccount(book)),
             _ => null,
         };
 
@@ -57,6 +45,9 @@ internal static class FetchPostings
 
     private static Account GetExpenseAccount(FetchBook book) => book.SessionId.Value.Length > 0 ? Account.Session(book.SessionId) : Account.Expense;
 
-    private static IReadOnlyList<EntryLine> DebitPayee(FetchBook book, LineKind kind, Account credit) =>
-        Entry.Transfer(kind, book.Currency, book.Micro, Account.Peer(book.Payee), credit);
+    private static Posting Close(FetchBook book, LineKind kind, Account credit)
+    {
+        var lines = Entry.Transfer(kind, book.Currency, book.Micro, Account.Peer(book.Payee), credit);
+        return new Posting(null, Entry.Create(book.Resource, lines));
+    }
 }

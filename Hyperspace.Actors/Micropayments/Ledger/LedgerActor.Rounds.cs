@@ -31,13 +31,15 @@ internal sealed partial class LedgerActor
         var period = _services.Options.SettlementPeriod;
         var now = _services.Time.GetUtcNow();
         var start = ledger.Queries.GetFirstPaymentTimeAfter(_state.Through) is { } first ? _state.GetRoundStart(first, period) : long.MaxValue;
-        var isOver = start != long.MaxValue && RoundState.IsDue(start, now, period, early: false);
-        if (start != long.MaxValue && !isOver)
+        var hasPayments = start != long.MaxValue;
+        var isOver = hasPayments && RoundState.IsDue(start, now, period, early: false);
+        if (hasPayments && !isOver)
         {
             Timers.StartSingleTimer(nameof(RoundState), Tick.Instance, DateTimeOffset.FromUnixTimeMilliseconds(start) + period - now);
         }
 
-        if (!isOver && (request is null || start == long.MaxValue || !RoundState.IsDue(start, now, period, early: true)))
+        var canClose = isOver || (request is not null && hasPayments && RoundState.IsDue(start, now, period, early: true));
+        if (!canClose)
         {
             Publish();
             if (request is null)
@@ -45,12 +47,15 @@ internal sealed partial class LedgerActor
                 return null;
             }
 
+            if (!hasPayments)
+            {
+                return new Refusal(ErrorCodes.Conflict, "There is no settlement round to close: no channel payments have been made since the last round.");
+            }
+
             return new Refusal(
                 ErrorCodes.Conflict,
-                start == long.MaxValue
-                    ? "There is no settlement round to close: no channel payments have been made since the last round."
-                    : $"The current settlement round is already closed. Payments made since then belong to round "
-                        + $"{RoundState.FormatName(start)}, which has not started yet and therefore cannot be closed."
+                "The current settlement round is already closed. Payments made since then belong to round "
+                    + $"{RoundState.FormatName(start)}, which has not started yet and therefore cannot be closed."
             );
         }
 
@@ -86,7 +91,8 @@ internal sealed partial class LedgerActor
 
         _publishing = true;
         var parts = SettlementRecords.Seal(_services.Identity, round, _services.Clock, _services.Directory);
-        var forPublic = ReadOwn(parts.Where(part => part.Audience.IsPublic).Select(part => part.Bytes.ToArray())).Select(r => r.Envelope).ToList();
+        var publicParts = parts.Where(part => part.Audience.IsPublic).Select(part => part.Bytes.ToArray());
+        var forPublic = ReadOwn(publicParts).Select(record => record.Envelope).ToList();
         var published = new LedgerEvents.RoundPublished(round.StartMs) { Records = [.. forPublic.Select(record => record.Bytes.ToArray())] };
         PublishAsync([.. forPublic, .. parts.Where(part => !part.Audience.IsPublic)])
             .PipeTo(Self, success: failure => new PublishEnded(published, failure), failure: e => new PublishEnded(published, e.Message));
@@ -97,7 +103,8 @@ internal sealed partial class LedgerActor
     {
         foreach (var audience in parts.GroupBy(part => part.Audience))
         {
-            if ((await _services.Exchange.Records.PublishAsync([.. audience]).ConfigureAwait(false)).Refusal is { Code: ErrorCodes.JournalFailed } refusal)
+            var published = await _services.Exchange.Records.PublishAsync([.. audience]).ConfigureAwait(false);
+            if (published.Refusal is { Code: ErrorCodes.JournalFailed } refusal)
             {
                 return refusal.Message;
             }

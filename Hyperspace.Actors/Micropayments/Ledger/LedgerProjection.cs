@@ -83,11 +83,17 @@ internal sealed class LedgerProjection(JournalReader journal, LedgerFile file)
             return true;
         }
 
-        return file.GetCheckpoint() == (checkpoint?.Ordering ?? 0)
-            && (
-                position.Ordering == checkpoint?.Ordering
-                || (journal.Find(position.Ordering) is { } row && row.PersistenceId == position.PersistenceId && row.SequenceNr == position.SequenceNr)
-            );
+        if (file.GetCheckpoint() != (checkpoint?.Ordering ?? 0))
+        {
+            return false;
+        }
+
+        if (position.Ordering == checkpoint?.Ordering)
+        {
+            return true;
+        }
+
+        return journal.Find(position.Ordering) is { } row && row.PersistenceId == position.PersistenceId && row.SequenceNr == position.SequenceNr;
     }
 
     /// <summary>Deserializes the event in a journal row. Returns null if the event type is unknown to this version or the data is invalid.</summary>
@@ -124,7 +130,11 @@ internal sealed class LedgerProjection(JournalReader journal, LedgerFile file)
                 continue;
             }
 
-            entries += posting.Entry is null ? 0 : 1;
+            if (posting.Entry is not null)
+            {
+                entries++;
+            }
+
             switch (evt)
             {
                 case LedgerEvents.RoundClosed closed:

@@ -24,7 +24,8 @@ internal sealed class SettlementReceiver(LedgerServices services, IActorRef ledg
         var now = services.Time.GetUtcNow();
         lock (_gate)
         {
-            if (services.Directory?.IsTrusted(caller) != true && !_strangers.TryTake(caller, now))
+            var isTrusted = services.Directory is { } directory && directory.IsTrusted(caller);
+            if (!isTrusted && !_strangers.TryTake(caller, now))
             {
                 throw new RpcException(RpcStatus.ResourceExhausted, "Too many settlements in the last minute. Try again later.");
             }

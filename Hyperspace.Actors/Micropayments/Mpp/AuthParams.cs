@@ -36,11 +36,18 @@ internal static partial class AuthParams
             if (!quoted.Success && !bare.Success)
             {
                 current = name.Equals(scheme, StringComparison.OrdinalIgnoreCase) ? new(StringComparer.OrdinalIgnoreCase) : null;
-                found.AddRange(current is null ? [] : [current]);
+                if (current is not null)
+                {
+                    found.Add(current);
+                }
             }
-            else if (current?.TryAdd(name, quoted.Success ? Escaped().Replace(quoted.Value, Unescape) : bare.Value) == false)
+            else if (current is not null)
             {
-                throw new FormatException($"Duplicate parameter '{name}'.");
+                var value = quoted.Success ? Escaped().Replace(quoted.Value, Unescape) : bare.Value;
+                if (!current.TryAdd(name, value))
+                {
+                    throw new FormatException($"Duplicate parameter '{name}'.");
+                }
             }
         }
 
@@ -55,8 +62,16 @@ internal static partial class AuthParams
             var c => $"\\u{(int)c:x4}",
         };
 
-    private static string Unescape(Match match) =>
-        match.Length == 2 ? match.Value[1..] : $"{(char)ushort.Parse(match.ValueSpan[2..], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)}";
+    private static string Unescape(Match match)
+    {
+        if (match.Length == 2)
+        {
+            return match.Value[1..];
+        }
+
+        var character = (char)ushort.Parse(match.ValueSpan[2..], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
+        return character.ToString();
+    }
 
     // The atomic groups keep the matching time linear.
     [GeneratedRegex(

@@ -23,15 +23,11 @@ internal static class CanonicalJson
         value switch
         {
             null => "null",
-            JsonObject members => "{"
-                + string.Join(',', members.OrderBy(m => m.Key, StringComparer.Ordinal).Select(m => $"{Quote(m.Key)}:{Write(m.Value)}"))
-                + "}",
+            JsonObject members => WriteObject(members),
             JsonArray items => $"[{string.Join(',', items.Select(Write))}]",
             _ when value.GetValueKind() == JsonValueKind.String => Quote(value.GetValue<string>()),
             _ when value.GetValueKind() != JsonValueKind.Number => value.ToJsonString(),
-            _ => long.TryParse(value.ToJsonString(), CultureInfo.InvariantCulture, out var number) && number is >= -MaxInteger and <= MaxInteger
-                ? number.ToString(CultureInfo.InvariantCulture)
-                : throw new FormatException("Canonical JSON supports only integers below 2^53."),
+            _ => WriteInteger(value),
         };
 
     /// <summary>Serializes a value as canonical JSON in UTF-8 and encodes the result as unpadded base64url. MPP requests use this format.</summary>
@@ -48,6 +44,22 @@ internal static class CanonicalJson
 
     /// <summary>Parses a JSON object from standard base64. Returns null if the input is invalid.</summary>
     public static JsonObject? FromBase64(string text) => FromBase64Url(text.Replace('+', '-').Replace('/', '_'));
+
+    private static string WriteObject(JsonObject members)
+    {
+        var sorted = members.OrderBy(member => member.Key, StringComparer.Ordinal);
+        return "{" + string.Join(',', sorted.Select(member => $"{Quote(member.Key)}:{Write(member.Value)}")) + "}";
+    }
+
+    private static string WriteInteger(JsonNode value)
+    {
+        if (!long.TryParse(value.ToJsonString(), CultureInfo.InvariantCulture, out var number) || number is < -MaxInteger or > MaxInteger)
+        {
+            throw new FormatException("Canonical JSON supports only integers below 2^53.");
+        }
+
+        return number.ToString(CultureInfo.InvariantCulture);
+    }
 
     private static string Quote(string value)
     {
