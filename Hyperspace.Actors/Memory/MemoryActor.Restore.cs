@@ -39,7 +39,8 @@ internal sealed partial class MemoryActor
         Receive<CompareDigests>(compare =>
         {
             var placed = _notes.GetPlacedRecords(_services.Time.GetUtcNow());
-            Sender.Tell(compare.Digests.Keys.Where(vnode => Differ(placed.GetValueOrDefault(vnode, []), compare.Digests[vnode])).Order().ToList());
+            var differing = compare.Digests.Keys.Where(vnode => Differ(placed.GetValueOrDefault(vnode, []), compare.Digests[vnode]));
+            Sender.Tell(differing.Order().ToList());
         });
     }
 
@@ -67,9 +68,8 @@ internal sealed partial class MemoryActor
             }
 
             _services.Encryption.ReplaceKey(key);
-            _notes.Apply(
-                new RecordChanges([], _services.Find(_notes.All.Where(note => !note.IsReadable).Select(note => note.Id)).ConvertAll(note => note.Envelope))
-            );
+            var unreadable = _services.Find(_notes.All.Where(note => !note.IsReadable).Select(note => note.Id));
+            _notes.Apply(new RecordChanges([], unreadable.ConvertAll(note => note.Envelope)));
         }
 
         FetchAuthoredRecordsAsync().PipeTo(_self, Sender, success: records => new Fetched(records, before));
@@ -140,9 +140,14 @@ internal sealed partial class MemoryActor
     private async Task<Reply<MemoriesRestored>> StoreFetchedAsync(Fetched fetched)
     {
         var wanted = fetched.Records.Where(record => record is not ItemRecord note || !_notes.IsForgotten(NoteInfo.From(note, null))).ToList();
-        return (await WriteAsync(wanted, []).ConfigureAwait(false)).Refusal is { } refusal
-            ? refusal
-            : new MemoriesRestored(await _self.AskAsync<int>(new PurgeDue(), MemoryServices.Timeout).ConfigureAwait(false) - fetched.Before);
+        var written = await WriteAsync(wanted, []).ConfigureAwait(false);
+        if (written.Refusal is { } refusal)
+        {
+            return refusal;
+        }
+
+        var count = await _self.AskAsync<int>(new PurgeDue(), MemoryServices.Timeout).ConfigureAwait(false);
+        return new MemoriesRestored(count - fetched.Before);
     }
 
     private sealed record CompareDigests(IReadOnlyDictionary<int, VnodeDigest> Digests);

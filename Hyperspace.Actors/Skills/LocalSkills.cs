@@ -27,9 +27,12 @@ internal sealed class LocalSkills(string self, IReadOnlyList<string> parents)
     {
         try
         {
-            return SkillFolder.ReadFile(file, SkillFormat.MainFile) is { } main
-                ? new Skill(SkillFormat.Describe([main]), Skill.Hash(file), self, Audience.Private) { Folder = Path.GetDirectoryName(file) }
-                : null;
+            if (SkillFolder.ReadFile(file, SkillFormat.MainFile) is not { } main)
+            {
+                return null;
+            }
+
+            return new Skill(SkillFormat.Describe([main]), Skill.Hash(file), self, Audience.Private) { Folder = Path.GetDirectoryName(file) };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -47,8 +47,16 @@ internal sealed class RunEntries
             var hasLostRuns = changes.Removed.Exists(id =>
                 recent?.Runs is null || recent.Runs.Find(id) is not null || recent.Added.Exists(run => run.Id == id)
             );
-            _stale.UnionWith(trusted.Count > 0 || hasLostRuns ? [changes.TaskType] : []);
-            _trustDependent.UnionWith(changes.Added.Exists(DependsOnTrust) ? [changes.TaskType] : []);
+            if (trusted.Count > 0 || hasLostRuns)
+            {
+                _stale.Add(changes.TaskType);
+            }
+
+            if (changes.Added.Exists(DependsOnTrust))
+            {
+                _trustDependent.Add(changes.TaskType);
+            }
+
             recent?.Added.AddRange(trusted);
             if (recent is not null && (hasLostRuns || recent.Added.Count > CatalogLimits.MaxRunsPerTaskType))
             {
@@ -85,7 +93,8 @@ internal sealed class RunEntries
     {
         lock (_gate)
         {
-            return _lastTurn = _lastTurn.ContinueWith(_ => step(), TaskScheduler.Default).Unwrap();
+            _lastTurn = _lastTurn.ContinueWith(_ => step(), TaskScheduler.Default).Unwrap();
+            return _lastTurn;
         }
     }
 
@@ -117,14 +126,23 @@ internal sealed class RunEntries
                 return;
             }
 
-            recent = _recent = _recent?.TaskType == taskType ? _recent : new Recent(taskType);
+            if (_recent?.TaskType != taskType)
+            {
+                _recent = new Recent(taskType);
+            }
+
+            recent = _recent;
         }
 
         var envelopes = recent.Runs is null ? await _services.Store.LoadAsync(taskType, TrajectoryLimits.Default).ConfigureAwait(false) : [];
         var loaded = envelopes.Select(StoredTrajectory.Read).OfType<StoredTrajectory>().ToList();
         lock (_gate)
         {
-            _trustDependent.UnionWith(loaded.Exists(DependsOnTrust) ? [taskType] : []);
+            if (loaded.Exists(DependsOnTrust))
+            {
+                _trustDependent.Add(taskType);
+            }
+
             recent.Runs ??= TrajectoryState.Empty(_services.Identity.PeerId.ToString(), TrajectoryLimits.Default);
             recent.Runs = recent.Runs.AddRange([.. loaded.Where(_services.Access.IsTrusted), .. recent.Added]);
             recent.Added.Clear();

@@ -50,7 +50,12 @@ internal static class TaskTypeRecords
     // A retraction has the slot of its run, so index peers stop serving the run.
     private static IndexPlacement? PlaceRun(SignedEnvelope record)
     {
-        if (record.TryParse(Trajectory.Parser)?.TaskType is not { } taskType || StoredTrajectory.ReadRemote(record, taskType, out _) is not { } run)
+        if (record.TryParse(Trajectory.Parser)?.TaskType is not { } taskType)
+        {
+            return null;
+        }
+
+        if (StoredTrajectory.ReadRemote(record, taskType, out _) is not { } run)
         {
             return null;
         }
@@ -60,19 +65,24 @@ internal static class TaskTypeRecords
             return Place(record, taskType, GetRunsKey(taskType), id, RetractionBonus, Urgency.Immediate);
         }
 
-        return Place(record, taskType, GetRunsKey(taskType), run.Id, (run.Reward * RewardBonus) + (run.IsOutline ? OutlineBonus : 0), Urgency.Optional);
+        var bonus = (run.Reward * RewardBonus) + (run.IsOutline ? OutlineBonus : 0);
+        return Place(record, taskType, GetRunsKey(taskType), run.Id, bonus, Urgency.Optional);
     }
 
     private static IndexPlacement? PlaceLesson(SignedEnvelope record)
     {
-        var lesson = SignedLesson.Read(record);
+        if (SignedLesson.Read(record) is not { } lesson)
+        {
+            return null;
+        }
+
         var (bonus, urgency) = lesson switch
         {
             { IsRetraction: true } => (RetractionBonus, Urgency.Immediate),
             { Vote: null } => (LessonBonus, Urgency.Normal),
             _ => (0, Urgency.Optional),
         };
-        return lesson is null ? null : Place(record, lesson.TaskType, GetLessonsKey(lesson.TaskType), record.Slot, bonus, urgency);
+        return Place(record, lesson.TaskType, GetLessonsKey(lesson.TaskType), record.Slot, bonus, urgency);
     }
 
     private static IndexPlacement Place(SignedEnvelope record, string taskType, IndexKey key, string slot, double bonus, Urgency urgency) =>

@@ -12,7 +12,12 @@ internal sealed class HookSessionCache(TimeProvider time)
     {
         lock (_gate)
         {
-            return _sessions.TryGetValue(id, out var known) && time.GetUtcNow() - known.ChangedAt < HookLimits.IdleRetention ? known.Session : null;
+            if (!_sessions.TryGetValue(id, out var known))
+            {
+                return null;
+            }
+
+            return time.GetUtcNow() - known.ChangedAt < HookLimits.IdleRetention ? known.Session : null;
         }
     }
 

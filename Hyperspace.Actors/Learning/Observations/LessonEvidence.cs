@@ -83,7 +83,12 @@ internal sealed class LessonEvidence
             return "your agents kept meeting its error after they had received it";
         }
 
-        return Failures > Math.Max(1, Gains) && !isRestored ? "several members' agents kept meeting its error after they had received it" : null;
+        if (Failures > Math.Max(1, Gains) && !isRestored)
+        {
+            return "several members' agents kept meeting its error after they had received it";
+        }
+
+        return null;
     }
 
     private Observer Summarize(List<OutcomeHistory> devices, bool isUser)
@@ -97,7 +102,7 @@ internal sealed class LessonEvidence
             .TakeLast(RecentActions)
             .ToList();
         var repeated = actions.Count(action => action.Result == (int)OutcomeResult.Repeated);
-        return new(
+        return new Observer(
             isUser,
             hasConfirmed,
             Errors: rates.Sum(rate => rate.ErrorsBefore + rate.ErrorsAfter),

@@ -28,17 +28,26 @@ internal sealed record LessonEdit(IReadOnlyList<string> Ids, IReadOnlyList<Audie
     /// <summary>Signs the records and publishes them in one transaction.</summary>
     public async Task<Reply<Publication>> PublishAsync(RecordExchange records)
     {
-        List<SignedEnvelope> signed =
-        [
-            .. Written.Select(write => records.Sign(write.Type, write.Payload.ToByteArray(), write.Audience, write.Slot)),
-            .. from report in Retracted
-            let stored = records.Find(report.Id)
-            where stored is not null
-            // The public index needs the task type to find the lesson.
-            select report.Audience.IsPublic
-                ? records.Sign(EnvelopeTypes.Lesson, new LessonRecord { TaskType = report.TaskType }.ToByteArray(), Audience.Public, report.LessonId)
-                : records.SignDeletion(stored),
-        ];
+        var signed = Written.Select(write => records.Sign(write.Type, write.Payload.ToByteArray(), write.Audience, write.Slot)).ToList();
+        foreach (var report in Retracted)
+        {
+            if (records.Find(report.Id) is not { } stored)
+            {
+                continue;
+            }
+
+            if (report.Audience.IsPublic)
+            {
+                // The public index needs the task type to find the lesson.
+                var retraction = new LessonRecord { TaskType = report.TaskType };
+                signed.Add(records.Sign(EnvelopeTypes.Lesson, retraction.ToByteArray(), Audience.Public, report.LessonId));
+            }
+            else
+            {
+                signed.Add(records.SignDeletion(stored));
+            }
+        }
+
         return signed.Count == 0 ? new Publication(Task.FromResult(0)) : await records.PublishAsync(signed).ConfigureAwait(false);
     }
 }

@@ -96,15 +96,15 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         var runId = TrajectoryReference.FindId(command.Execution);
         var lessons = insights.Select(text => CreateLesson(text, command.Project, [])).DistinctBy(PlaybookRules.GetBulletId).ToList();
         var edit = new LessonEdit(lessons.ConvertAll(PlaybookRules.GetBulletId), [scope.Limit(audience, scope.Origin)], [], redactor.Report);
-        return command.IsPreview
-            ? edit with
-            {
-                Preview = lessons.ConvertAll(ToPreview),
-            }
-            : edit with
-            {
-                Written = [.. lessons.SelectMany(l => Write(l, audience, runId))],
-            };
+        if (command.IsPreview)
+        {
+            return edit with { Preview = lessons.ConvertAll(ToPreview) };
+        }
+
+        return edit with
+        {
+            Written = [.. lessons.SelectMany(lesson => Write(lesson, audience, runId))],
+        };
 
         BulletView ToPreview(LessonRecord lesson) =>
             new(PlaybookRules.GetBulletId(lesson), lesson.Section, lesson.Text, 0, 0, PlaybookRules.GetScore(0, 0), runId is null ? [] : [runId], Authors: 1)
@@ -127,7 +127,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         var same = state
             .FindCorrections(Redactor.Apply(lesson.Value.Text, audience))
             .Find(known => known.TaskType == taskType && state.Find(known.LessonId)?.Lesson.In(scope) is { Status: not LessonStatus.Replaced });
-        lesson.Value.Source = PlaybookRules.Sanitize(Redactor.Apply(add.Source, audience)) is var source && PlaybookRules.IsValidText(source) ? source : "";
+        var source = PlaybookRules.Sanitize(Redactor.Apply(add.Source, audience));
+        lesson.Value.Source = PlaybookRules.IsValidText(source) ? source : "";
         lesson.Value.Replaces.AddRange(same?.Lesson!.Replaces ?? []);
         return Report(lesson.Value, [audience], add.TrajectoryId);
     }
@@ -150,12 +151,13 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         // A repetition must not release a held lesson, bring a deleted one back, or count as a confirmation.
         var id = PlaybookRules.GetBulletId(lesson);
         var isDeleted = state.GetVotes(id).Exists(vote => vote.Audience.IsPrivate && vote.Vote!.IsHidden);
-        return
-            isDeleted
-            || state.GetReports(id).Exists(report => (report.HeldFor ?? report.Audience) == command.Topic.Audience)
-            || state.Find(id)?.Lesson.ReplacedBy is not null
-            ? new Refusal(ErrorCodes.Conflict, $"Lesson {id} is already known, or was deleted.")
-            : Report(lesson, [command.Topic.Audience], command.RunId);
+        var isKnown = isDeleted || state.GetReports(id).Exists(report => (report.HeldFor ?? report.Audience) == command.Topic.Audience);
+        if (isKnown || state.Find(id)?.Lesson.ReplacedBy is not null)
+        {
+            return new Refusal(ErrorCodes.Conflict, $"Lesson {id} is already known, or was deleted.");
+        }
+
+        return Report(lesson, [command.Topic.Audience], command.RunId);
     }
 
     private Reply<LessonEdit> Replace(LessonCommands.Add add, BulletView old)
@@ -191,7 +193,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         };
 
         // The old lesson may be retracted, so the lessons that it replaced are listed again, unless no other peer has them.
-        var inherited = GetReplaced(old.Id).Where(id => state.GetReports(id) is var known && (known.Count == 0 || known.Exists(r => !r.Audience.IsPrivate)));
+        var inherited = GetReplaced(old.Id).Where(MayBeShared);
         var earlier = state.GetReports(old.Id).Where(report => add.AppliesWhen.Count == 0 && audiences.SequenceEqual([report.Audience]));
         lesson.Value.AppliesWhen.AddRange(earlier.SelectMany(report => report.Lesson!.AppliesWhen));
         lesson.Value.Before.AddRange(GetInheritedTriggers(add, old).Select(TriggerRules.ToWire));
@@ -206,13 +208,23 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         return Report(lesson.Value, old.HeldFor is { } held && inheritsHold ? [held] : audiences, add.TrajectoryId);
     }
 
+    private bool MayBeShared(string id)
+    {
+        var reports = state.GetReports(id);
+        return reports.Count == 0 || reports.Exists(report => !report.Audience.IsPrivate);
+    }
+
     // A shorthand belongs to its text, so a correction neither inherits nor overrides one.
-    private IEnumerable<LessonTrigger> GetInheritedTriggers(LessonCommands.Add correction, BulletView old) =>
-        correction.Before is null
-        && TriggerRules.ReadShorthand(correction.Text) is []
-        && state.GetReports(old.Id).Exists(report => report.Lesson!.Before.Count > 0)
-            ? old.In(scope)!.Before
-            : [];
+    private IEnumerable<LessonTrigger> GetInheritedTriggers(LessonCommands.Add correction, BulletView old)
+    {
+        if (correction.Before is not null || TriggerRules.ReadShorthand(correction.Text) is not [])
+        {
+            return [];
+        }
+
+        var hasTriggers = state.GetReports(old.Id).Exists(report => report.Lesson!.Before.Count > 0);
+        return hasTriggers ? old.In(scope)!.Before : [];
+    }
 
     private Reply<LessonEdit> Report(LessonRecord lesson, List<Audience> audiences, string? runId = null)
     {
@@ -258,7 +270,9 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     private Reply<LessonEdit> Approve(BulletView lesson)
     {
         var reports = state.GetReports(lesson.Id).FindAll(report => scope.Includes(report.Audience, report.Lesson!.Project));
-        if ((reports.Find(report => report.HeldFor is not null) ?? reports.Find(report => report.Lesson!.Origin >= TextOrigin.Web)) is not { } source)
+        var held = reports.Find(report => report.HeldFor is not null);
+        var source = held ?? reports.Find(report => report.Lesson!.Origin >= TextOrigin.Web);
+        if (source is null)
         {
             return new Refusal(ErrorCodes.Conflict, "The lesson needs no approval. Call lessons.pending for the current list.");
         }
@@ -433,17 +447,23 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         ];
 
     // This peer's test follows a lesson to a new audience, unless redaction has changed the text.
-    private Reply<LessonEdit> WithOwnTest(Reply<LessonEdit> published) =>
-        published.Value is { Ids: [var id] } edit && state.GetVotes(id).Find(vote => vote.Author == state.Self && vote.Vote!.Test is not null) is { } tested
-            ? edit with
-            {
-                Written =
-                [
-                    .. edit.Written,
-                    .. edit.Written.DistinctBy(write => write.Audience).Select(write => ChangeVote(id, write.Audience, vote => vote.Test = tested.Vote!.Test)),
-                ],
-            }
-            : published;
+    private Reply<LessonEdit> WithOwnTest(Reply<LessonEdit> published)
+    {
+        if (published.Value is not { Ids: [var id] } edit)
+        {
+            return published;
+        }
+
+        var tested = state.GetVotes(id).Find(vote => vote.Author == state.Self && vote.Vote!.Test is not null);
+        if (tested is null)
+        {
+            return published;
+        }
+
+        var audiences = edit.Written.Select(write => write.Audience).Distinct();
+        var votes = audiences.Select(audience => ChangeVote(id, audience, vote => vote.Test = tested.Vote!.Test));
+        return edit with { Written = [.. edit.Written, .. votes] };
+    }
 
     private LessonWrite ChangeVote(string id, Audience audience, Action<LessonVote> change)
     {
@@ -510,7 +530,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             Origin = GetOrigin(report.Lesson!.Origin),
             HeldReason = GetHeldReason(report),
         };
-        SetPhrases(copy, !audience.IsPublic && (report.Audience.Owner.Length == 0 || report.Audience.Owner == audience.Owner) ? copy.AppliesWhen : []);
+        var keepsPhrases = !audience.IsPublic && (report.Audience.Owner.Length == 0 || report.Audience.Owner == audience.Owner);
+        SetPhrases(copy, keepsPhrases ? copy.AppliesWhen : []);
         return copy;
     }
 
@@ -528,7 +549,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     {
         var text = PlaybookRules.Sanitize(add.Text);
         var tools = add.Tools.DistinctBy(tool => tool.Id).Select(tool => new BulletTool { Id = tool.Id, DefinitionHash = tool.DefinitionHash }).ToList();
-        if (Encoding.UTF8.GetByteCount(text) is > PlaybookRules.MaxTextBytes and var size)
+        var size = Encoding.UTF8.GetByteCount(text);
+        if (size > PlaybookRules.MaxTextBytes)
         {
             return new Refusal(ErrorCodes.TooLarge, $"The lesson has {size} bytes, and the maximum is {PlaybookRules.MaxTextBytes}. Shorten it, or split it.");
         }

@@ -57,7 +57,20 @@ internal sealed class LessonView : IDisposable
     }
 
     /// <summary>Accepts verified public lessons and votes. Only those of trusted authors are written to disk.</summary>
-    public void AddPublic(IEnumerable<SignedEnvelope> envelopes) => TryUseStore(() => StoreTrusted([.. envelopes.Where(Public.Add)]));
+    public void AddPublic(IEnumerable<SignedEnvelope> envelopes) =>
+        TryUseStore(() =>
+        {
+            var added = new List<SignedEnvelope>();
+            foreach (var envelope in envelopes)
+            {
+                if (Public.Add(envelope))
+                {
+                    added.Add(envelope);
+                }
+            }
+
+            StoreTrusted(added);
+        });
 
     /// <inheritdoc/>
     public void Dispose() => _feed.Dispose();
@@ -68,7 +81,11 @@ internal sealed class LessonView : IDisposable
         var added = changes.Added.Select(SignedLesson.Read).OfType<SignedLesson>().ToList();
         Change(() =>
         {
-            changes.Removed.ToList().ForEach(_state.Remove);
+            foreach (var id in changes.Removed.ToList())
+            {
+                _state.Remove(id);
+            }
+
             added.ForEach(_state.Add);
         });
         return Task.CompletedTask;
@@ -107,7 +124,8 @@ internal sealed class LessonView : IDisposable
 
     private void StoreTrusted(List<SignedEnvelope> envelopes)
     {
-        if (envelopes.FindAll(envelope => _directory.IsTrusted(envelope.Author.ToString(), envelope.Audience)) is { Count: > 0 } trusted)
+        var trusted = envelopes.FindAll(envelope => _directory.IsTrusted(envelope.Author.ToString(), envelope.Audience));
+        if (trusted.Count > 0)
         {
             _store.Import(trusted);
         }

@@ -84,13 +84,18 @@ internal sealed class PlaybookCuratorActor : HandlerActor
         }
 
         var edit = View.Read(state => decide(new LessonEditor(_taskType, state, Access, scope, _services.Trajectories.Time.GetUtcNow()) { Files = files }));
-        var published = edit.IsRefused ? edit.Refusal : await edit.Value.PublishAsync(Records).ConfigureAwait(false);
+        if (edit.IsRefused)
+        {
+            return edit.Refusal;
+        }
+
+        var published = await edit.Value.PublishAsync(Records).ConfigureAwait(false);
         if (published.IsRefused)
         {
             return published.Refusal;
         }
 
-        if (edit.Value!.Retracted.Count > 0)
+        if (edit.Value.Retracted.Count > 0)
         {
             _services.Trajectories.SharedList?.EraseLessons(_taskType, [.. edit.Value.Retracted.Select(report => report.Lesson!.Text)]);
         }
@@ -119,10 +124,13 @@ internal sealed class PlaybookCuratorActor : HandlerActor
 
     private async Task WithdrawObsoleteAsync()
     {
-        if (
-            View.Read(state => state.Obsolete.Count > 0)
-            && await SaveAsync(ProjectScope.Unrestricted, editor => editor.WithdrawObsolete()).ConfigureAwait(false) is { Refusal: { } refusal }
-        )
+        if (!View.Read(state => state.Obsolete.Count > 0))
+        {
+            return;
+        }
+
+        var saved = await SaveAsync(ProjectScope.Unrestricted, editor => editor.WithdrawObsolete()).ConfigureAwait(false);
+        if (saved.Refusal is { } refusal)
         {
             _log.Warning("Failed to retract outdated lessons of task type {0}. This is retried every minute. {1}", _taskType, refusal.Message);
         }
@@ -144,7 +152,9 @@ internal sealed class PlaybookCuratorActor : HandlerActor
     {
         var lessons = View
             .Public.GetLessons(_taskType, Access.IsFromStranger, GetWeight)
-            .OrderByDescending(lesson => (GetWeight(lesson.Author) > 0, lesson.Score, lesson.LearntAt))
+            .OrderByDescending(lesson => GetWeight(lesson.Author) > 0)
+            .ThenByDescending(lesson => lesson.Score)
+            .ThenByDescending(lesson => lesson.LearntAt)
             .ThenBy(lesson => lesson.Id, StringComparer.Ordinal)
             .ToList();
         return View.Read(state =>

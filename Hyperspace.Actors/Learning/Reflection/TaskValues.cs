@@ -19,9 +19,16 @@ internal static partial class TaskValues
     public static IEnumerable<string> Split(string text) => Token().Matches(text).Select(token => token.Value);
 
     /// <summary>Returns whether a token looks like an ID, a date or an address.</summary>
-    public static bool IsIdentifier(string token) =>
-        token.Contains('@', StringComparison.Ordinal)
-        || (token.Count(char.IsDigit) >= (token.Any(char.IsLetter) ? MinIdDigits : MinNumericIdDigits) && !Constant().IsMatch(token));
+    public static bool IsIdentifier(string token)
+    {
+        if (token.Contains('@', StringComparison.Ordinal))
+        {
+            return true;
+        }
+
+        var minDigits = token.Any(char.IsLetter) ? MinIdDigits : MinNumericIdDigits;
+        return token.Count(char.IsDigit) >= minDigits && !Constant().IsMatch(token);
+    }
 
     /// <summary>Returns the capitalized words that do not start a sentence.</summary>
     public static IEnumerable<string> GetNames(string text) => Name().Matches(text).Select(name => name.Value).Where(name => !CalendarNames.Contains(name));
@@ -36,7 +43,8 @@ internal static partial class TaskValues
         var vocabulary = calls.SelectMany(call => call.Arguments.Select(argument => argument.Name).Append(call.Tool)).SelectMany(Split);
         var errors = calls.Select(call => call.Error).OfType<string>().ToList();
         var inputs = calls.SelectMany(GetInputs).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        var ids = errors.Concat(batch.Runs.Select(run => run.Task)).SelectMany(Split).Concat(inputs).Where(IsIdentifier).Select(GetDigits).ToHashSet();
+        var tokens = errors.Concat(batch.Runs.Select(run => run.Task)).SelectMany(Split).Concat(inputs);
+        var ids = tokens.Where(IsIdentifier).Select(GetDigits).ToHashSet();
         var names = calls.SelectMany(GetValues).Select(AsPhrase).Concat(errors).SelectMany(GetNames).ToHashSet();
         return Split(lesson).Except(vocabulary, StringComparer.OrdinalIgnoreCase).FirstOrDefault(IsTaskData);
 
@@ -88,8 +96,13 @@ internal static partial class TaskValues
     {
         var index = run.Calls.TakeWhile(call => !Split(call.Error ?? "").Contains(token)).Count();
         var received = run.Calls.Take(index + 1).SelectMany(GetInputs).Concat(Split(run.Task));
-        return index < run.Calls.Count
-            && !received.Any(input => IsIdentifier(token) || token.Length >= MinNumericIdDigits ? GetShape(input) == GetShape(token) : input == token);
+        if (index >= run.Calls.Count)
+        {
+            return false;
+        }
+
+        var comparesShapes = IsIdentifier(token) || token.Length >= MinNumericIdDigits;
+        return !received.Any(input => comparesShapes ? GetShape(input) == GetShape(token) : input == token);
     }
 
     private static string GetShape(string token) => string.Concat(token.Select(character => char.IsDigit(character) ? '0' : character));

@@ -39,10 +39,16 @@ public sealed partial class LessonConflicts
     }
 
     /// <summary>Returns the earlier lessons that a scope's agents receive and that are close to a lesson, unless it was confirmed.</summary>
-    public List<CatalogEntry> Find(LessonEntry entry, ProjectScope scope) =>
-        entry.Lesson is { IsDelivered: true, IsGenerated: false, IsCompatible: false }
-            ? [.. GetCloseIds(entry).SelectMany(_catalog.Find).Where(old => old.In(scope, _directory) is LessonEntry { Lesson.IsDelivered: true })]
-            : [];
+    public List<CatalogEntry> Find(LessonEntry entry, ProjectScope scope)
+    {
+        if (entry.Lesson is not { IsDelivered: true, IsGenerated: false, IsCompatible: false })
+        {
+            return [];
+        }
+
+        var close = GetCloseIds(entry).SelectMany(_catalog.Find);
+        return [.. close.Where(old => old.In(scope, _directory) is LessonEntry { Lesson.IsDelivered: true })];
+    }
 
     /// <summary>Returns the lessons that have conflicts, among the newest 1,000 of a list.</summary>
     public List<LessonEntry> Select(IEnumerable<LessonEntry> lessons, ProjectScope scope) =>
@@ -127,8 +133,13 @@ public sealed partial class LessonConflicts
     {
         var a = new Wording(one);
         var b = new Wording(other);
-        return GetLiterals(one).Join(GetLiterals(other), uses => uses.Key, uses => uses.Key, (x, y) => x.Contains(true) != y.Contains(true)).Contains(true)
-            || (a.Overlap(b) >= MinSharedTerms && !a.IsDuplicateOf(b));
+        return DisagreeOnLiteral(one, other) || (a.Overlap(b) >= MinSharedTerms && !a.IsDuplicateOf(b));
+    }
+
+    private static bool DisagreeOnLiteral(string one, string other)
+    {
+        var others = GetLiterals(other);
+        return GetLiterals(one).Any(uses => others.Contains(uses.Key) && uses.Contains(true) != others[uses.Key].Contains(true));
     }
 
     private static bool Precedes(LessonEntry other, LessonEntry entry) =>

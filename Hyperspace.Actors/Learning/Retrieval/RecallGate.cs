@@ -21,10 +21,11 @@ internal static class RecallGate
     {
         var score = (match.Cosine ?? 0) + match.Words + quote;
         var offset = ThresholdPerDecade * Math.Log10(Math.Max(SearchQuery.MinCollectionSize, count) / 1000.0);
+        var hasAllWords = match.Terms > 0 && match.Terms == query.Terms.Count;
         return (mode, HasModel: match.Cosine is not null) switch
         {
             // An explicit search always finds the texts that have all of its words.
-            (RecallMode.Recall, var hasModel) => Math.Max(score / (hasModel ? 0.45 : 0.09), match.Terms > 0 && match.Terms == query.Terms.Count ? 1 : 0),
+            (RecallMode.Recall, var hasModel) => Math.Max(score / (hasModel ? 0.45 : 0.09), hasAllWords ? 1 : 0),
             (RecallMode.Prompt, true) => score / (0.70 + offset),
             (RecallMode.Prompt, false) => match.Terms > 1 ? score / (0.26 + offset) : 0,
             (_, var hasModel) => score / ((hasModel ? 1.00 : 0.50) + offset),

@@ -51,7 +51,17 @@ internal sealed class RunRetention(ExperienceLimits limits, Func<string, bool> i
                 """;
             var left = quota - (quota / 8);
             var runs = file.Query(Strangers, row => (Id: ExperienceFile.ToId(row), Author: row.GetString(1), Bytes: (2 * row.GetInt64(2)) + RowOverheadBytes));
-            runs.FindAll(row => !isTrusted(row.Author) && (left -= row.Bytes) < 0).ForEach(row => delete(row.Id));
+            var evicted = new List<string>();
+            foreach (var cached in runs.Where(row => !isTrusted(row.Author)))
+            {
+                left -= cached.Bytes;
+                if (left < 0)
+                {
+                    evicted.Add(cached.Id);
+                }
+            }
+
+            evicted.ForEach(delete);
         }
 
         if (IsDue("cached/" + run.TaskType, GetShare(run)))
@@ -59,14 +69,23 @@ internal sealed class RunRetention(ExperienceLimits limits, Func<string, bool> i
             Select(file, run.TaskType, IsCached, limits.MaxRecordsPerTaskType, limits.MaxRecordsPerAuthor).ForEach(delete);
         }
 
-        const string Largest = $"SELECT task_type, count(*), sum(count(*)) OVER () - $0 FROM runs WHERE {IsCached} GROUP BY 1 ORDER BY 2 DESC LIMIT 1";
-        var isDue = IsDue("all", 1.0 / limits.MaxRecords);
-        while (
-            isDue
-            && file.Query(Largest, row => (row.GetString(0), row.GetInt32(1), row.GetInt32(2)), limits.MaxRecords)
-                is [(var taskType, var count, > 0 and var excess)]
-        )
+        if (IsDue("all", 1.0 / limits.MaxRecords))
         {
+            ShrinkLargestTaskTypes(file, delete);
+        }
+    }
+
+    private void ShrinkLargestTaskTypes(SqliteStatements file, Action<string> delete)
+    {
+        const string Largest = $"SELECT task_type, count(*), sum(count(*)) OVER () - $0 FROM runs WHERE {IsCached} GROUP BY 1 ORDER BY 2 DESC LIMIT 1";
+        while (true)
+        {
+            var largest = file.Query(Largest, row => (row.GetString(0), row.GetInt32(1), row.GetInt32(2)), limits.MaxRecords);
+            if (largest is not [var (taskType, count, excess)] || excess <= 0)
+            {
+                return;
+            }
+
             Select(file, taskType, IsCached, Math.Max(count - excess, count / 2), limits.MaxRecordsPerAuthor).ForEach(delete);
         }
     }
@@ -83,7 +102,8 @@ internal sealed class RunRetention(ExperienceLimits limits, Func<string, bool> i
             WHERE position > $1 OR turn > $2 OR bytes > $3
             """;
         object[] values = [taskType, maxRuns, maxPerAuthor, limits.MaxBytesPerTaskType];
-        return file.Scalar($"SELECT count(*) > min($1, $2) OR sum(size) > $3 {runs}", values) is 1L ? file.Query(excess, ExperienceFile.ToId, values) : [];
+        var isOverLimit = file.Scalar($"SELECT count(*) > min($1, $2) OR sum(size) > $3 {runs}", values) is 1L;
+        return isOverLimit ? file.Query(excess, ExperienceFile.ToId, values) : [];
     }
 
     private double GetShare(StoredTrajectory run) =>

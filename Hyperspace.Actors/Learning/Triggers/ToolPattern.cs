@@ -29,10 +29,18 @@ internal static class ToolPattern
     public static bool Matches(string pattern, string tool)
     {
         var name = GetName(pattern);
-        return GetPossibleNames(tool).Any(possible => FileSystemName.MatchesSimpleExpression(name, possible))
-            && (
-                Split(pattern) is not [.., var server, _] || Normalize(tool) == name || TextPattern.CountInSource($"{Normalize(server)}*_", Normalize(tool)) > 0
-            );
+        if (!GetPossibleNames(tool).Any(possible => FileSystemName.MatchesSimpleExpression(name, possible)))
+        {
+            return false;
+        }
+
+        if (Split(pattern) is not [.., var server, _])
+        {
+            return true;
+        }
+
+        var normalized = Normalize(tool);
+        return normalized == name || TextPattern.CountInSource($"{Normalize(server)}*_", normalized) > 0;
     }
 
     private static string[] Split(string tool) => tool.Split(["__", "/"], StringSplitOptions.None);

@@ -41,9 +41,9 @@ internal sealed record LocalOutcomes
     /// </summary>
     public bool IsInformative(LocalOutcome outcome)
     {
-        var same = All.Select((o, i) => (Outcome: o, IsLate: i >= Count - RecentCount)).Where(o => o.Outcome.Capability == outcome.Capability).ToList();
-        return same.Count(o => o.IsLate) < MaxPerCapability
-            && !same.Exists(o => o.Outcome.Good == outcome.Good && o.Outcome.Terms.AsSpan().SequenceEqual(outcome.Terms.AsSpan()));
+        var recent = All.Skip(Count - RecentCount).Count(o => o.Capability == outcome.Capability);
+        var same = All.Where(o => o.Capability == outcome.Capability && o.Good == outcome.Good);
+        return recent < MaxPerCapability && !same.Any(o => o.Terms.AsSpan().SequenceEqual(outcome.Terms.AsSpan()));
     }
 
     /// <summary>
@@ -75,7 +75,10 @@ internal sealed record LocalOutcomes
                 var capabilityTally = default(Tally);
                 foreach (var outcome in outcomes[capability])
                 {
-                    capabilityTally += Predict(sums, outcome.Terms.AsSpan(), rarity) is { } good ? Tally.FromOutcome(good == outcome.Good) : default;
+                    if (Predict(sums, outcome.Terms.AsSpan(), rarity) is { } good)
+                    {
+                        capabilityTally += Tally.FromOutcome(good == outcome.Good);
+                    }
                 }
 
                 tally += capabilityTally.CappedAt(MaxPerCapability);
@@ -101,7 +104,8 @@ internal sealed record LocalOutcomes
         var balance = known.IsEmpty ? (2.0 * sums.Good) - sums.Outcomes : 0;
         foreach (var term in terms)
         {
-            if (known.BinarySearch(term) is >= 0 and var at)
+            var at = known.BinarySearch(term);
+            if (at >= 0)
             {
                 var good = sums.GoodCounts[at];
                 var bad = sums.BadCounts[at];

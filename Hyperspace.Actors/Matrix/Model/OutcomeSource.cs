@@ -30,11 +30,18 @@ internal static class OutcomeSource
     }
 
     /// <summary>Returns the peer ID in a key.</summary>
-    public static string GetPeer(string source) => source.IndexOf(Separator, StringComparison.Ordinal) is >= 0 and var end ? source[..end] : source;
+    public static string GetPeer(string source)
+    {
+        var end = source.IndexOf(Separator, StringComparison.Ordinal);
+        return end >= 0 ? source[..end] : source;
+    }
 
     /// <summary>Returns the circle in a key, or null if the sums are public or private.</summary>
-    public static Audience? GetCircle(string source) =>
-        source.IndexOf(Separator, StringComparison.Ordinal) is >= 0 and var end ? Audience.ForCircle(source[(end + 1)..]) : null;
+    public static Audience? GetCircle(string source)
+    {
+        var end = source.IndexOf(Separator, StringComparison.Ordinal);
+        return end >= 0 ? Audience.ForCircle(source[(end + 1)..]) : null;
+    }
 
     /// <summary>Returns whether a key belongs to public sums.</summary>
     public static bool IsPublic(string source) => source.Length > 0 && !source.Contains(Separator, StringComparison.Ordinal);

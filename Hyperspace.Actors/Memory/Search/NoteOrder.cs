@@ -21,12 +21,18 @@ internal static class NoteOrder
         var chain = new Stack<MemoryNote>();
         foreach (var first in ranked)
         {
-            for (
-                var note = first;
-                note is not null && (note.Author == first.Author || first.Audience.CircleId is not null) && seen.Add(note.Id);
-                note = FindReplacement(note)
-            )
+            for (var note = first; note is not null; note = FindReplacement(note))
             {
+                if (note.Author != first.Author && first.Audience.CircleId is null)
+                {
+                    break;
+                }
+
+                if (!seen.Add(note.Id))
+                {
+                    break;
+                }
+
                 chain.Push(note with { Score = first.Score });
             }
 

@@ -12,7 +12,8 @@ internal sealed class QueriedVnodes
     {
         foreach (var vnode in counted)
         {
-            _searched[vnode] = _counted[vnode] = true;
+            _searched[vnode] = true;
+            _counted[vnode] = true;
         }
 
         foreach (var vnode in uncounted)

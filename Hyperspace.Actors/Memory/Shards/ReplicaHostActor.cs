@@ -41,17 +41,7 @@ internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
             var grant = new StorageGrant(command.Author, command.Bytes, command.Until);
             _services.Store.GrantAsync(grant, _services.Time.GetUtcNow()).PipeTo(Self, Sender, () => new Granted(grant), e => new Granted(grant, e.Message));
         });
-        Receive<Granted>(granted =>
-        {
-            if (granted.Failure is null)
-            {
-                _quota.Add(granted.Grant);
-            }
-
-            Sender.Tell(
-                granted.Failure is null ? Akka.Done.Instance : new Refusal(ErrorCodes.JournalFailed, "Failed to persist the quota grant: " + granted.Failure)
-            );
-        });
+        Receive<Granted>(OnGranted);
         Receive<ShardMessages.AuthorSeen>(seen => _lastChecked[seen.Author] = _services.Time.GetUtcNow());
         Receive<CheckDue>(_ => Check());
         Receive<Checked>(OnChecked);
@@ -61,7 +51,11 @@ internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
 
     protected override void PreStart()
     {
-        _services.Store.GetGrants().ToList().ForEach(_quota.Add);
+        foreach (var grant in _services.Store.GetGrants().ToList())
+        {
+            _quota.Add(grant);
+        }
+
         foreach (var (vnode, author, usage) in _services.Store.GetUsage())
         {
             _quota.Add(author, usage);
@@ -71,7 +65,11 @@ internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
         // The members of a ring are usually the index peers of its record.
         _observation = _services.Exchange.Subscribe([EnvelopeTypes.MemoryRing], (rings, _) =>
         {
-            rings.ToList().ForEach(_services.Rings.Add);
+            foreach (var ring in rings.ToList())
+            {
+                _services.Rings.Add(ring);
+            }
+
             return Task.CompletedTask;
         });
         ScheduleCheck();
@@ -82,6 +80,18 @@ internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
         _observation?.Dispose();
         _stopping.Cancel();
         _stopping.Dispose();
+    }
+
+    private void OnGranted(Granted granted)
+    {
+        if (granted.Failure is not null)
+        {
+            Sender.Tell(new Refusal(ErrorCodes.JournalFailed, "Failed to persist the quota grant: " + granted.Failure));
+            return;
+        }
+
+        _quota.Add(granted.Grant);
+        Sender.Tell(Akka.Done.Instance);
     }
 
     private void OnPut(ShardMessages.Put put)
@@ -102,7 +112,12 @@ internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
 
     private void Subscribe(string author)
     {
-        if (_subscribed.Count < MemoryLimits.MaxRingTopics && author != _services.LocalPeerId.ToString() && _subscribed.Add(author))
+        if (_subscribed.Count >= MemoryLimits.MaxRingTopics || author == _services.LocalPeerId.ToString())
+        {
+            return;
+        }
+
+        if (_subscribed.Add(author))
         {
             _services.Exchange.Follow(RingRecords.Kind, author);
         }
@@ -120,7 +135,7 @@ internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
             .OrderBy(author => author.Value)
             .Where(author =>
                 now - author.Value >= AbsentChecks * _services.Options.CheckInterval
-                || _services.Rings.Find(PeerId.Parse(author.Key))?.Members.Contains(self) == false
+                || (_services.Rings.Find(PeerId.Parse(author.Key)) is { } ring && !ring.Members.Contains(self))
             )
             .Take(_services.Budget.IsExhausted ? 0 : MemoryLimits.MaxAuthorsPerCheck)
             .Select(author => PeerId.Parse(author.Key))
@@ -182,7 +197,8 @@ internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
     {
         if (!_shards.TryGetValue(vnode, out var shard))
         {
-            _shards[vnode] = shard = Context.ActorOf(ActorProps.Create(() => new MemoryShardActor(vnode, _services, _quota)));
+            shard = Context.ActorOf(ActorProps.Create(() => new MemoryShardActor(vnode, _services, _quota)));
+            _shards[vnode] = shard;
 
             // A shard that fails to write restarts from disk. If it cannot read either, it stops until it is needed again.
             Context.WatchWith(shard, new ShardStopped(vnode));
