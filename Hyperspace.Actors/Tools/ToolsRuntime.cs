@@ -39,7 +39,8 @@ internal sealed class ToolsRuntime
         var state = (await WaitAsync(cancellationToken).ConfigureAwait(false)).Services.Catalog.State;
         var tools = state.Tools.Values.Select(tool => tool.Definition).Where(tool => tool.Audience.IsPublic).ToList();
         var models = state.Models.Values.Select(model => model.Offer).Where(model => model.Audience.IsPublic).ToList();
-        return new(tools.Count > 0, models.Count > 0, tools.Exists(tool => !tool.Price.IsZero) || models.Exists(model => !model.Price.IsZero));
+        var hasPrices = tools.Exists(tool => !tool.Price.IsZero) || models.Exists(model => !model.Price.IsZero);
+        return new PublicOffers(tools.Count > 0, models.Count > 0, hasPrices);
     }
 
     public void Set(ToolComponents components) => _started.SetResult(components);

@@ -22,7 +22,12 @@ internal static partial class BackendErrors
         var error = body.At("error");
         var reason = error.Text() ?? error.At("message").Text() ?? body.At("message").Text() ?? $"The model server returned status {status}.";
         reason = reason.Replace(address.Url.Authority, "the backend", StringComparison.OrdinalIgnoreCase);
-        reason = Truncation.ToLength(address.ApiKey is { Length: > 0 } key ? reason.Replace(key, "***", StringComparison.Ordinal) : reason, MaxMessageLength);
+        if (address.ApiKey is { Length: > 0 } key)
+        {
+            reason = reason.Replace(key, "***", StringComparison.Ordinal);
+        }
+
+        reason = Truncation.ToLength(reason, MaxMessageLength);
         return status switch
         {
             not (401 or 403) when TooLong().IsMatch(reason) => new(400, ModelError.ContextLengthExceeded, reason),

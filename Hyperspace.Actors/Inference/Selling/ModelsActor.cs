@@ -52,7 +52,12 @@ internal sealed class ModelsActor : HandlerActor
 
     private async Task<Reply<AddModels>> FindModelsAsync(ModelCommands.Sell sell)
     {
-        var backends = Validate(sell) is { } invalid ? invalid : await FindBackendsAsync(sell).ConfigureAwait(false);
+        if (Validate(sell) is { } invalid)
+        {
+            return invalid;
+        }
+
+        var backends = await FindBackendsAsync(sell).ConfigureAwait(false);
         if (backends.IsRefused)
         {
             return backends.Refusal;
@@ -102,11 +107,15 @@ internal sealed class ModelsActor : HandlerActor
             return identified.IsRefused ? identified.Refusal : new[] { identified.Value };
         }
 
-        return await ModelBackends.DetectAsync(_time, CancellationToken.None).ConfigureAwait(false) is { Count: > 0 } detected
-            ? detected.ToArray()
-            : new Refusal(
-                ErrorCodes.NotFound,
-                "No model server was found on this machine's default ports. Start Ollama, llama.cpp or vLLM, or pass --backend URL."
-            );
+        var detected = await ModelBackends.DetectAsync(_time, CancellationToken.None).ConfigureAwait(false);
+        if (detected is { Count: > 0 })
+        {
+            return detected.ToArray();
+        }
+
+        return new Refusal(
+            ErrorCodes.NotFound,
+            "No model server was found on this machine's default ports. Start Ollama, llama.cpp or vLLM, or pass --backend URL."
+        );
     }
 }

@@ -33,12 +33,14 @@ internal sealed record A2aAgentResponse(JsonElement Body, A2aAgentError? Error)
     private static readonly string[] Wrappers = ["task", "message", "statusUpdate", "artifactUpdate"];
 
     /// <summary>Returns whether a part is the agent's reasoning or one of its own tool calls. A long-running call is a question to the client.</summary>
-    public static bool IsThought(JsonElement part) =>
-        part.GetPropertyOrDefault("metadata") is var marks
-        && MetadataPrefixes.Any(prefix =>
-            marks.GetBooleanOrFalse($"{prefix}thought")
-            || (marks.GetStringOrNull($"{prefix}type") is "function_call" or "function_response" && !marks.GetBooleanOrFalse($"{prefix}is_long_running"))
-        );
+    public static bool IsThought(JsonElement part)
+    {
+        var marks = part.GetPropertyOrDefault("metadata");
+        return MetadataPrefixes.Any(prefix => marks.GetBooleanOrFalse($"{prefix}thought") || IsInternalCall(prefix));
+
+        bool IsInternalCall(string prefix) =>
+            marks.GetStringOrNull($"{prefix}type") is "function_call" or "function_response" && !marks.GetBooleanOrFalse($"{prefix}is_long_running");
+    }
 
     /// <summary>Creates an error response.</summary>
     public static A2aAgentResponse Failed(int code, string message) => new(default, new A2aAgentError(code, message));
@@ -64,7 +66,8 @@ internal sealed record A2aAgentResponse(JsonElement Body, A2aAgentError? Error)
 
         if (root.GetPropertyOrDefault("error") is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } error)
         {
-            var code = error.GetPropertyOrDefault("code") is { ValueKind: JsonValueKind.Number } number && number.TryGetInt32(out var whole) ? whole : 0;
+            var number = error.GetPropertyOrDefault("code");
+            var code = number.ValueKind == JsonValueKind.Number && number.TryGetInt32(out var whole) ? whole : 0;
             return Failed(code, error.GetStringOrNull("message") ?? root.GetStringOrNull("error") ?? "The agent returned no error message.");
         }
 
@@ -96,21 +99,13 @@ internal sealed record A2aAgentResponse(JsonElement Body, A2aAgentError? Error)
     public JsonElement StatusMessage => Body.GetPropertyOrDefault("status").GetPropertyOrDefault("message");
 
     /// <summary>Whether the task has completed or requires input, but has neither artifacts nor a status message.</summary>
-    public bool LacksReply =>
-        State is "completed" or "input-required"
-        && !Body.GetArrayOrEmpty("artifacts").Append(StatusMessage).Any(item => item.GetArrayOrEmpty("parts").Any(part => !IsThought(part)));
+    public bool LacksReply => State is "completed" or "input-required" && !Body.GetArrayOrEmpty("artifacts").Append(StatusMessage).Any(HasReplyPart);
 
     /// <summary>The messages that the agent sent while it worked on the call. Set only if <see cref="LacksReply"/> is true.</summary>
     public IReadOnlyList<JsonElement> EarlierMessages { get; init; } = [];
 
     /// <summary>Returns the agent's messages in the task's history that follow the client's last message.</summary>
-    public IReadOnlyList<JsonElement> GetLastTurn() =>
-        [
-            .. Body.GetArrayOrEmpty("history")
-                .Reverse()
-                .TakeWhile(m => m.GetStringOrNull("role")?.EndsWith("agent", StringComparison.OrdinalIgnoreCase) == true)
-                .Reverse(),
-        ];
+    public IReadOnlyList<JsonElement> GetLastTurn() => [.. Body.GetArrayOrEmpty("history").Reverse().TakeWhile(IsFromAgent).Reverse()];
 
     /// <summary>Whether the agent has stopped sending updates. Any further update requires a new message from the client.</summary>
     public bool IsFinal =>
@@ -118,4 +113,9 @@ internal sealed record A2aAgentResponse(JsonElement Body, A2aAgentError? Error)
 
     /// <summary>Whether the response is a complete task, message or error, rather than a partial task update.</summary>
     public bool IsComplete => Error is not null || IsMessage || Body.GetStringOrNull("taskId") is null;
+
+    private static bool HasReplyPart(JsonElement item) => item.GetArrayOrEmpty("parts").Any(part => !IsThought(part));
+
+    private static bool IsFromAgent(JsonElement message) =>
+        message.GetStringOrNull("role") is { } role && role.EndsWith("agent", StringComparison.OrdinalIgnoreCase);
 }

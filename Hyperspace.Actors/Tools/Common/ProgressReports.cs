@@ -58,6 +58,7 @@ internal sealed class ProgressReports(TimeProvider time)
         }
 
         Interlocked.Exchange(ref _reported, new(TaskCreationOptions.RunContinuationsAsynchronously));
-        return _read = _newest;
+        _read = _newest;
+        return _read;
     }
 }

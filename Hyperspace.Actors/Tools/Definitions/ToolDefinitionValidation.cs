@@ -19,12 +19,17 @@ internal static class ToolDefinitionValidation
     public static ToolId CreateId(PeerId provider, string name) => new($"{provider}/{name}");
 
     /// <summary>Splits a tool id into its provider and tool name, or returns null if the id is malformed.</summary>
-    public static (PeerId Provider, string Name)? ParseId(ToolId id) =>
-        id.Value.IndexOf('/', StringComparison.Ordinal) is var slash and >= 0
-        && PeerId.TryParse(id.Value[..slash], out var provider)
-        && IsValidName(id.Value[(slash + 1)..])
-            ? (provider, id.Value[(slash + 1)..])
-            : null;
+    public static (PeerId Provider, string Name)? ParseId(ToolId id)
+    {
+        var slash = id.Value.IndexOf('/', StringComparison.Ordinal);
+        if (slash < 0 || !PeerId.TryParse(id.Value[..slash], out var provider))
+        {
+            return null;
+        }
+
+        var name = id.Value[(slash + 1)..];
+        return IsValidName(name) ? (provider, name) : null;
+    }
 
     /// <summary>Validates a tool definition and normalizes its tags (trimmed, lowercase, distinct). Returns the normalized definition or a refusal.</summary>
     /// <param name="definition">The tool definition.</param>
@@ -67,11 +72,12 @@ internal static class ToolDefinitionValidation
         }
 
         var schema = string.IsNullOrWhiteSpace(definition.InputSchema) ? """{"type":"object"}""" : definition.InputSchema;
-        return
-            JsonSchema.TryCompile(schema, out var compiled, out var error)
-            && (serverValidates || (error = compiled.UnenforcedRules.FirstOrDefault("")).Length == 0)
-            ? (definition with { Capabilities = tags, InputSchema = schema }, null)
-            : Invalid($"Invalid inputSchema for '{definition.Name}': {error}");
+        if (FindSchemaError(schema, serverValidates) is { } error)
+        {
+            return Invalid($"Invalid inputSchema for '{definition.Name}': {error}");
+        }
+
+        return (definition with { Capabilities = tags, InputSchema = schema }, null);
     }
 
     /// <summary>Validates and normalizes a skill or agent by the same rules as a tool. Returns the normalized capability or a refusal.</summary>
@@ -88,18 +94,30 @@ internal static class ToolDefinitionValidation
 
     public static bool IsDescribedType(string type) => type is "skill" or "agent";
 
-    public static bool IsValidName(string name) =>
-        name.Length is >= 1 and <= MaxNameLength && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-');
+    public static bool IsValidName(string name) => name.Length is >= 1 and <= MaxNameLength && name.All(IsNameCharacter);
 
-    public static bool IsValidCapability(string tag) =>
-        tag.Length is >= 1 and <= MaxCapabilityLength && tag.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '_' or '.' or ':' or '-');
+    public static bool IsValidCapability(string tag) => tag.Length is >= 1 and <= MaxCapabilityLength && tag.All(IsCapabilityCharacter);
 
     /// <summary>Converts a string to a valid tool name by replacing disallowed characters and truncating it to the maximum length.</summary>
     public static string SanitizeName(string text)
     {
-        var clean = new string([.. text.Take(MaxNameLength).Select(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-' ? c : '_')]);
+        var clean = new string([.. text.Take(MaxNameLength).Select(c => IsNameCharacter(c) ? c : '_')]);
         return clean.Length > 0 ? clean : "_";
     }
+
+    private static string? FindSchemaError(string schema, bool serverValidates)
+    {
+        if (!JsonSchema.TryCompile(schema, out var compiled, out var error))
+        {
+            return error;
+        }
+
+        return !serverValidates && compiled.UnenforcedRules.FirstOrDefault() is { Length: > 0 } rule ? rule : null;
+    }
+
+    private static bool IsNameCharacter(char c) => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-';
+
+    private static bool IsCapabilityCharacter(char c) => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '_' or '.' or ':' or '-';
 
     private static (ToolDefinition?, Refusal?) Invalid(string message) => (null, new Refusal(ErrorCodes.InvalidParams, message));
 

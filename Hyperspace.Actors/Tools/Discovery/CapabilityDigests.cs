@@ -42,8 +42,19 @@ internal static class CapabilityDigests
         );
 
     /// <summary>Parses a verified envelope. Returns null if it is not a valid digest.</summary>
-    public static ProviderDigest? Read(SignedEnvelope envelope) =>
-        envelope.Type == EnvelopeTypes.CapabilityDigest && envelope.TryParse(CapabilityDigest.Parser) is { RecordId.Length: SHA256.HashSizeInBytes } digest
-            ? new(envelope.Author, digest.Sequence, Convert.ToHexStringLower(digest.RecordId.Span), CapabilityRecords.GetLiveUntil(envelope))
-            : null;
+    public static ProviderDigest? Read(SignedEnvelope envelope)
+    {
+        if (envelope.Type != EnvelopeTypes.CapabilityDigest)
+        {
+            return null;
+        }
+
+        if (envelope.TryParse(CapabilityDigest.Parser) is not { RecordId.Length: SHA256.HashSizeInBytes } digest)
+        {
+            return null;
+        }
+
+        var recordId = Convert.ToHexStringLower(digest.RecordId.Span);
+        return new ProviderDigest(envelope.Author, digest.Sequence, recordId, CapabilityRecords.GetLiveUntil(envelope));
+    }
 }

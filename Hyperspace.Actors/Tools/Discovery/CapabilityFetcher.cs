@@ -52,7 +52,13 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
                 store.RemoveOlder(provider, known!.Sequence + 1);
             }
 
-            return (record?.Peer == provider ? Store(record with { LiveUntil = now + DiscoveryLimits.DigestLifetime }) : null, response.Length);
+            if (record?.Peer != provider)
+            {
+                return (null, response.Length);
+            }
+
+            var stored = Store(record with { LiveUntil = now + DiscoveryLimits.DigestLifetime });
+            return (stored, response.Length);
         }
         catch (RpcException)
         {
@@ -64,13 +70,17 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
     /// Reads one provider's record from the index. Returns null if the index has no record or no evidence that the provider is online. Circle members are
     /// never looked up, so the result for them is null.
     /// </summary>
-    public async Task<PeerCapabilities?> ReadIndexAsync(PeerId provider) =>
+    public async Task<PeerCapabilities?> ReadIndexAsync(PeerId provider)
+    {
         // A key would disclose a circle's member to strangers, and the circle already distributes its members' addresses.
-        peer.Directory.GetRelation(provider.ToString())
-            is PeerRelation.Member
-                or PeerRelation.Reader
-            ? null
-            : (await ReadIndexAsync([ProviderIndex.GetKey(provider)]).ConfigureAwait(false)).Items.FirstOrDefault(record => record.Peer == provider);
+        if (peer.Directory.GetRelation(provider.ToString()) is PeerRelation.Member or PeerRelation.Reader)
+        {
+            return null;
+        }
+
+        var found = await ReadIndexAsync([ProviderIndex.GetKey(provider)]).ConfigureAwait(false);
+        return found.Items.FirstOrDefault(record => record.Peer == provider);
+    }
 
     /// <summary>Reads the records for the given provider keys from the index. Returns only the records of providers that are online.</summary>
     /// <remarks>The record of a single key is stored as soon as it arrives. Several records are stored together, so that a search ranks all of them.</remarks>
@@ -81,8 +91,19 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
         var response = await peer.Index.GetAsync(query, CancellationToken.None).ConfigureAwait(false);
         return new(StoreLive(response.Items), response.IsComplete);
 
-        List<PeerCapabilities> StoreLive(IReadOnlyList<SignedEnvelope> envelopes) =>
-            [.. ProviderIndex.Resolve(envelopes, cached).Where(r => r.LiveUntil > peer.Time.GetUtcNow() && r.Peer != peer.Identity.PeerId).Select(Store)];
+        List<PeerCapabilities> StoreLive(IReadOnlyList<SignedEnvelope> envelopes)
+        {
+            var stored = new List<PeerCapabilities>();
+            foreach (var record in ProviderIndex.Resolve(envelopes, cached))
+            {
+                if (record.LiveUntil > peer.Time.GetUtcNow() && record.Peer != peer.Identity.PeerId)
+                {
+                    stored.Add(Store(record));
+                }
+            }
+
+            return stored;
+        }
     }
 
     private PeerCapabilities Store(PeerCapabilities record)
@@ -107,7 +128,8 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
 
             var indexed = ReadIndexAsync(provider);
             var first = await Task.WhenAny(direct, indexed).ConfigureAwait(false);
-            return await first.ConfigureAwait(false) ?? await (first == direct ? indexed : direct).ConfigureAwait(false);
+            var second = first == direct ? indexed : direct;
+            return await first.ConfigureAwait(false) ?? await second.ConfigureAwait(false);
         }
         finally
         {

@@ -84,7 +84,11 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
         }
 
         entry.UsedAt = now;
-        InUse.Skip(DiscoveryLimits.MaxProvidersInUse).ToList().ForEach(EndUse);
+        foreach (var excess in InUse.Skip(DiscoveryLimits.MaxProvidersInUse).ToList())
+        {
+            EndUse(excess);
+        }
+
         return true;
     }
 
@@ -114,8 +118,17 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
     public void Expire(IEnumerable<PeerId> limitedPeers, DateTimeOffset now)
     {
         // A circuit that has just opened may be missing from the caller's snapshot.
-        _peers.Where(p => now - p.Value.LimitedAt >= InitialBackoff).Select(p => p.Key).Except(limitedPeers).ToList().ForEach(OnDisconnected);
-        _peers.Where(p => now - p.Value.UsedAt >= DiscoveryLimits.InUseDuration).Select(p => p.Key).ToList().ForEach(EndUse);
+        var circuits = _peers.Where(p => now - p.Value.LimitedAt >= InitialBackoff).Select(p => p.Key);
+        foreach (var closed in circuits.Except(limitedPeers).ToList())
+        {
+            OnDisconnected(closed);
+        }
+
+        var unused = _peers.Where(p => now - p.Value.UsedAt >= DiscoveryLimits.InUseDuration).ToList();
+        foreach (var (peer, _) in unused)
+        {
+            EndUse(peer);
+        }
     }
 
     /// <summary>Returns the requests that are due and within the budgets. Report the result of each with <see cref="OnCompleted"/>.</summary>
@@ -127,17 +140,19 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
         var neighbors = _peers.Values.Count(entry => entry.Priority == FollowPriority.Neighbor && (entry.IsFollowed || entry.IsInFlight));
         foreach (var (peer, entry) in _peers.Where(p => IsDue(p.Value, now)))
         {
-            var priority = getPriority(peer);
-            entry.Priority =
-                priority == FollowPriority.Neighbor && (entry.UsedAt is not null || entry.LimitedAt is not null) ? FollowPriority.Preferred : priority;
+            entry.Priority = GetEffectivePriority(peer, entry);
             var isNeighbor = entry.Priority == FollowPriority.Neighbor;
             var isRefused = isNeighbor && (isTrafficExhausted || (!entry.IsFollowed && neighbors >= GetMaxNeighbors(entry, now)));
-            if (isRefused || GetAllowance(entry)?.Covers(RequestBytes, now) == false)
+            if (isRefused || !CanAffordRequest(entry, now))
             {
                 continue;
             }
 
-            neighbors += isNeighbor && !entry.IsFollowed ? 1 : 0;
+            if (isNeighbor && !entry.IsFollowed)
+            {
+                neighbors++;
+            }
+
             GetAllowance(entry)?.Spend(RequestBytes, now);
             entry.IsInFlight = true;
             entry.DueAt = now + DiscoveryLimits.FollowInterval;
@@ -146,6 +161,15 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
 
         return requests;
     }
+
+    private FollowPriority GetEffectivePriority(PeerId peer, Entry entry)
+    {
+        var priority = getPriority(peer);
+        var isPreferred = entry.UsedAt is not null || entry.LimitedAt is not null;
+        return priority == FollowPriority.Neighbor && isPreferred ? FollowPriority.Preferred : priority;
+    }
+
+    private bool CanAffordRequest(Entry entry, DateTimeOffset now) => GetAllowance(entry) is not { } allowance || allowance.Covers(RequestBytes, now);
 
     private static bool IsDue(Entry entry, DateTimeOffset now) =>
         now.HasReached(entry.DueAt, DiscoveryLimits.FollowInterval) && !entry.IsInFlight && (entry.IsConnected || entry.Failures < MaxFailures);
@@ -160,7 +184,8 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
         var entry = _peers.GetValueOrDefault(peer);
 
         // One oversized response must not use up the budget.
-        (entry is null ? _neighborBytes : GetAllowance(entry))?.Spend(Math.Min(bytes, CapabilityRecords.MaxBytes), now);
+        var allowance = entry is null ? _neighborBytes : GetAllowance(entry);
+        allowance?.Spend(Math.Min(bytes, CapabilityRecords.MaxBytes), now);
         if (entry is null)
         {
             return;
@@ -187,7 +212,16 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
             _ => _neighborBytes,
         };
 
-    private Entry GetOrAdd(PeerId peer) => _peers.TryGetValue(peer, out var entry) ? entry : _peers[peer] = new Entry();
+    private Entry GetOrAdd(PeerId peer)
+    {
+        if (!_peers.TryGetValue(peer, out var entry))
+        {
+            entry = new Entry();
+            _peers[peer] = entry;
+        }
+
+        return entry;
+    }
 
     private void EndUse(PeerId peer)
     {

@@ -26,9 +26,15 @@ internal sealed class TokenRecipient(ToolCommands.Stream terms, IActorRef caller
     /// <summary>Sends tokens to the caller, with the stream's cost so far. Returns false if the caller has stopped reading.</summary>
     public async Task<bool> DeliverAsync(IReadOnlyList<string> texts, Amount cost)
     {
-        _prefix.AppendJoin("", texts.TakeWhile(_ => _prefix.Length < Reservation.MaxTraceLength));
-        var tokens = new StreamedTokens(texts, Count += texts.Count, cost);
-        return !(await caller.AskEntityAsync<TokensAcknowledged>(tokens, AcknowledgmentTimeout, (_, _) => Gone).ConfigureAwait(false)).IsRefused;
+        for (var i = 0; i < texts.Count && _prefix.Length < Reservation.MaxTraceLength; i++)
+        {
+            _prefix.Append(texts[i]);
+        }
+
+        Count += texts.Count;
+        var tokens = new StreamedTokens(texts, Count, cost);
+        var reply = await caller.AskEntityAsync<TokensAcknowledged>(tokens, AcknowledgmentTimeout, (_, _) => Gone).ConfigureAwait(false);
+        return !reply.IsRefused;
     }
 
     /// <summary>Returns the stream's result, whose content is only the start of the output.</summary>

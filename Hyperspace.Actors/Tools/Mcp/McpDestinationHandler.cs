@@ -12,14 +12,25 @@ namespace Hyperspace.Actors.Tools.Mcp;
 internal sealed class McpDestinationHandler(Uri server, HttpMessageHandler inner) : DelegatingHandler(inner)
 {
     /// <summary>Returns whether a server may direct a request to a URL.</summary>
-    public static bool IsAllowed(Uri server, Uri target) =>
-        (target.Scheme, target.IdnHost, target.Port) == (server.Scheme, server.IdnHost, server.Port)
-        || (target.IsLoopback ? server.IsLoopback : target.Scheme == Uri.UriSchemeHttps);
+    public static bool IsAllowed(Uri server, Uri target)
+    {
+        if (target.Scheme == server.Scheme && target.IdnHost == server.IdnHost && target.Port == server.Port)
+        {
+            return true;
+        }
 
-    protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
-        IsAllowed(server, request.RequestUri!)
-            ? base.SendAsync(request, cancellationToken)
-            : Task.FromException<HttpResponseMessage>(
-                new HttpRequestException($"The server referred to {request.RequestUri!.GetOrigin()}. Another origin must be a remote https:// address.")
-            );
+        return target.IsLoopback ? server.IsLoopback : target.Scheme == Uri.UriSchemeHttps;
+    }
+
+    protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        var target = request.RequestUri!;
+        if (IsAllowed(server, target))
+        {
+            return base.SendAsync(request, cancellationToken);
+        }
+
+        var error = new HttpRequestException($"The server referred to {target.GetOrigin()}. Another origin must be a remote https:// address.");
+        return Task.FromException<HttpResponseMessage>(error);
+    }
 }

@@ -24,17 +24,22 @@ internal sealed class McpProgressListeners
     /// <summary>Handles <c>notifications/progress</c>. A malformed notification is dropped.</summary>
     public ValueTask OnNotification(JsonRpcNotification notification, CancellationToken cancellationToken)
     {
-        if (
-            notification.Params is JsonObject fields
-            && _listeners.TryGetValue(fields["progressToken"]?.ToString() ?? "", out var listener)
-            && ProgressReports.Create(GetNumber(fields["progress"]), GetNumber(fields["total"]), fields["message"]?.ToString()) is { } progress
-        )
+        if (notification.Params is not JsonObject fields)
+        {
+            return ValueTask.CompletedTask;
+        }
+
+        var token = fields["progressToken"]?.ToString() ?? "";
+        if (_listeners.TryGetValue(token, out var listener) && ReadProgress(fields) is { } progress)
         {
             listener.Report(progress);
         }
 
         return ValueTask.CompletedTask;
     }
+
+    private static ToolProgress? ReadProgress(JsonObject fields) =>
+        ProgressReports.Create(GetNumber(fields["progress"]), GetNumber(fields["total"]), fields["message"]?.ToString());
 
     private static double GetNumber(JsonNode? node) => node is JsonValue value && value.TryGetValue(out double number) ? number : double.NaN;
 

@@ -47,8 +47,17 @@ internal static class McpResultConverter
             return InvalidResult("none of its content could be parsed.");
         }
 
-        var run = CreateResult(blocks, structured, isError: result.TryGetProperty("isError", out var flag) && flag.ValueKind == JsonValueKind.True);
-        return isComplete ? run : run with { TruncationNote = run.TruncationNote ?? "Parts of the MCP server's result could not be parsed." };
+        var isError = result.TryGetProperty("isError", out var flag) && flag.ValueKind == JsonValueKind.True;
+        var run = CreateResult(blocks, structured, isError);
+        if (isComplete)
+        {
+            return run;
+        }
+
+        return run with
+        {
+            TruncationNote = run.TruncationNote ?? "Parts of the MCP server's result could not be parsed.",
+        };
     }
 
     private static ToolRunResult CreateResult(IReadOnlyList<ContentBlock> blocks, string? structured, bool isError)
@@ -61,7 +70,8 @@ internal static class McpResultConverter
 
         if (isError)
         {
-            return ToolRunResult.Failure(ErrorCodes.ToolFailed, text.Length > 0 ? text : "The tool failed without an error message.", text, structured, blocks);
+            var message = text.Length > 0 ? text : "The tool failed without an error message.";
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, message, text, structured, blocks);
         }
 
         return ToolRunResult.Success(text, structured, blocks);

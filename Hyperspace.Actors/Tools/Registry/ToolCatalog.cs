@@ -47,13 +47,17 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
     /// Returns the reason that an MCP tool is blocked, or null if it is not. Report a block instead of "not found" or invalid parameters, because the
     /// parameters may be valid for the server's new schema.
     /// </summary>
-    public async Task<Refusal?> FindBlockAsync(RegisteredTool? tool, string? caller, CancellationToken cancellationToken) =>
-        tool is { Provider.Type: McpRunner.TypeName }
-        && await Runners.GetRunner(tool.Provider).PrepareAsync(tool.Definition, tool.Provider.Configuration, caller, cancellationToken).ConfigureAwait(false)
-            is { } refusal
-        && McpRunner.IsBlock(refusal)
-            ? refusal
-            : null;
+    public async Task<Refusal?> FindBlockAsync(RegisteredTool? tool, string? caller, CancellationToken cancellationToken)
+    {
+        if (tool is not { Provider.Type: McpRunner.TypeName })
+        {
+            return null;
+        }
+
+        var runner = Runners.GetRunner(tool.Provider);
+        var refusal = await runner.PrepareAsync(tool.Definition, tool.Provider.Configuration, caller, cancellationToken).ConfigureAwait(false);
+        return refusal is not null && McpRunner.IsBlock(refusal) ? refusal : null;
+    }
 
     /// <summary>The registered tools of all audiences.</summary>
     public ToolRegistryState State

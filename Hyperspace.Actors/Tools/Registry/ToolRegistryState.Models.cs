@@ -52,20 +52,18 @@ internal sealed partial record ToolRegistryState
         var siblings = Models
             .Values.Where(model => !names.Contains(model.Offer.Name))
             .Select(model => model with { Concurrency = added.Find(other => other.Backend == model.Backend)?.Concurrency ?? model.Concurrency });
-        return new(
-            [.. added.Concat(siblings).Where(model => Models.GetValueOrDefault(model.Offer.Name) != model).Select(model => new ModelAdded(model))],
-            names,
-            null
-        );
+        var changed = added.Concat(siblings).Where(model => Models.GetValueOrDefault(model.Offer.Name) != model);
+        return new ToolDecision([.. changed.Select(model => new ModelAdded(model))], names, null);
 
         SoldModel Complete(SoldModel model)
         {
             var price = command.Price ?? default;
             var audience = command.Audience.Resolve(Models.GetValueOrDefault(model.Offer.Name)?.Offer.Audience);
+            var sibling = Models.Values.FirstOrDefault(other => other.Backend == model.Backend);
             return model with
             {
                 Offer = model.Offer with { Price = price, Audience = audience },
-                Concurrency = command.Concurrency ?? Models.Values.FirstOrDefault(other => other.Backend == model.Backend)?.Concurrency ?? model.Concurrency,
+                Concurrency = command.Concurrency ?? sibling?.Concurrency ?? model.Concurrency,
             };
         }
     }

@@ -87,10 +87,16 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
     }
 
     /// <summary>Finds the main article of a page whose HTML does not mark it explicitly. Returns null if no article is found.</summary>
-    private static IElement? ExtractArticle(IDocument document, string html, Uri address) =>
-        document.All.Length <= MaxElementsForExtraction && new SmartReader.Reader(address.ToString(), html).GetArticle() is { IsReadable: true } article
-            ? new HtmlParser().ParseDocument(article.Content).Body
-            : null;
+    private static IElement? ExtractArticle(IDocument document, string html, Uri address)
+    {
+        if (document.All.Length > MaxElementsForExtraction)
+        {
+            return null;
+        }
+
+        var article = new SmartReader.Reader(address.ToString(), html).GetArticle();
+        return article is { IsReadable: true } ? new HtmlParser().ParseDocument(article.Content).Body : null;
+    }
 
     private static void Append(INode node, StringBuilder text, int depth)
     {
@@ -98,9 +104,8 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
         {
             if (child is IText words)
             {
-                text.Append(
-                    node.NodeName.Equals("PRE", StringComparison.OrdinalIgnoreCase) ? words.Data : string.Join(' ', words.Data.Split('\n', '\r', '\t'))
-                );
+                var isPreformatted = node.NodeName.Equals("PRE", StringComparison.OrdinalIgnoreCase);
+                text.Append(isPreformatted ? words.Data : string.Join(' ', words.Data.Split('\n', '\r', '\t')));
             }
             else if (child is IElement element && !IsSkipped(element) && depth < MaxDepth)
             {
@@ -123,7 +128,10 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
                     }
                 );
                 Append(element, text, depth + 1);
-                text.Append(block ? "\n" : "");
+                if (block)
+                {
+                    text.Append('\n');
+                }
             }
         }
     }

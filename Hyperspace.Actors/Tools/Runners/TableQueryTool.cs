@@ -108,9 +108,10 @@ internal sealed class TableQueryTool(ToolFolders files) : IBuiltinTool
         var text = new StringBuilder();
         var isTruncated = false;
         text.AppendJoin(" | ", columns).Append('\n').AppendJoin(" | ", columns.Select(_ => "---")).Append('\n');
-        while (!isTruncated && reader.Read())
+        while (reader.Read())
         {
-            if (isTruncated = rows.Count == limit || text.Length > MaxTextLength)
+            isTruncated = rows.Count == limit || text.Length > MaxTextLength;
+            if (isTruncated)
             {
                 break;
             }
@@ -120,8 +121,14 @@ internal sealed class TableQueryTool(ToolFolders files) : IBuiltinTool
             text.AppendJoin(" | ", row.Select(v => Convert.ToString(v, CultureInfo.InvariantCulture)?.ReplaceLineEndings(" ") ?? "")).Append('\n');
         }
 
-        var truncationNote = isTruncated ? $"Truncated: the result has more than {rows.Count} rows. Count, group or filter the rows in SQL." : null;
-        return ToolRunResult.Success($"{text}{(truncationNote is null ? "" : $"\n[{truncationNote}]")}", JsonSerializer.Serialize(new { columns, rows })) with
+        string? truncationNote = null;
+        if (isTruncated)
+        {
+            truncationNote = $"Truncated: the result has more than {rows.Count} rows. Count, group or filter the rows in SQL.";
+            text.Append("\n[").Append(truncationNote).Append(']');
+        }
+
+        return ToolRunResult.Success(text.ToString(), JsonSerializer.Serialize(new { columns, rows })) with
         {
             TruncationNote = truncationNote,
         };

@@ -65,19 +65,25 @@ internal sealed class WebResearchTool(FetchPageTool pages, Uri? search) : IBuilt
             return failure!;
         }
 
-        var read = await Task.WhenAll(hits.Select(hit => pages.ReadAsync(hit.Url, IsOnSearchServer(hit.Url), cancellationToken))).ConfigureAwait(false);
-        var sources = hits.Zip(read, (hit, page) => Source.Create(hit, page.Page?.Page, words)).Where(source => source.Passages.Count > 0).ToList();
-        return sources.Count > 0 || hits.Count == 0
-            ? CreateResult(query, sources)
-            : ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The search found {hits.Count} pages, but none could be read. {read[0].Refusal?.Message}");
+        var reads = hits.Select(hit => pages.ReadAsync(hit.Url, IsOnSearchServer(hit.Url), cancellationToken));
+        var read = await Task.WhenAll(reads).ConfigureAwait(false);
+        var candidates = hits.Zip(read, (hit, page) => Source.Create(hit, page.Page?.Page, words));
+        var sources = candidates.Where(source => source.Passages.Count > 0).ToList();
+        if (sources.Count == 0 && hits.Count > 0)
+        {
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The search found {hits.Count} pages, but none could be read. {read[0].Refusal?.Message}");
+        }
+
+        return CreateResult(query, sources);
     }
 
     private static ToolRunResult CreateResult(string query, List<Source> sources)
     {
         var text = new StringBuilder();
-        foreach (var (source, number) in sources.Select((source, i) => (source, i + 1)))
+        foreach (var (index, source) in sources.Index())
         {
-            text.Append($"## {source.Hit.Title}\n\n").AppendJoin("\n\n", source.Passages.Select(passage => $"{passage} [{number}]")).Append("\n\n");
+            var cited = source.Passages.Select(passage => $"{passage} [{index + 1}]");
+            text.Append($"## {source.Hit.Title}\n\n").AppendJoin("\n\n", cited).Append("\n\n");
         }
 
         text.Append(sources.Count == 0 ? "No results were found. Try fewer or different words." : "Sources:\n");

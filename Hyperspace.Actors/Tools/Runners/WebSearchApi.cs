@@ -24,7 +24,8 @@ internal static class WebSearchApi
                 + $"&prop=info&inprop=url&gsrsearch={Uri.EscapeDataString(query)}"
             : $"format=json&q={Uri.EscapeDataString(query)}";
         var existingParameters = endpoint.Query.TrimStart('?');
-        return new UriBuilder(endpoint) { Query = existingParameters.Length > 0 ? $"{existingParameters}&{searchParameters}" : searchParameters }.Uri;
+        var parameters = existingParameters.Length > 0 ? $"{existingParameters}&{searchParameters}" : searchParameters;
+        return new UriBuilder(endpoint) { Query = parameters }.Uri;
     }
 
     /// <summary>Parses a search response and returns the hits, best first.</summary>
@@ -39,7 +40,7 @@ internal static class WebSearchApi
             throw new InvalidDataException(error.GetStringOrNull("info") ?? error.ToString());
         }
 
-        if (root.ValueKind == JsonValueKind.Object && root.TryGetProperty("results", out var results) && results.ValueKind == JsonValueKind.Array)
+        if (root.GetPropertyOrDefault("results") is { ValueKind: JsonValueKind.Array } results)
         {
             return ToHits(results.EnumerateArray(), "url", "content");
         }
@@ -47,7 +48,9 @@ internal static class WebSearchApi
         // MediaWiki omits "query" when there are no results.
         var query = root.GetPropertyOrDefault("query");
         var pages = query.GetPropertyOrDefault("pages");
-        if (query.ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Object) || pages.ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Array))
+        var isQueryValid = query.ValueKind is JsonValueKind.Undefined or JsonValueKind.Object;
+        var arePagesValid = pages.ValueKind is JsonValueKind.Undefined or JsonValueKind.Array;
+        if (!isQueryValid || !arePagesValid)
         {
             throw new InvalidDataException("\"query\" must be an object, and its \"pages\" must be an array.");
         }

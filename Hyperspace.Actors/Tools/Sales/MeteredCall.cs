@@ -48,7 +48,7 @@ internal static class MeteredCall
             await foreach (var token in run(stop.Token).ConfigureAwait(false))
             {
                 error = token.Error;
-                bytes = bytes + Encoding.UTF8.GetByteCount(token.Text);
+                bytes += Encoding.UTF8.GetByteCount(token.Text);
                 isTruncated = error is null && (tokens.Count == GetMaxTokens(tool) || bytes > MaxTextBytes);
                 if (isTruncated || error is not null)
                 {
@@ -65,19 +65,23 @@ internal static class MeteredCall
 
         if (tokens.Count == 0)
         {
-            error ??= ErrorText.Format(stop.Token.IsCancellationRequested ? ErrorCodes.Timeout : ErrorCodes.ToolFailed, "The tool returned no tokens.");
+            var code = stop.Token.IsCancellationRequested ? ErrorCodes.Timeout : ErrorCodes.ToolFailed;
+            error ??= ErrorText.Format(code, "The tool returned no tokens.");
         }
 
+        var delivered = error is null ? tokens : [];
         var usage = new JsonObject
         {
-            ["tokens"] = new JsonArray([.. tokens.Where(_ => error is null).Select(token => (JsonNode)token)]),
+            ["tokens"] = new JsonArray([.. delivered.Select(token => (JsonNode)token)]),
             [CostMember] = tool.GetCost(Math.Max(1, tokens.Count)).MicroUnits,
         };
-        return new ToolRunResult(error is null, error is null ? string.Concat(tokens) : "", usage.ToJsonString(), error)
+        var result = new ToolRunResult(error is null, string.Concat(delivered), usage.ToJsonString(), error);
+        if (isTruncated && error is null)
         {
-            TruncationNote =
-                isTruncated && error is null ? $"The output was truncated after {tokens.Count} tokens, at the cost, size or time limit of one call." : null,
-        };
+            return result with { TruncationNote = $"The output was truncated after {tokens.Count} tokens, at the cost, size or time limit of one call." };
+        }
+
+        return result;
     }
 
     private static int GetMaxTokens(ToolDefinition tool) =>

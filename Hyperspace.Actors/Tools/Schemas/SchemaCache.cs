@@ -31,7 +31,8 @@ internal sealed class SchemaCache
 
         try
         {
-            using var document = StrictJson.Parse(parameters.Length == 0 ? "{}" : parameters, new JsonDocumentOptions { MaxDepth = JsonSchema.MaxDepth });
+            var json = parameters.Length == 0 ? "{}" : parameters;
+            using var document = StrictJson.Parse(json, new JsonDocumentOptions { MaxDepth = JsonSchema.MaxDepth });
             if (document.RootElement.ValueKind != JsonValueKind.Object)
             {
                 return new Refusal(ErrorCodes.InvalidParams, "The tool's parameters must be a JSON object.");
@@ -67,10 +68,12 @@ internal sealed class SchemaCache
     public string ConvertQuery(string schema, IEnumerable<KeyValuePair<string, IReadOnlyList<string>>> query) =>
         QueryParameters.ToJson(schema.Length == 0 ? null : GetOrCompile(schema), query);
 
+    private static string Hash(string schema) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(schema)));
+
     private JsonSchema? GetOrCompile(string schema)
     {
         // Key long schemas from other peers by hash, so that a key never uses more memory than its compiled schema.
-        var key = schema.Length <= 128 ? schema : Hashes.GetValue(schema, static s => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(s))));
+        var key = schema.Length <= 128 ? schema : Hashes.GetValue(schema, Hash);
         lock (_gate)
         {
             if (_compiled.TryGetValue(key, out var known))

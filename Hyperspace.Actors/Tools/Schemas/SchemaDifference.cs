@@ -31,9 +31,13 @@ internal static class SchemaDifference
             return [];
         }
 
-        return before is JsonObject old && after is JsonObject updated
-            ? old.Select(m => m.Key).Union(updated.Select(m => m.Key)).SelectMany(name => Compare(old[name], updated[name], $"{path}/{FormatExcerpt(name, 0)}"))
-            : [$"{path}: {FormatChange(before?.ToJsonString(), after?.ToJsonString())}"];
+        if (before is not JsonObject old || after is not JsonObject updated)
+        {
+            return [$"{path}: {FormatChange(before?.ToJsonString(), after?.ToJsonString())}"];
+        }
+
+        var names = old.Select(member => member.Key).Union(updated.Select(member => member.Key));
+        return names.SelectMany(name => Compare(old[name], updated[name], $"{path}/{FormatExcerpt(name, 0)}"));
     }
 
     private static string FormatExcerpt(string? text, int from)
@@ -45,7 +49,9 @@ internal static class SchemaDifference
 
         var rest = text[Math.Min(from, text.Length)..];
         var shown = string.Concat(rest[..Math.Min(rest.Length, MaxExcerptLength)].EnumerateRunes().Select(EscapeInvisible));
-        return $"{(from > 0 ? "…" : "")}{shown}{(rest.Length > MaxExcerptLength ? "…" : "")}";
+        var prefix = from > 0 ? "…" : "";
+        var suffix = rest.Length > MaxExcerptLength ? "…" : "";
+        return prefix + shown + suffix;
     }
 
     private static string EscapeInvisible(Rune rune) =>

@@ -35,7 +35,7 @@ internal static class SchemaKeywordValidator
 
                 break;
             case "minLength" or "maxLength" or "minItems" or "maxItems" or "minContains" or "maxContains" or "minProperties" or "maxProperties":
-                Require(AsNumber(value) is >= 0 and var count && Math.Floor(count) == count, path, "a non-negative integer");
+                Require(IsCount(value), path, "a non-negative integer");
                 break;
             case "exclusiveMinimum" or "exclusiveMaximum" when value.ValueKind is JsonValueKind.True or JsonValueKind.False:
                 break;
@@ -71,16 +71,18 @@ internal static class SchemaKeywordValidator
     private static void ValidateType(JsonElement value, string path)
     {
         var names = value.ValueKind == JsonValueKind.Array ? value.EnumerateArray().ToList() : [value];
-        Require(names.Count > 0 && names.TrueForAll(name => name.ValueKind == JsonValueKind.String), path, "a type name or an array of type names");
+        var areStrings = names.TrueForAll(name => name.ValueKind == JsonValueKind.String);
+        Require(names.Count > 0 && areStrings, path, "a type name or an array of type names");
         if (names.ConvertAll(name => name.GetString()!).Find(name => !Types.Contains(name)) is { } unknown)
         {
-            throw new FormatException(
-                $"Invalid type '{(unknown.Length <= 80 ? unknown : unknown[..80] + "…")}' at '{path}': expected one of {string.Join(", ", Types)}."
-            );
+            var shown = unknown.Length <= 80 ? unknown : unknown[..80] + "…";
+            throw new FormatException($"Invalid type '{shown}' at '{path}': expected one of {string.Join(", ", Types)}.");
         }
     }
 
     private static double? AsNumber(JsonElement value) => value.ValueKind == JsonValueKind.Number ? value.GetDouble() : null;
+
+    private static bool IsCount(JsonElement value) => AsNumber(value) is { } count && count >= 0 && Math.Floor(count) == count;
 
     private static void Require(bool isValid, string path, string expected)
     {

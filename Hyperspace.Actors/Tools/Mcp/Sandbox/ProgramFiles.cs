@@ -80,8 +80,15 @@ internal static class ProgramFiles
     {
         var start = new byte[MaxShebangBytes];
         using var file = File.OpenRead(executable);
-        var line = Encoding.UTF8.GetString(start, 0, file.Read(start)).Split('\n')[0];
-        var words = line.StartsWith("#!", StringComparison.Ordinal) ? line[2..].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) : [];
-        return words.FirstOrDefault(word => Path.GetFileName(word) != "env" && !word.StartsWith('-')) is { } name ? Programs.Find(name) : null;
+        var length = file.Read(start);
+        var line = Encoding.UTF8.GetString(start, 0, length).Split('\n')[0];
+        if (!line.StartsWith("#!", StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        var words = line[2..].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        var name = words.FirstOrDefault(word => Path.GetFileName(word) != "env" && !word.StartsWith('-'));
+        return name is null ? null : Programs.Find(name);
     }
 }

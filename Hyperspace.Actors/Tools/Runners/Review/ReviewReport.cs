@@ -38,7 +38,9 @@ internal static class ReviewReport
             }
         ).ToList();
         var files = reviews.SelectMany(review => review.Files).ToList();
-        var score = ComputeScore(findings.Sum(finding => GetWeight(finding.severity)), files.Sum(file => file.Lines?.Count ?? file.Text.Count(c => c == '\n')));
+        var weight = findings.Sum(finding => GetWeight(finding.severity));
+        var lines = files.Sum(file => file.Lines?.Count ?? file.Text.Count(c => c == '\n'));
+        var score = ComputeScore(weight, lines);
         var text = new StringBuilder();
         text.Append(
             CultureInfo.InvariantCulture,
@@ -49,8 +51,13 @@ internal static class ReviewReport
             text.Append(CultureInfo.InvariantCulture, $"{finding.file}:{finding.line}: {finding.severity}: {finding.message} ({finding.linter})\n");
         }
 
-        text.Append(skipped.Count > 0 ? $"Not reviewed: {string.Join(", ", skipped.Take(MaxFindings))}\n" : "");
-        var truncationNote = findings.Count > MaxFindings ? $"{findings.Count - MaxFindings} more findings were omitted. Review fewer files at a time." : null;
+        if (skipped.Count > 0)
+        {
+            text.Append("Not reviewed: ").AppendJoin(", ", skipped.Take(MaxFindings)).Append('\n');
+        }
+
+        var omitted = findings.Count - MaxFindings;
+        var truncationNote = omitted > 0 ? $"{omitted} more findings were omitted. Review fewer files at a time." : null;
         var structured = new
         {
             score,
