@@ -31,7 +31,8 @@ internal static class WorkerCredit
     /// <summary>Applies a judgement, also to nested plans. The failure of a task is never held against the steps that completed.</summary>
     public static async Task<Refusal?> RateAsync(TaskServices services, TaskState task, TaskCommands.Rate rate)
     {
-        var steps = task.Steps.FindAll(step => rate.StepId is null ? task.Ended?.Status == WorkStatus.Completed : step.Step.Id == rate.StepId);
+        var isCompleted = task.Ended?.Status == WorkStatus.Completed;
+        var steps = task.Steps.FindAll(step => rate.StepId is null ? isCompleted : step.Step.Id == rate.StepId);
         if (task.Ended is null)
         {
             return new Refusal(ErrorCodes.Conflict, $"Task {rate.TaskId} has not ended. Rate it when it has a result.");
@@ -44,7 +45,8 @@ internal static class WorkerCredit
         }
 
         var refusal = await services.Outcomes.SaveAsync(GetOutcomes(task, steps, services.Outcomes.Self, rate)).ConfigureAwait(false);
-        foreach (var step in steps.Where(step => step is { Step.Kind: Plans.StepKind.Plan, Status: WorkStatus.Completed, Attempt: > 0 }))
+        var subtasks = steps.Where(step => step is { Step.Kind: Plans.StepKind.Plan, Status: WorkStatus.Completed, Attempt: > 0 });
+        foreach (var step in subtasks)
         {
             var nested = rate with { TaskId = TaskValidation.GetSubtaskId(rate.TaskId, step.Step.Id, step.Attempt), StepId = null };
             refusal ??= (await services.AskAsync<ActorKeys.Tasks, TaskView>(nested, SubtaskTimeout).ConfigureAwait(false)).Refusal;

@@ -54,31 +54,41 @@ internal sealed partial record TaskExecution
             return Persist(new TaskEvents.StepStarted(step.Step.Id, step.Attempt + 1, step.Worker, parameters, now) { PriceMicro = step.PriceMicro });
         }
 
+        if (TaskAnswers.ParseApproval(input) is true)
+        {
+            return EndStep(step, new StepResult(StepOutcome.Done, step.Input, null, Zero), now);
+        }
+
         var denial = new Refusal(ErrorCodes.OperationDenied, "The approval was denied. The decision is final, so the steps that depend on it were not run.");
-        return EndStep(
-            step,
-            TaskAnswers.ParseApproval(input) == true ? new(StepOutcome.Done, step.Input, null, Zero) : new(StepOutcome.Denied, null, denial, Zero),
-            now
-        );
+        return EndStep(step, new StepResult(StepOutcome.Denied, null, denial, Zero), now);
     }
 
     /// <summary>
     /// Handles a subtask's reply to a forwarded answer. This task removes the answered question from its own list before it replies to the caller.
     /// </summary>
-    public TaskExecution OnSubtaskAnswered(TaskEffects.ForwardAnswer forward, Reply<TaskView> reply, DateTimeOffset now) =>
-        reply.Value is { } subtask
-        && State is { Ended: null }
-        && State.GetStep(forward.Step.Step.Id) is { Status: WorkStatus.Working } step
-        && step.Attempt == forward.Step.Attempt
-        && GetNewerQuestions(step, subtask, now) is { } asked
-            ? Persist(asked)
-            : Emit(new TaskEffects.ReplyToSender(reply.Refusal));
+    public TaskExecution OnSubtaskAnswered(TaskEffects.ForwardAnswer forward, Reply<TaskView> reply, DateTimeOffset now)
+    {
+        if (reply.Value is { } subtask && State is { Ended: null })
+        {
+            var step = State.GetStep(forward.Step.Step.Id);
+            var isSameAttempt = step.Status == WorkStatus.Working && step.Attempt == forward.Step.Attempt;
+            if (isSameAttempt && GetNewerQuestions(step, subtask, now) is { } asked)
+            {
+                return Persist(asked);
+            }
+        }
+
+        return Emit(new TaskEffects.ReplyToSender(reply.Refusal));
+    }
 
     private TaskExecution OnSubtaskAsked(StepState step, TaskView subtask, DateTimeOffset now) =>
         GetNewerQuestions(step, subtask, now) is { } asked
             ? Emit(new TaskEffects.RunSubtask(step with { SubtaskQuestions = asked })).Persist(asked)
             : Emit(new TaskEffects.RunSubtask(step));
 
-    private static TaskEvents.SubtaskAsked? GetNewerQuestions(StepState step, TaskView subtask, DateTimeOffset now) =>
-        subtask.QuestionsVersion > (step.SubtaskQuestions?.Version ?? 0) ? new(step.Step.Id, subtask.QuestionsVersion, subtask.Questions, now) : null;
+    private static TaskEvents.SubtaskAsked? GetNewerQuestions(StepState step, TaskView subtask, DateTimeOffset now)
+    {
+        var knownVersion = step.SubtaskQuestions?.Version ?? 0;
+        return subtask.QuestionsVersion > knownVersion ? new(step.Step.Id, subtask.QuestionsVersion, subtask.Questions, now) : null;
+    }
 }

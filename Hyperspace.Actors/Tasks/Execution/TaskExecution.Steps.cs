@@ -139,10 +139,21 @@ internal sealed partial record TaskExecution
     }
 
     /// <summary>Records a progress report. Reports from any peer other than the step's worker are ignored.</summary>
-    public TaskExecution OnProgressed(string stepId, string peer, string progress) =>
-        ActiveSteps.TryGetValue(stepId, out var active) && State!.GetStep(stepId).Worker?.Value.StartsWith(peer + "/", StringComparison.Ordinal) == true
-            ? WithActive(stepId, active with { Progress = progress, ProgressedAttempt = State.GetStep(stepId).Attempt }).Emit(new TaskEffects.NotifyWatchers())
-            : this;
+    public TaskExecution OnProgressed(string stepId, string peer, string progress)
+    {
+        if (!ActiveSteps.TryGetValue(stepId, out var active))
+        {
+            return this;
+        }
+
+        var step = State!.GetStep(stepId);
+        if (step.Worker is not { } worker || !worker.Value.StartsWith(peer + "/", StringComparison.Ordinal))
+        {
+            return this;
+        }
+
+        return WithActive(stepId, active with { Progress = progress, ProgressedAttempt = step.Attempt }).Emit(new TaskEffects.NotifyWatchers());
+    }
 
     private TaskExecution StartSteps(DateTimeOffset now)
     {
@@ -150,30 +161,43 @@ internal sealed partial record TaskExecution
         if (State!.Steps.Exists(step => step.Status == WorkStatus.Failed))
         {
             // The task has failed, so do not start steps that are still waiting for a worker.
-            next = State.Steps.Where(step => step.Status == WorkStatus.Waiting).Aggregate(next, (task, step) => task.WithoutActive(step.Step.Id));
+            foreach (var waiting in State.Steps.Where(step => step.Status == WorkStatus.Waiting))
+            {
+                next = next.WithoutActive(waiting.Step.Id);
+            }
         }
 
         if (Funding == FundingPhase.Funded)
         {
             var age = IsRecovered ? ResumedAge : TimeSpan.Zero;
-            next = State
-                .GetRunningSteps()
-                .Where(IsInactive)
-                .Aggregate(next, (task, step) => task.Call(step, new ActiveStep { StartedAt = now - age }).Watch(step, age).StartTimeout(step, now));
+            foreach (var step in State.GetRunningSteps().Where(IsInactive))
+            {
+                next = next.Call(step, new ActiveStep { StartedAt = now - age }).Watch(step, age).StartTimeout(step, now);
+            }
         }
 
-        return State.GetReadySteps().Where(step => !IsOverdue && IsInactive(step)).Aggregate(next, (task, step) => task.Route(step, new ActiveStep()));
+        foreach (var ready in State.GetReadySteps().Where(step => !IsOverdue && IsInactive(step)))
+        {
+            next = next.Route(ready, new ActiveStep());
+        }
+
+        return next;
 
         bool IsInactive(StepState step) => !ActiveSteps.ContainsKey(step.Step.Id);
     }
 
     // Without a reserved budget the step becomes inactive, and StartSteps calls its worker after funding. An approval has no worker.
-    private TaskExecution OnStepStarted(TaskEvents.StepStarted started) =>
-        Funding == FundingPhase.Funded && State!.GetStep(started.StepId) is { Status: WorkStatus.Working } step
-            ? Call(step, (ActiveSteps.GetValueOrDefault(started.StepId) ?? new()) with { SearchingSince = null, Progress = null, StartedAt = started.At })
-                .Watch(step, TimeSpan.Zero)
-                .StartTimeout(step, started.At)
-            : WithoutActive(started.StepId);
+    private TaskExecution OnStepStarted(TaskEvents.StepStarted started)
+    {
+        if (Funding != FundingPhase.Funded || State!.GetStep(started.StepId) is not { Status: WorkStatus.Working } step)
+        {
+            return WithoutActive(started.StepId);
+        }
+
+        var previous = ActiveSteps.GetValueOrDefault(started.StepId) ?? new ActiveStep();
+        var active = previous with { SearchingSince = null, Progress = null, StartedAt = started.At };
+        return Call(step, active).Watch(step, TimeSpan.Zero).StartTimeout(step, started.At);
+    }
 
     private TaskExecution OnStepEnded(TaskEvents.StepEnded ended)
     {
@@ -201,9 +225,12 @@ internal sealed partial record TaskExecution
             return result.Error is { IsUnsent: true } && !step.IsPinned ? RouteReplacement(step, isUnsent: true) : ScheduleRetry(id, active);
         }
 
-        var next =
-            result.End == StepOutcome.Declined && step.Worker is { } worker ? WithActive(id, active with { Declined = active.Declined.Add(worker) }) : this;
-        return next.EndStep(step, result, now);
+        if (result.End == StepOutcome.Declined && step.Worker is { } worker)
+        {
+            return WithActive(id, active with { Declined = active.Declined.Add(worker) }).EndStep(step, result, now);
+        }
+
+        return EndStep(step, result, now);
     }
 
     private TaskExecution EndStep(StepState step, StepResult result, DateTimeOffset now)
@@ -271,8 +298,16 @@ internal sealed partial record TaskExecution
             .Emit(new TaskEffects.ScheduleRetry(stepId, active.Backoff));
 
     // Returns null for a late reply to an earlier attempt or to an ended task.
-    private StepState? FindActiveAttempt(string stepId, int attempt) =>
-        ActiveSteps.ContainsKey(stepId) && State!.GetStep(stepId) is var step && step.Attempt == attempt && step.Status == WorkStatus.Working ? step : null;
+    private StepState? FindActiveAttempt(string stepId, int attempt)
+    {
+        if (!ActiveSteps.ContainsKey(stepId))
+        {
+            return null;
+        }
+
+        var step = State!.GetStep(stepId);
+        return step.Attempt == attempt && step.Status == WorkStatus.Working ? step : null;
+    }
 
     private TaskExecution WithActive(string stepId, ActiveStep active) => this with { ActiveSteps = ActiveSteps.SetItem(stepId, active) };
 

@@ -60,13 +60,16 @@ internal sealed partial record TaskExecution(TaskId Id)
     public TaskExecution Apply(ITaskEvent evt) => this with { State = TaskState.Apply(State, evt) };
 
     /// <summary>Returns the view of the task that is sent to callers, or null if the task has not begun.</summary>
-    public TaskView? GetView() =>
-        State is null
-            ? null
-            : TaskProjections.ToView(State, id => ActiveSteps.GetValueOrDefault(id)?.Progress) with
-            {
-                Spent = State.Spent ?? SessionSpent ?? State.Cost,
-            };
+    public TaskView? GetView()
+    {
+        if (State is null)
+        {
+            return null;
+        }
+
+        var view = TaskProjections.ToView(State, id => ActiveSteps.GetValueOrDefault(id)?.Progress);
+        return view with { Spent = State.Spent ?? SessionSpent ?? State.Cost };
+    }
 
     /// <summary>
     /// Returns a payment status that states how much of its reserved budget the task spent. The status is meant for the session that pays for the task. It is
@@ -107,13 +110,16 @@ internal sealed partial record TaskExecution(TaskId Id)
         if (State is null)
         {
             var waiting = Emit(new TaskEffects.AddRunCaller());
-            return Funding == FundingPhase.Pending
-                ? waiting
-                : waiting.Emit(new TaskEffects.ResolveBudget(request)) with
-                {
-                    Funding = FundingPhase.Pending,
-                    EarlierSteps = earlierSteps ?? [],
-                };
+            if (Funding == FundingPhase.Pending)
+            {
+                return waiting;
+            }
+
+            return waiting.Emit(new TaskEffects.ResolveBudget(request)) with
+            {
+                Funding = FundingPhase.Pending,
+                EarlierSteps = earlierSteps ?? [],
+            };
         }
 
         var existing = State.Begun.Request;
@@ -122,7 +128,8 @@ internal sealed partial record TaskExecution(TaskId Id)
             return Emit(new TaskEffects.ReplyToSender(new Refusal(ErrorCodes.Conflict, $"Task {Id} already exists with a different request. Use a new id.")));
         }
 
-        return Emit(Funding == FundingPhase.Funded || State.Ended is not null ? new TaskEffects.ReplyToSender(null) : new TaskEffects.AddRunCaller());
+        var canReply = Funding == FundingPhase.Funded || State.Ended is not null;
+        return Emit(canReply ? new TaskEffects.ReplyToSender(null) : new TaskEffects.AddRunCaller());
     }
 
     /// <summary>Validates a task request after its budget has been determined.</summary>
@@ -180,26 +187,24 @@ internal sealed partial record TaskExecution(TaskId Id)
     }
 
     /// <summary>Continues the task after a batch of events has been persisted and applied.</summary>
-    public TaskExecution OnPersisted(TaskEffects.Persist write, DateTimeOffset now) =>
-        (
-            write.Events[^1] switch
-            {
-                _ when write.Events[0] is TaskEvents.Begun => this,
-                TaskEvents.SubtaskAsked => this,
-                TaskEvents.StepStarted started when write.Events[0] is TaskEvents.StepEnded replaced => Emit(
-                        new TaskEffects.Abandon(replaced.StepId, replaced.Attempt, State!.GetStep(replaced.StepId).Replaced[^1].Worker)
-                    )
-                    .OnStepStarted(started),
-                TaskEvents.StepStarted started => OnStepStarted(started),
-                TaskEvents.StepEnded ended => OnStepEnded(ended),
-                TaskEvents.Ended ended => OnEnded(ended, write.StepsToCancel),
-                TaskEvents.Settled when write.IsCorrection => ReportRefund(),
-                TaskEvents.Settled => CloseListEntry().RecordTrajectory().UpdateCost(),
-                var evt => throw new InvalidOperationException($"Unexpected task event: {evt.GetType().Name}."),
-            }
-        )
-            .ScheduleDeadline(now)
-            .Continue(now);
+    public TaskExecution OnPersisted(TaskEffects.Persist write, DateTimeOffset now) => HandleWrite(write).ScheduleDeadline(now).Continue(now);
+
+    private TaskExecution HandleWrite(TaskEffects.Persist write) =>
+        write.Events[^1] switch
+        {
+            _ when write.Events[0] is TaskEvents.Begun => this,
+            TaskEvents.SubtaskAsked => this,
+            TaskEvents.StepStarted started when write.Events[0] is TaskEvents.StepEnded replaced => Emit(
+                    new TaskEffects.Abandon(replaced.StepId, replaced.Attempt, State!.GetStep(replaced.StepId).Replaced[^1].Worker)
+                )
+                .OnStepStarted(started),
+            TaskEvents.StepStarted started => OnStepStarted(started),
+            TaskEvents.StepEnded ended => OnStepEnded(ended),
+            TaskEvents.Ended ended => OnEnded(ended, write.StepsToCancel),
+            TaskEvents.Settled when write.IsCorrection => ReportRefund(),
+            TaskEvents.Settled => CloseListEntry().RecordTrajectory().UpdateCost(),
+            var evt => throw new InvalidOperationException($"Unexpected task event: {evt.GetType().Name}."),
+        };
 
     /// <summary>
     /// Advances the task. If the task has ended, charges its final cost. Otherwise reserves the task's budget if necessary, and starts the steps that are
@@ -210,7 +215,8 @@ internal sealed partial record TaskExecution(TaskId Id)
         if (State!.Ended is not null)
         {
             // Wait for pending funding, or its reservation could be made after the settlement and never be released.
-            return State.Spent is null && !IsSettling && Funding != FundingPhase.Pending ? Emit(new TaskEffects.Settle()) with { IsSettling = true } : this;
+            var canSettle = State.Spent is null && !IsSettling && Funding != FundingPhase.Pending;
+            return canSettle ? Emit(new TaskEffects.Settle()) with { IsSettling = true } : this;
         }
 
         var next = (Funding == FundingPhase.Unfunded ? Fund(State.Begun) : this).StartSteps(now);

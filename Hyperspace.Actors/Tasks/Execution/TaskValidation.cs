@@ -26,14 +26,12 @@ internal static class TaskValidation
     }
 
     /// <summary>Returns the id of the subtask that runs a step's nested plan. Each attempt at the step has its own subtask.</summary>
-    public static TaskId GetSubtaskId(TaskId task, string stepId, int attempt) =>
-        new("task_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{task}/{stepId}/{attempt}")).AsSpan(0, 16)));
+    public static TaskId GetSubtaskId(TaskId task, string stepId, int attempt) => new("task_" + Hash($"{task}/{stepId}/{attempt}", bytes: 16));
 
     /// <summary>
     /// Hashes a task's type, plan and input. The hash is used to detect cycles, in which a subtask is identical to one of its ancestor tasks.
     /// </summary>
-    public static string ComputeFingerprint(TaskRequest request) =>
-        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{request.TaskType}\n{request.Plan}\n{request.Input}")).AsSpan(0, 8));
+    public static string ComputeFingerprint(TaskRequest request) => Hash($"{request.TaskType}\n{request.Plan}\n{request.Input}", bytes: 8);
 
     /// <summary>Validates a task request before anything is spent. Returns the refusal, or null if the request is valid.</summary>
     /// <param name="request">The request, with its budget already resolved.</param>
@@ -49,7 +47,9 @@ internal static class TaskValidation
             return new Refusal(ErrorCodes.InvalidParams, $"Invalid timeoutMs: expected 1 to {TaskLimits.MaxTaskDuration.TotalMilliseconds:0}.");
         }
 
-        if (Encoding.UTF8.GetByteCount(request.Input) > TaskLimits.MaxInputBytes || Encoding.UTF8.GetByteCount(request.Context ?? "") > MaxContextBytes)
+        var inputBytes = Encoding.UTF8.GetByteCount(request.Input);
+        var contextBytes = Encoding.UTF8.GetByteCount(request.Context ?? "");
+        if (inputBytes > TaskLimits.MaxInputBytes || contextBytes > MaxContextBytes)
         {
             return new Refusal(
                 ErrorCodes.TooLarge,
@@ -84,4 +84,6 @@ internal static class TaskValidation
 
         return TaskState.ParsePlan(request, request.Budget!.Value.Currency).Refusal;
     }
+
+    private static string Hash(string text, int bytes) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, bytes));
 }

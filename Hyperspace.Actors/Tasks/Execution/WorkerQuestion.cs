@@ -15,7 +15,7 @@ internal sealed record WorkerQuestion(string TaskId, string? ContextId, string T
     /// <summary>Parses a worker's structured result. Returns null if the result is not a question.</summary>
     public static WorkerQuestion? Parse(string? structured)
     {
-        if (structured?.Contains(State, StringComparison.Ordinal) != true)
+        if (structured is null || !structured.Contains(State, StringComparison.Ordinal))
         {
             return null;
         }

@@ -46,11 +46,7 @@ internal sealed record WorkersState
     public ImmutableList<WorkerCommands.Cancel> Canceled { get; init; } = [];
 
     /// <summary>Records that a caller canceled a work item.</summary>
-    public WorkersState Cancel(WorkerCommands.Cancel cancel) =>
-        this with
-        {
-            Canceled = Canceled.Count < MaxCanceled ? Canceled.Insert(0, cancel) : Canceled.RemoveAt(Canceled.Count - 1).Insert(0, cancel),
-        };
+    public WorkersState Cancel(WorkerCommands.Cancel cancel) => this with { Canceled = Prepend(Canceled, cancel, MaxCanceled) };
 
     /// <summary>
     /// Returns whether a cancellation was already received for the given task assignment. Messages can arrive out of order, so the cancellation may come before
@@ -61,7 +57,8 @@ internal sealed record WorkersState
     /// <summary>Returns a refusal if no agent can start a task of the given type now, or null if an agent is available.</summary>
     public Refusal? CheckAvailability(string taskType, bool isStranger = false)
     {
-        if (FindFreeWorker(taskType) is not null && WorkItems.Count < TaskLimits.MaxConcurrentWork && !(isStranger && IsFullForStrangers(taskType)))
+        var hasCapacity = FindFreeWorker(taskType) is not null && WorkItems.Count < TaskLimits.MaxConcurrentWork;
+        if (hasCapacity && !(isStranger && IsFullForStrangers(taskType)))
         {
             return null;
         }
@@ -102,11 +99,7 @@ internal sealed record WorkersState
     public ImmutableList<string> Completed { get; init; } = [];
 
     /// <summary>Records that an agent completed a work item.</summary>
-    public WorkersState Complete(string id) =>
-        this with
-        {
-            Completed = (Completed.Count < MaxCompleted ? Completed : Completed.RemoveAt(Completed.Count - 1)).Insert(0, id),
-        };
+    public WorkersState Complete(string id) => this with { Completed = Prepend(Completed, id, MaxCompleted) };
 
     /// <summary>
     /// Returns the id for an attempt at a work item. A recently completed id gets a suffix, because an agent that is still completing that id would ignore
@@ -118,18 +111,38 @@ internal sealed record WorkersState
     public WorkersState WithoutWork(string id) => this with { WorkItems = WorkItems.Remove(id) };
 
     /// <summary>Returns the oldest waiting work item that can start now, together with its worker, or null if no work can start.</summary>
-    public (Work Work, Worker Worker)? FindNextAssignment() =>
-        WorkItems
-            .Values.Where(w => w.Agent is null)
-            .OrderBy(w => w.Id, StringComparer.Ordinal)
-            .Select(w => ((Work, Worker)?)(FindFreeWorker(w.Request.TaskType) is { } worker ? (w, worker) : null))
-            .FirstOrDefault(pair => pair is not null);
+    public (Work Work, Worker Worker)? FindNextAssignment()
+    {
+        var unassigned = WorkItems.Values.Where(work => work.Agent is null).OrderBy(work => work.Id, StringComparer.Ordinal);
+        foreach (var work in unassigned)
+        {
+            if (FindFreeWorker(work.Request.TaskType) is { } worker)
+            {
+                return (work, worker);
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>Returns whether the remaining slots are reserved for trusted callers.</summary>
-    private bool IsFullForStrangers(string taskType) =>
-        WorkItems.Count >= StrangerLimits.GetSlots(TaskLimits.MaxConcurrentWork, isStranger: true)
-        || WorkItems.Values.Count(work => work.Request.TaskType == taskType)
-            >= StrangerLimits.GetSlots(Workers.Sum(w => w.TaskType == taskType ? w.MaxConcurrency : 0), isStranger: true);
+    private bool IsFullForStrangers(string taskType)
+    {
+        if (WorkItems.Count >= StrangerLimits.GetSlots(TaskLimits.MaxConcurrentWork, isStranger: true))
+        {
+            return true;
+        }
+
+        var load = WorkItems.Values.Count(work => work.Request.TaskType == taskType);
+        var capacity = Workers.Where(worker => worker.TaskType == taskType).Sum(worker => worker.MaxConcurrency);
+        return load >= StrangerLimits.GetSlots(capacity, isStranger: true);
+    }
 
     private int GetLoad(Worker worker) => WorkItems.Values.Count(work => worker.Agent.Equals(work.Agent) && work.Request.TaskType == worker.TaskType);
+
+    private static ImmutableList<T> Prepend<T>(ImmutableList<T> items, T newest, int capacity)
+    {
+        var retained = items.Count < capacity ? items : items.RemoveAt(items.Count - 1);
+        return retained.Insert(0, newest);
+    }
 }
