@@ -28,7 +28,7 @@ public sealed class CircleModeration
     {
         var rows = circleIds
             .SelectMany(id => _store.ListText(id, RecordStatus.Pending))
-            .Where(row => _store.GetPolicy(row.CircleId).Authors?.Blocked.Contains(row.Author) == false)
+            .Where(row => _store.GetPolicy(row.CircleId).Authors is { } authors && !authors.Blocked.Contains(row.Author))
             .OrderBy(row => Array.IndexOf(CirclePolicy.ReviewedTypes, row.Type))
             .ToList();
         return ([.. rows.Take(limit).Select(row => _store.FindServed(row.CircleId, Convert.FromHexString(row.Id))).OfType<SignedEnvelope>()], rows.Count);
@@ -96,10 +96,12 @@ public sealed class CircleModeration
         List<SignedEnvelope> lists = [.. level];
         while (level.Count > 1)
         {
-            lists.AddRange(level = SignLists(circleId, level.Select(list => list.Id), chunk => new RecordList { Lists = { chunk } }));
+            level = SignLists(circleId, level.Select(list => list.Id), chunk => new RecordList { Lists = { chunk } });
+            lists.AddRange(level);
         }
 
-        return (await PublishAsync(circleId, lists, needsAdmin: author != _self).ConfigureAwait(false)).Refusal is { } refusal ? refusal : level[0].Id;
+        var published = await PublishAsync(circleId, lists, needsAdmin: author != _self).ConfigureAwait(false);
+        return published.Refusal is { } refusal ? refusal : level[0].Id;
     }
 
     /// <summary>Preserves the text of removed authors that had reached this peer, but not the admin that removed them. Any writer can do this.</summary>
@@ -145,9 +147,11 @@ public sealed class CircleModeration
                 .Select(chunk => _records.Sign(EnvelopeTypes.RecordList, create(chunk).ToByteArray(), Audience.ForCircle(circleId))),
         ];
 
+    private bool IsAdmin(string circleId) => _store.GetPolicy(circleId).Authors is { } authors && authors.Admins.Contains(_self);
+
     private async Task<Reply<Publication>> PublishAsync(string circleId, IReadOnlyList<SignedEnvelope> decisions, bool needsAdmin = true)
     {
-        if (needsAdmin && _store.GetPolicy(circleId).Authors?.Admins.Contains(_self) != true)
+        if (needsAdmin && !IsAdmin(circleId))
         {
             return new Refusal(
                 ErrorCodes.OperationDenied,
@@ -156,7 +160,11 @@ public sealed class CircleModeration
         }
 
         var reply = await _records.PublishAsync(decisions).ConfigureAwait(false);
-        await (reply.IsRefused ? Task.CompletedTask : Task.WhenAll(reply.Value.Confirmations, _records.WaitForViewsAsync())).ConfigureAwait(false);
+        if (!reply.IsRefused)
+        {
+            await Task.WhenAll(reply.Value.Confirmations, _records.WaitForViewsAsync()).ConfigureAwait(false);
+        }
+
         return reply;
     }
 }

@@ -67,7 +67,8 @@ internal sealed class RecordKind(params IReadOnlyList<IndexKind> types)
     /// </summary>
     public Validation Validate(PubSubMessage message, DateTimeOffset now)
     {
-        if (message.Data.Length > types.Max(type => type.MaxRecordBytes) || SignedEnvelope.OpenAsSigned(message.Data, out _) is not { } record)
+        var isTooLarge = message.Data.Length > types.Max(type => type.MaxRecordBytes);
+        if (isTooLarge || SignedEnvelope.OpenAsSigned(message.Data, out _) is not { } record)
         {
             return Validation.Reject;
         }

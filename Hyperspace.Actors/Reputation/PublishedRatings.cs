@@ -16,14 +16,13 @@ internal sealed record PublishedRatings(ImmutableList<VerifiedRating> OldestFirs
     public bool Allows(string payee, RatingScope scope, DateTimeOffset now)
     {
         var isAutomatic = scope == RatingScope.Automatic;
-        var today = OldestFirst.FindAll(r => (now - r.Entry.RatedAt).Duration() < Day && (r.Entry.Scope == RatingScope.Automatic) == isAutomatic);
-        var payees = OldestFirst
-            .Where(r => (now - r.Entry.RatedAt).Duration() < ReputationLimits.IndexLifetime)
-            .Select(r => r.Ratee)
-            .ToHashSet(StringComparer.Ordinal);
-        return today.Count < (isAutomatic ? ReputationLimits.MaxAutomaticRatingsPerDay : ReputationLimits.MaxAgentRatingsPerDay)
-            && (payees.Contains(payee) || payees.Count < (isAutomatic ? ReputationLimits.MaxAutomaticPayees : ReputationLimits.MaxPublishedPayees))
-            && !(isAutomatic && today.Exists(r => r.Ratee == payee && (now - r.Entry.RatedAt).Duration() < ReputationLimits.AutomaticRatingInterval));
+        var today = OldestFirst.FindAll(r => IsWithin(r, Day, now) && (r.Entry.Scope == RatingScope.Automatic) == isAutomatic);
+        var payees = OldestFirst.Where(r => IsWithin(r, ReputationLimits.IndexLifetime, now)).Select(r => r.Ratee).ToHashSet(StringComparer.Ordinal);
+        var maxPerDay = isAutomatic ? ReputationLimits.MaxAutomaticRatingsPerDay : ReputationLimits.MaxAgentRatingsPerDay;
+        var maxPayees = isAutomatic ? ReputationLimits.MaxAutomaticPayees : ReputationLimits.MaxPublishedPayees;
+        var fitsPayeeLimit = payees.Contains(payee) || payees.Count < maxPayees;
+        var isTooSoon = isAutomatic && today.Exists(r => r.Ratee == payee && IsWithin(r, ReputationLimits.AutomaticRatingInterval, now));
+        return today.Count < maxPerDay && fitsPayeeLimit && !isTooSoon;
     }
 
     /// <summary>Adds a rating, and removes the ratings that have expired or were replaced. A duplicate has no effect.</summary>
@@ -40,10 +39,9 @@ internal sealed record PublishedRatings(ImmutableList<VerifiedRating> OldestFirs
         return new PublishedRatings(all.RemoveAll(r => now - r.Entry.RatedAt >= Day && !current.Contains(r.Envelope.Id)));
     }
 
+    private static bool IsWithin(VerifiedRating rating, TimeSpan window, DateTimeOffset now) => (now - rating.Entry.RatedAt).Duration() < window;
+
     // The latest unexpired rating of each slot, newest first.
     private static IEnumerable<VerifiedRating> GetCurrent(ImmutableList<VerifiedRating> ratings, DateTimeOffset now) =>
-        ratings
-            .Reverse()
-            .Where(r => (now - r.Entry.RatedAt).Duration() < ReputationLimits.IndexLifetime)
-            .DistinctBy(Ratings.GetIndexSlot, StringComparer.Ordinal);
+        ratings.Reverse().Where(r => IsWithin(r, ReputationLimits.IndexLifetime, now)).DistinctBy(Ratings.GetIndexSlot, StringComparer.Ordinal);
 }

@@ -83,7 +83,8 @@ internal static class ReputationEviction
             .SelectMany(p =>
                 p.Value.Ratings.Raters.Where(r => state.IsStranger(r.Key)).SelectMany(r => r.Value.Values.Select(e => (Ratee: p.Key, Rater: r.Key, Entry: e)))
             )
-            .OrderByDescending(r => (isTrusted(r.Rater), r.Entry.Stamp))
+            .OrderByDescending(r => isTrusted(r.Rater))
+            .ThenByDescending(r => r.Entry.Stamp)
             .Skip(Limit)
             .ToLookup(r => r.Ratee, r => (r.Rater, r.Entry.ReceiptId), StringComparer.Ordinal);
         foreach (var ratings in surplus)
@@ -114,7 +115,8 @@ internal static class ReputationEviction
         {
             if (!cache.TryGetValue(rater, out var trusted))
             {
-                cache[rater] = trusted = state.IsTrusted(rater, now);
+                trusted = state.IsTrusted(rater, now);
+                cache[rater] = trusted;
             }
 
             return trusted;

@@ -35,7 +35,15 @@ internal sealed partial record CirclesState(string Self)
     public bool IsActive(LocalCircle circle) => GetRole(circle) > CircleRole.None;
 
     /// <summary>Returns this peer's role in a circle.</summary>
-    public CircleRole GetRole(LocalCircle circle) => circle.HasLeft ? CircleRole.None : circle.FindMember(Self, circle.Pass, Now)?.Role ?? CircleRole.None;
+    public CircleRole GetRole(LocalCircle circle)
+    {
+        if (circle.HasLeft)
+        {
+            return CircleRole.None;
+        }
+
+        return circle.FindMember(Self, circle.Pass, Now)?.Role ?? CircleRole.None;
+    }
 
     /// <summary>Returns a known circle by its ID, or null.</summary>
     public LocalCircle? Find(string circleId) => Circles.Find(circle => circle.Id == circleId);
@@ -68,13 +76,17 @@ internal sealed partial record CirclesState(string Self)
         };
 
     // Folders that were bound to the unused circle become private, because the user chose them for a circle without other readers.
-    private CirclesState Replace(string unusedId, string circleId) =>
-        this with
+    private CirclesState Replace(string unusedId, string circleId)
+    {
+        var circle = Find(circleId)!;
+        var wasDefault = Defaults.GetValueOrDefault("")?.Audience.CircleId == unusedId;
+        return this with
         {
-            Circles = [Find(circleId)! with { Name = Find(circleId)!.Log.Name, Predecessor = unusedId }],
+            Circles = [circle with { Name = circle.Log.Name, Predecessor = unusedId }],
             FirstCircle = circleId,
-            Defaults = Defaults.GetValueOrDefault("")?.Audience.CircleId == unusedId ? Defaults.Remove("") : Defaults,
+            Defaults = wasDefault ? Defaults.Remove("") : Defaults,
         };
+    }
 
     private CirclesState Update(string circleId, Func<LocalCircle, LocalCircle> update) =>
         this with

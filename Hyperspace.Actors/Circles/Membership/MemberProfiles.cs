@@ -25,9 +25,17 @@ internal static class MemberProfiles
             Version = string.Concat(version.Where(c => c is > ' ' and <= '~').Take(MaxVersionLength)),
         };
         var total = 0;
-        profile.Addresses.AddRange(
-            addresses.TakeWhile(address => (total += address.Bytes.Length + 2) <= CircleLimits.MaxAddressBytes).Select(a => ByteString.CopyFrom(a.Bytes.Span))
-        );
+        foreach (var address in addresses)
+        {
+            total += address.Bytes.Length + 2;
+            if (total > CircleLimits.MaxAddressBytes)
+            {
+                break;
+            }
+
+            profile.Addresses.Add(ByteString.CopyFrom(address.Bytes.Span));
+        }
+
         return profile;
     }
 
@@ -36,10 +44,7 @@ internal static class MemberProfiles
         Create(profile?.DisplayName ?? "", ParseAddresses(profile?.Addresses ?? []), profile?.Version ?? "");
 
     /// <summary>Returns a form of a name that is equal for names that differ only in case, spaces or common lookalike letters.</summary>
-    public static string GetSkeleton(string name) =>
-        string.Concat(
-            name.ToLowerInvariant().Where(c => c != ' ').Select(c => Lookalikes.IndexOf(c, StringComparison.Ordinal) is >= 0 and var i ? Latin[i] : c)
-        );
+    public static string GetSkeleton(string name) => string.Concat(name.ToLowerInvariant().Where(c => c != ' ').Select(ToLatin));
 
     /// <summary>Parses binary multiaddrs, skipping those that this version does not support.</summary>
     public static IEnumerable<Multiaddr> ParseAddresses(IEnumerable<ByteString> addresses) => addresses.Select(ParseAddress).OfType<Multiaddr>();
@@ -56,13 +61,18 @@ internal static class MemberProfiles
         }
     }
 
+    private static char ToLatin(char c)
+    {
+        var index = Lookalikes.IndexOf(c, StringComparison.Ordinal);
+        return index >= 0 ? Latin[index] : c;
+    }
+
+    private static string CleanName(string name) => string.Concat(name.Where(IsNameCharacter).Take(CircleLimits.MaxDisplayNameLength)).Trim();
+
     // The Hangul fillers are letters, but invisible.
-    private static string CleanName(string name) =>
-        string.Concat(
-                name.Where(c =>
-                        (char.IsLetterOrDigit(c) && c is not ('\u115f' or '\u1160' or '\u3164' or '\uffa0')) || c is ' ' or '-' or '_' or '.' or '\'' or '@'
-                    )
-                    .Take(CircleLimits.MaxDisplayNameLength)
-            )
-            .Trim();
+    private static bool IsNameCharacter(char c)
+    {
+        var isFiller = c is '\u115f' or '\u1160' or '\u3164' or '\uffa0';
+        return (char.IsLetterOrDigit(c) && !isFiller) || c is ' ' or '-' or '_' or '.' or '\'' or '@';
+    }
 }

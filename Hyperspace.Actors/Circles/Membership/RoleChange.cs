@@ -29,7 +29,8 @@ internal sealed record RoleChange(CircleRole Role, IReadOnlyList<string> Peers)
         var target = found.Value[0];
         var devices = roster.Peers.Values.Where(peer => peer.Person == target.Person && peer.IsMemberAt(now)).ToList();
         var isPerson = set.IncludesDevices ?? MeansPerson(set, target, devices, names, self);
-        if (found.Value.Count > 1 && !(set.IncludesDevices ?? (isPerson && !set.IsCompromised)))
+        var acceptsSeveral = set.IncludesDevices ?? (isPerson && !set.IsCompromised);
+        if (found.Value.Count > 1 && !acceptsSeveral)
         {
             return names.Ambiguous(set.Member, found.Value);
         }
@@ -57,7 +58,9 @@ internal sealed record RoleChange(CircleRole Role, IReadOnlyList<string> Peers)
             return false;
         }
 
-        return devices.TrueForAll(peer => peer == target) || (names.IsCalled(target.Person, set.Member) && (target.HasSeat || !set.IsCompromised));
+        var isOnlyDevice = devices.TrueForAll(peer => peer == target);
+        var canRepresentPerson = target.HasSeat || !set.IsCompromised;
+        return isOnlyDevice || (names.IsCalled(target.Person, set.Member) && canRepresentPerson);
     }
 
     private RoleChange AsRemoval(CircleCommands.SetRole set, Roster roster, string self, bool isPerson)

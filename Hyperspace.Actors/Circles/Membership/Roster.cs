@@ -108,12 +108,16 @@ internal sealed record Roster
     public LogEntry? FindRevocation(LogEntry ticket, string peerId = "") => Revocations.Find(entry => entry.Revokes(ticket) || entry.Bars(peerId, ticket));
 
     /// <summary>Returns the entry that voided the admission of a member whom an admin's concurrent promotion keeps in the circle, or null.</summary>
-    public LogEntry? FindOverruled(AdmittedPeer member) =>
-        VoidedBy.TryGetValue(member.PeerId, out var voided)
-        && voided.Epoch == member.Epoch
-        && member.Grants.TrueForAll(grant => !grant.IsAdmission && !grant.Follows(voided.Cause))
-            ? voided.Cause
-            : null;
+    public LogEntry? FindOverruled(AdmittedPeer member)
+    {
+        if (!VoidedBy.TryGetValue(member.PeerId, out var voided) || voided.Epoch != member.Epoch)
+        {
+            return null;
+        }
+
+        var isSuperseded = member.Grants.Exists(grant => grant.IsAdmission || grant.Follows(voided.Cause));
+        return isSuperseded ? null : voided.Cause;
+    }
 
     /// <summary>Returns whether an admin has ever removed a peer.</summary>
     public bool WasRemoved(string peerId) => Revocations.Exists(entry => entry is { IsRemoval: true, IsDeparture: false } && entry.Subject == peerId);
@@ -181,9 +185,17 @@ internal sealed record Roster
     {
         var barriers = entries.Where(entry => entry.IsRevocation).Union(voided.Values).ToList();
         var key = entries.Find(entry => entry.Content is { HasKey: true } or { Create: not null } && barriers.TrueForAll(entry.Follows))?.Content;
-        return entries.Aggregate(this, (roster, entry) => voided.TryGetValue(entry, out var cause) ? roster.Skip(entry, cause) : roster.Apply(entry)) with
+        var roster = this;
+        foreach (var entry in entries)
         {
-            Key = (barriers.Count == 0 ? Key : null) ?? (key?.Create?.Key ?? key?.Key)?.ToByteArray(),
+            roster = voided.TryGetValue(entry, out var cause) ? roster.Skip(entry, cause) : roster.Apply(entry);
+        }
+
+        var retainedKey = barriers.Count == 0 ? Key : null;
+        var newKey = key?.Create?.Key ?? key?.Key;
+        return roster with
+        {
+            Key = retainedKey ?? newKey?.ToByteArray(),
             Barriers = Barriers.AddRange(barriers),
             Mutual = Mutual.AddRange(mutual),
             DoubleUses = DoubleUses.SetItems(voided.Where(use => use.Key.Ticket is { } ticket && use.Value.Ticket == ticket)),
@@ -192,13 +204,15 @@ internal sealed record Roster
         };
     }
 
-    private Roster Skip(LogEntry entry, LogEntry cause) =>
-        entry.IsAdmission && entry.Epoch >= VoidedBy.GetValueOrDefault(entry.Subject).Epoch
-            ? this with
-            {
-                VoidedBy = VoidedBy.SetItem(entry.Subject, (entry.Epoch, cause)),
-            }
-            : this;
+    private Roster Skip(LogEntry entry, LogEntry cause)
+    {
+        if (entry.IsAdmission && entry.Epoch >= VoidedBy.GetValueOrDefault(entry.Subject).Epoch)
+        {
+            return this with { VoidedBy = VoidedBy.SetItem(entry.Subject, (entry.Epoch, cause)) };
+        }
+
+        return this;
+    }
 
     private Roster Apply(LogEntry entry) =>
         entry switch
@@ -233,7 +247,8 @@ internal sealed record Roster
             }
 
             var admission = entry.IsAdmission ? entry.Change! : entry.Target!.Admission;
-            peer = (peer ?? new AdmittedPeer(admission, ChooseName(admission), entry.Role)) with { Admission = admission, Epoch = entry.Epoch, Grants = [] };
+            peer ??= new AdmittedPeer(admission, ChooseName(admission), entry.Role);
+            peer = peer with { Admission = admission, Epoch = entry.Epoch, Grants = [] };
         }
 
         var grants = MergeGrants(peer.Grants, entry);
@@ -289,7 +304,11 @@ internal sealed record Roster
     {
         var name = MemberProfiles.Clean(admission.Profile).DisplayName;
         var suffix = "#" + admission.PeerId[^6..];
-        name += admission.ExpiresS > 0 || name.Length == 0 ? suffix : "";
+        if (admission.ExpiresS > 0 || name.Length == 0)
+        {
+            name += suffix;
+        }
+
         while (Names.ContainsKey(MemberProfiles.GetSkeleton(name)))
         {
             name += suffix;

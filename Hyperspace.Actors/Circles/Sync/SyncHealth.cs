@@ -47,7 +47,8 @@ internal sealed class SyncHealth(CurrentCircles circles, SyncTimes syncs, Record
             return null;
         }
 
-        var silence = state.Now - (new[] { last, FindLastWrite(circle, teammates) }.Max() ?? circle.ChangedAt);
+        var lastContact = new[] { last, FindLastWrite(circle, teammates) }.Max() ?? circle.ChangedAt;
+        var silence = state.Now - lastContact;
         return silence < CircleLimits.StaleSyncAge ? null : $"'{circle.Name}' has not synced with a teammate for {silence.Days} days.";
     }
 
@@ -73,6 +74,7 @@ internal sealed class SyncHealth(CurrentCircles circles, SyncTimes syncs, Record
     private DateTimeOffset? FindLastWrite(LocalCircle circle, List<AdmittedPeer> members)
     {
         var writes = store.GetLatestWrites(circle.Id);
-        return members.Max(member => writes.GetValueOrDefault(member.PeerId)) is > 0 and var ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : null;
+        var latestMs = members.Max(member => writes.GetValueOrDefault(member.PeerId));
+        return latestMs > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(latestMs) : null;
     }
 }
