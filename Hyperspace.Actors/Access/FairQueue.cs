@@ -34,7 +34,8 @@ internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int maxQueued = i
     {
         lock (_gate)
         {
-            return GetCaller(id, isStranger) is var caller && CanStart(caller) ? Start(caller) : null;
+            var caller = GetCaller(id, isStranger);
+            return CanStart(caller) ? Start(caller) : null;
         }
     }
 
@@ -51,9 +52,12 @@ internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int maxQueued = i
                 return slot;
             }
 
-            caller = _callers[id] = GetCaller(id, isStranger);
-            caller.Waiting.Add(request = new(TaskCreationOptions.RunContinuationsAsynchronously));
-            if (++_queued > StrangerLimits.GetSlots(maxQueued, caller.IsStranger))
+            caller = GetCaller(id, isStranger);
+            _callers[id] = caller;
+            request = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            caller.Waiting.Add(request);
+            _queued++;
+            if (_queued > StrangerLimits.GetSlots(maxQueued, caller.IsStranger))
             {
                 var greediest = _callers.Values.Where(c => c.Waiting.Count > 0).MaxBy(c => (c.IsStranger, c.Waiting.Count, c == caller))!;
                 Reject(greediest, greediest.Waiting[^1]);
@@ -61,8 +65,13 @@ internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int maxQueued = i
         }
 
         using var canceling = cancellationToken.Register(() => Reject(caller, request));
-        return await request.Task.ConfigureAwait(false)
-            ?? (cancellationToken.IsCancellationRequested ? throw new OperationCanceledException(cancellationToken) : null);
+        var granted = await request.Task.ConfigureAwait(false);
+        if (granted is null)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+        }
+
+        return granted;
     }
 
     private Caller GetCaller(string id, bool isStranger) => _callers.GetValueOrDefault(id) ?? new Caller(id, isStranger) { Turn = ++_turn };
@@ -71,16 +80,20 @@ internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int maxQueued = i
 
     private Slot Start(Caller caller)
     {
-        Count(_callers[caller.Id] = caller, 1);
+        _callers[caller.Id] = caller;
+        Count(caller, 1);
         return new Slot(this, caller);
     }
 
     private void Count(Caller caller, int slots)
     {
-        caller.Slots = caller.Slots + slots;
+        caller.Slots += slots;
         caller.Turn = ++_turn;
-        _total = _total + slots;
-        _strangers = _strangers + (caller.IsStranger ? slots : 0);
+        _total += slots;
+        if (caller.IsStranger)
+        {
+            _strangers += slots;
+        }
     }
 
     private void Reject(Caller caller, TaskCompletionSource<IDisposable?> request)
@@ -103,13 +116,15 @@ internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int maxQueued = i
             _callers.Remove(leaving.Id);
         }
 
-        while (_queued > 0 && _callers.Values.Where(c => c.Waiting.Count > 0 && CanStart(c)).MinBy(c => (c.IsStranger, c.Slots, c.Turn)) is { } next)
+        while (_queued > 0 && FindNext() is { } next)
         {
             next.Waiting[0].SetResult(Start(next));
             next.Waiting.RemoveAt(0);
             _queued--;
         }
     }
+
+    private Caller? FindNext() => _callers.Values.Where(c => c.Waiting.Count > 0 && CanStart(c)).MinBy(c => (c.IsStranger, c.Slots, c.Turn));
 
     private sealed class Caller(string id, bool isStranger)
     {

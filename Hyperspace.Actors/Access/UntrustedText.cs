@@ -14,9 +14,12 @@ public static class UntrustedText
     public static string Clean(string text)
     {
         var cleaned = new StringBuilder(text.Length);
-        foreach (var rune in text.ReplaceLineEndings("\n").EnumerateRunes().Where(rune => rune.Value is '\n' or '\t' || !IsInvisible(rune)))
+        foreach (var rune in text.ReplaceLineEndings("\n").EnumerateRunes())
         {
-            cleaned.Append(rune.ToString());
+            if (rune.Value is '\n' or '\t' || !IsInvisible(rune))
+            {
+                cleaned.Append(rune.ToString());
+            }
         }
 
         return cleaned.ToString();

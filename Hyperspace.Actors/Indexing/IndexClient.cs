@@ -54,11 +54,20 @@ internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUn
             unreachable.ForEach(onUnreachable);
         }
 
+        TimeSpan GetHedgeDelay(PeerId peer)
+        {
+            if (network.GetRoundTripTime(peer) is not null)
+            {
+                return network.GetHedgeDelay(peer);
+            }
+
+            typical ??= GetTypicalRoundTrip();
+            return RoundTrips.GetHedgeDelay(typical.Value, isConnected: false);
+        }
+
         async Task SendAsync(IndexStep step, IndexRequest request)
         {
-            var delay = network.GetRoundTripTime(step.Peer) is null
-                ? RoundTrips.GetHedgeDelay(typical ??= GetTypicalRoundTrip(), isConnected: false)
-                : network.GetHedgeDelay(step.Peer);
+            var delay = GetHedgeDelay(step.Peer);
             using var hedge = time.CreateTimer(_ => events.Writer.TryWrite(() => lookup.OnSlow(step)), null, delay, Timeout.InfiniteTimeSpan);
             var (reply, isUnsent) = await CallAsync(step.Peer, operation.Method, request, IndexReply.Parser, CancellationToken.None).ConfigureAwait(false);
             events.Writer.TryWrite(() =>
@@ -66,7 +75,10 @@ internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUn
                 if (reply is null)
                 {
                     lookup.OnFailure(step);
-                    unreachable.AddRange(isUnsent ? [step.Peer] : []);
+                    if (isUnsent)
+                    {
+                        unreachable.Add(step.Peer);
+                    }
                 }
                 else
                 {
@@ -102,6 +114,7 @@ internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUn
     private TimeSpan GetTypicalRoundTrip()
     {
         var samples = network.ConnectedPeers.Take(SampledNeighbors).Select(network.EstimateRoundTrip).Order().ToList();
-        return samples.Count > 0 && samples[samples.Count / 2] is var median && median > MinAssumedRoundTrip ? median : MinAssumedRoundTrip;
+        var median = samples.Count > 0 ? samples[samples.Count / 2] : TimeSpan.Zero;
+        return median > MinAssumedRoundTrip ? median : MinAssumedRoundTrip;
     }
 }

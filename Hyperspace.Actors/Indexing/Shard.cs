@@ -30,6 +30,12 @@ internal sealed class Shard
     public bool Contains(IndexKey key)
     {
         var distance = key.Value ^ _position;
-        return BitOperations.LeadingZeroCount(distance) >= _sharedBits && _others.Count(other => (other ^ key.Value) < distance) < IndexLimits.Replicas;
+        if (BitOperations.LeadingZeroCount(distance) < _sharedBits)
+        {
+            return false;
+        }
+
+        var closerPeers = _others.Count(other => (other ^ key.Value) < distance);
+        return closerPeers < IndexLimits.Replicas;
     }
 }

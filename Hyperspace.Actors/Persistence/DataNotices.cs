@@ -20,8 +20,9 @@ public static class DataNotices
     /// <summary>Adds a notice, unless it was already added today.</summary>
     internal static void Add(string directory, string notice)
     {
-        var lines = ReadLines(directory).Union([string.Create(CultureInfo.InvariantCulture, $"{RealTime.Clock.GetUtcNow():yyyy-MM-dd}: {notice}")]);
-        PrivateFiles.Write(Path.Combine(directory, FileName), Encoding.UTF8.GetBytes(string.Join('\n', lines.TakeLast(MaxNotices)) + "\n"));
+        var dated = string.Create(CultureInfo.InvariantCulture, $"{RealTime.Clock.GetUtcNow():yyyy-MM-dd}: {notice}");
+        var lines = ReadLines(directory).Union([dated]).TakeLast(MaxNotices);
+        PrivateFiles.Write(Path.Combine(directory, FileName), Encoding.UTF8.GetBytes(string.Join('\n', lines) + "\n"));
     }
 
     /// <summary>Adds a notice about a lasting condition, unless it is already listed.</summary>
@@ -33,5 +34,9 @@ public static class DataNotices
         }
     }
 
-    private static string[] ReadLines(string directory) => Path.Combine(directory, FileName) is var path && File.Exists(path) ? File.ReadAllLines(path) : [];
+    private static string[] ReadLines(string directory)
+    {
+        var path = Path.Combine(directory, FileName);
+        return File.Exists(path) ? File.ReadAllLines(path) : [];
+    }
 }

@@ -24,8 +24,14 @@ public sealed class SmallFiles(string dataDirectory, DatabaseOptions? database =
             return Query<byte[]>("SELECT substr(content, 1, $2) FROM hyperspace.files WHERE name = $1", name, maxBytes);
         }
 
-        using var file = Path.Exists(GetPath(name)) ? new BinaryReader(File.OpenRead(GetPath(name))) : null;
-        return file?.ReadBytes((int)Math.Min(file.BaseStream.Length, maxBytes));
+        var path = GetPath(name);
+        if (!Path.Exists(path))
+        {
+            return null;
+        }
+
+        using var file = new BinaryReader(File.OpenRead(path));
+        return file.ReadBytes((int)Math.Min(file.BaseStream.Length, maxBytes));
     }
 
     /// <summary>Returns the names of the files in a folder.</summary>

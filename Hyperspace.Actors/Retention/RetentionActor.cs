@@ -41,8 +41,9 @@ internal sealed class RetentionActor : JournaledActor
         Recover<RetentionState>(state => _state = state);
         Command<Tick>(_ =>
         {
+            _ticks++;
             // A deletion takes two sweeps, and some peers never run for an hour.
-            if (++_ticks <= 2 || _ticks % (long)(RetentionLimits.SweepInterval / TickInterval) == 0)
+            if (_ticks <= 2 || _ticks % (long)(RetentionLimits.SweepInterval / TickInterval) == 0)
             {
                 Begin(ActorRefs.Nobody);
             }
@@ -85,18 +86,20 @@ internal sealed class RetentionActor : JournaledActor
         Task.Run(() => MeasureAsync(state)).PipeTo(Self, failure: e => new Swept(e.Message));
     }
 
-    private async Task<Measured> MeasureAsync(RetentionState? state) =>
-        new(
-            state ?? new RetentionState(_time.GetUtcNow()),
-            await _sweep.GetPositionsAsync().ConfigureAwait(false),
-            await _sweep.GetUsedBytesAsync().ConfigureAwait(false)
-        );
+    private async Task<Measured> MeasureAsync(RetentionState? state)
+    {
+        state ??= new RetentionState(_time.GetUtcNow());
+        var positions = await _sweep.GetPositionsAsync().ConfigureAwait(false);
+        var usedBytes = await _sweep.GetUsedBytesAsync().ConfigureAwait(false);
+        return new Measured(state, positions, usedBytes);
+    }
 
     private void OnMeasured(Measured measured)
     {
         var options = _storage.Options.Retention;
         var now = _time.GetTimestamp();
-        var next = measured.State.Advance(_time.GetElapsedTime(_sweptAt ?? now, now), _time.GetUtcNow(), measured.Positions, measured.UsedBytes, options);
+        var elapsed = _time.GetElapsedTime(_sweptAt ?? now, now);
+        var next = measured.State.Advance(elapsed, _time.GetUtcNow(), measured.Positions, measured.UsedBytes, options);
         _sweptAt = now;
 
         // An idle peer saves its age only daily. After a restart, the unsaved time counts as downtime.

@@ -89,15 +89,22 @@ internal static class SessionLimits
     /// </summary>
     private static string? Truncate(string? text, int bytes)
     {
-        if (text is null || GetByteCount(text) is var totalBytes && totalBytes <= bytes)
+        var totalBytes = GetByteCount(text);
+        if (text is null || totalBytes <= bytes)
+        {
             return text;
+        }
+
         const int markerBytes = 48;
         var keptChars = 0;
         var used = 0;
         foreach (var rune in text.EnumerateRunes())
         {
             if (used + rune.Utf8SequenceLength > bytes - markerBytes)
+            {
                 break;
+            }
+
             used += rune.Utf8SequenceLength;
             keptChars += rune.Utf16SequenceLength;
         }

@@ -38,17 +38,19 @@ internal sealed class NetworkRoleService(Libp2pSwitch network, NetworkProtocols 
     {
         lock (_gate)
         {
-            _checks?.Change(time.GetElapsedTime(_startedAt) < SettledInterval * 2 ? CheckInterval : SettledInterval, SettledInterval);
+            var isSettling = time.GetElapsedTime(_startedAt) < SettledInterval * 2;
+            _checks?.Change(isSettling ? CheckInterval : SettledInterval, SettledInterval);
             var autoNat = protocols.Reachability.AutoNat;
             var isCutOff =
                 network.Connectivity.Find(ConnectivityStep.Bootstrap) is { Succeeded: false }
                 && network.Connections.All(connection => network.GetDistance(connection.Peer) != AddressScope.Public);
             var role = NetworkRole.Select(options, autoNat.IPv4, autoNat.IPv6, isCutOff);
             network.HasClientLimits = role.HasClientLimits;
-            network.ServesPublic =
-                options.Network != NetworkMode.Circles && (options.Profile == PeerProfile.Relay || (options.JoinsNetwork && !role.HasClientLimits));
+            var isServer = options.Profile == PeerProfile.Relay || (options.JoinsNetwork && !role.HasClientLimits);
+            network.ServesPublic = options.Network != NetworkMode.Circles && isServer;
             network.Traffic.Budget.SetCap(role.MaxTraffic);
-            protocols.Routing.Mode = role.ServesDht && !network.Traffic.Budget.State.IsServingPaused ? KademliaMode.Server : KademliaMode.Client;
+            var servesDht = role.ServesDht && !network.Traffic.Budget.State.IsServingPaused;
+            protocols.Routing.Mode = servesDht ? KademliaMode.Server : KademliaMode.Client;
         }
     }
 }

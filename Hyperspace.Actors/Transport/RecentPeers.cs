@@ -53,14 +53,32 @@ internal sealed record RecentPeers
     /// Returns the saved peers that should be dialed. Peers that were already reached since startup, or that failed too often, are skipped. If no peer is
     /// connected, returns all peers, because the earlier failures probably mean that this machine was offline.
     /// </summary>
-    public IReadOnlyList<PeerAddresses> GetPeersToDial(IReadOnlySet<PeerId> connected) =>
-        [.. Entries.Where(e => connected.Count == 0 || (!e.Reached && e.Failures < MaxFailures && !connected.Contains(e.Peer.Peer))).Select(e => e.Peer)];
+    public IReadOnlyList<PeerAddresses> GetPeersToDial(IReadOnlySet<PeerId> connected)
+    {
+        if (connected.Count == 0)
+        {
+            return [.. Peers];
+        }
+
+        var unreached = Entries.Where(entry => !entry.Reached && entry.Failures < MaxFailures).Select(entry => entry.Peer);
+        return [.. unreached.Where(peer => !connected.Contains(peer.Peer))];
+    }
 
     /// <summary>
     /// Records a failed dial. The failure is ignored if no peer was connected when the dial started, because this machine may have been offline.
     /// </summary>
-    public RecentPeers RecordFailure(PeerId peer, IReadOnlySet<PeerId> connected) =>
-        connected.Count == 0 ? this : this with { Entries = Entries.ConvertAll(e => e.Peer.Peer == peer ? e with { Failures = e.Failures + 1 } : e) };
+    public RecentPeers RecordFailure(PeerId peer, IReadOnlySet<PeerId> connected)
+    {
+        if (connected.Count == 0)
+        {
+            return this;
+        }
+
+        return this with
+        {
+            Entries = Entries.ConvertAll(e => e.Peer.Peer == peer ? e with { Failures = e.Failures + 1 } : e),
+        };
+    }
 
     /// <summary>
     /// Moves the connected peers to the front of the list and replaces their addresses. Peers whose dials failed too often are removed. If the list is then too
@@ -69,9 +87,13 @@ internal sealed record RecentPeers
     public RecentPeers RecordConnected(IEnumerable<PeerAddresses> peers)
     {
         var reached = peers.Select(Limit).Where(peer => peer.Addresses.Count > 0).Select(peer => new Entry(peer, 0, true)).ToList();
-        return reached.Count == 0
-            ? this
-            : new RecentPeers { Entries = [.. reached.Concat(Entries.Where(e => e.Failures < MaxFailures)).DistinctBy(e => e.Peer.Peer).Take(MaxPeers)] };
+        if (reached.Count == 0)
+        {
+            return this;
+        }
+
+        var retained = Entries.Where(entry => entry.Failures < MaxFailures);
+        return new RecentPeers { Entries = [.. reached.Concat(retained).DistinctBy(entry => entry.Peer.Peer).Take(MaxPeers)] };
     }
 
     private static PeerAddresses Limit(PeerAddresses peer) =>

@@ -28,7 +28,8 @@ internal sealed class RoutingTableFile(string dataDirectory, string fileName = R
         try
         {
             // Read one byte past the limit, which is enough to detect an oversized file.
-            return _files.Read(fileName, RoutingTableSnapshot.MaxBytes + 1) is { } bytes ? ValueTask.FromResult<ReadOnlyMemory<byte>?>(bytes) : default;
+            var bytes = _files.Read(fileName, RoutingTableSnapshot.MaxBytes + 1);
+            return bytes is null ? default : ValueTask.FromResult<ReadOnlyMemory<byte>?>(bytes);
         }
         catch (DatabaseException e)
         {

@@ -20,12 +20,12 @@ internal static class TrafficPolicy
     /// and this peer's own memory recalls are also exempt. Everything else is background traffic.
     /// </summary>
     public static TrafficKind GetKind(IPeerDirectory? directory, PeerId peer, string method, bool isInbound) =>
-        method.AsSpan(0, Math.Max(0, method.IndexOf('.', StringComparison.Ordinal))) switch
+        GetService(method) switch
         {
             "tool" or "model" or "channel" or "task" => TrafficKind.Call,
             "circle" or "capabilities" or "settlement" => TrafficKind.Exempt,
             _ when !isInbound && method == Contracts.RpcMethods.MemoryRecall => TrafficKind.Exempt,
-            _ when directory?.IsKnown(peer.ToString()) == true => TrafficKind.Exempt,
+            _ when directory is not null && directory.IsKnown(peer.ToString()) => TrafficKind.Exempt,
             _ => isInbound ? TrafficKind.Served : TrafficKind.Own,
         };
 
@@ -42,4 +42,6 @@ internal static class TrafficPolicy
 
         return "gossip/other";
     }
+
+    private static ReadOnlySpan<char> GetService(string method) => method.AsSpan(0, Math.Max(0, method.IndexOf('.', StringComparison.Ordinal)));
 }

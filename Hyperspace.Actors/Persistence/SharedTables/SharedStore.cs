@@ -16,6 +16,13 @@ internal sealed record SharedStore(string FileName, Func<string, SqliteConnectio
     /// <summary>Returns a factory for the writer that copies this store's changes to PostgreSQL. Returns null if the peer does not use PostgreSQL.</summary>
     /// <param name="options">The peer's options, including this process's term.</param>
     /// <param name="log">The logger for write failures.</param>
-    public Func<StoreOutboxWriter>? GetWriterFactory(PeerOptions options, ILoggingAdapter log) =>
-        options.Database is { } database ? () => StoreOutboxWriter.Start(database, this, options.DataDirectory, warning => log.Warning("{0}", warning)) : null;
+    public Func<StoreOutboxWriter>? GetWriterFactory(PeerOptions options, ILoggingAdapter log)
+    {
+        if (options.Database is not { } database)
+        {
+            return null;
+        }
+
+        return () => StoreOutboxWriter.Start(database, this, options.DataDirectory, warning => log.Warning("{0}", warning));
+    }
 }

@@ -11,7 +11,9 @@ internal sealed class SqliteJournalTables(ActorSystem system, string journal) : 
 
     public override async Task<bool> TryReclaimAsync(CancellationToken cancellationToken)
     {
-        for (var before = long.MaxValue; await GetFreeBytesAsync().ConfigureAwait(false) is > 0 and var free && free < before; before = free)
+        var before = long.MaxValue;
+        var free = await GetFreeBytesAsync().ConfigureAwait(false);
+        while (free > 0 && free < before)
         {
             cancellationToken.ThrowIfCancellationRequested();
             await _store
@@ -22,6 +24,8 @@ internal sealed class SqliteJournalTables(ActorSystem system, string journal) : 
                     while (pages.Read()) { }
                 })
                 .ConfigureAwait(false);
+            before = free;
+            free = await GetFreeBytesAsync().ConfigureAwait(false);
         }
 
         // The log cannot be emptied in the writer's transaction.
@@ -46,6 +50,13 @@ internal sealed class SqliteJournalTables(ActorSystem system, string journal) : 
             }
         });
 
-    public static string NumberFromZero(string sql, object[] parameters) =>
-        Enumerable.Range(0, parameters.Length).Aggregate(sql, (text, i) => text.Replace($"${i + 1}", $"${i}", StringComparison.Ordinal));
+    public static string NumberFromZero(string sql, object[] parameters)
+    {
+        for (var i = 0; i < parameters.Length; i++)
+        {
+            sql = sql.Replace($"${i + 1}", $"${i}", StringComparison.Ordinal);
+        }
+
+        return sql;
+    }
 }

@@ -25,6 +25,8 @@ internal static class SqlitePageScanner
     private const int FrameSaltOffset = 8;
     private const int SaltBytes = 8;
 
+    private static ReadOnlySpan<byte> FixedTypeLengths => [0, 1, 2, 3, 4, 6, 8, 8, 0, 0, 0, 0];
+
     /// <summary>Returns each readable row's integers, strings, byte arrays and nulls. The write-ahead log is first copied into the closed file.</summary>
     public static IEnumerable<object?[]> ReadRows(string path)
     {
@@ -36,7 +38,8 @@ internal static class SqlitePageScanner
             var cells = page[0] == TableLeaf ? Math.Min((int)BinaryPrimitives.ReadUInt16BigEndian(page.AsSpan(3)), PageBytes / 4) : 0;
             for (var cell = 0; cell < cells; cell++)
             {
-                if (ReadPayload(file, page, BinaryPrimitives.ReadUInt16BigEndian(page.AsSpan(8 + (2 * cell)))) is { } payload && Decode(payload) is { } row)
+                var offset = BinaryPrimitives.ReadUInt16BigEndian(page.AsSpan(8 + (2 * cell)));
+                if (ReadPayload(file, page, offset) is { } payload && Decode(payload) is { } row)
                 {
                     yield return row;
                 }
@@ -71,7 +74,7 @@ internal static class SqlitePageScanner
     private static byte[]? ReadPayload(SafeFileHandle file, byte[] page, int at)
     {
         var size = ReadVarint(page, ref at);
-        var _ = ReadVarint(page, ref at);
+        _ = ReadVarint(page, ref at);
         var fitted = size <= MaxLocalBytes ? size : MinLocalBytes + ((size - MinLocalBytes) % (PageBytes - 4));
         var local = fitted <= MaxLocalBytes ? (int)fitted : MinLocalBytes;
         if (size > MaxRowBytes || at + local + (local < size ? 4 : 0) > PageBytes)
@@ -102,7 +105,7 @@ internal static class SqlitePageScanner
         while (at < headerEnd)
         {
             var type = ReadVarint(payload, ref at);
-            var length = type >= 12 ? (type - 12) / 2 : ((ReadOnlySpan<byte>)[0, 1, 2, 3, 4, 6, 8, 8, 0, 0, 0, 0])[(int)type];
+            var length = type >= 12 ? (type - 12) / 2 : FixedTypeLengths[(int)type];
             if (start + length > payload.Length)
             {
                 return null;
