@@ -37,8 +37,13 @@ internal static partial class SavedVariables
     public static void Save(string data)
     {
         var saved = Read(data);
-        FindUnsaved(data).ForEach(name => saved[name] = Environment.GetEnvironmentVariable(name)!);
-        PrivateFiles.Write(GetPath(data), JsonSerializer.SerializeToUtf8Bytes(saved.Where(variable => variable.Value is not "").ToDictionary()));
+        foreach (var name in FindUnsaved(data))
+        {
+            saved[name] = Environment.GetEnvironmentVariable(name)!;
+        }
+
+        var nonEmpty = saved.Where(variable => variable.Value is not "").ToDictionary();
+        PrivateFiles.Write(GetPath(data), JsonSerializer.SerializeToUtf8Bytes(nonEmpty));
     }
 
     /// <summary>Sets the saved variables that this process lacks. Call this method before the first HTTP request, when .NET reads the proxy.</summary>
@@ -71,9 +76,14 @@ internal static partial class SavedVariables
 
     private static Dictionary<string, string> Read(string data)
     {
+        if (!File.Exists(GetPath(data)))
+        {
+            return [];
+        }
+
         try
         {
-            return File.Exists(GetPath(data)) ? JsonSerializer.Deserialize<Dictionary<string, string>>(File.ReadAllText(GetPath(data))) ?? [] : [];
+            return JsonSerializer.Deserialize<Dictionary<string, string>>(File.ReadAllText(GetPath(data))) ?? [];
         }
         catch (JsonException)
         {

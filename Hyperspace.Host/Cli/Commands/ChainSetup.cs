@@ -20,7 +20,7 @@ internal sealed record ConfiguredChain(ChainOptions Chain, ChainStatus Status, W
     public bool HasFacilitator { get; init; }
 
     /// <summary>Whether the chain is a built-in testnet.</summary>
-    public bool IsTestnet => KnownChains.Find(Chain.ChainId)?.IsTestnet == true;
+    public bool IsTestnet => KnownChains.Find(Chain.ChainId) is { IsTestnet: true };
 
     /// <summary>The name by which wallets and exchanges list the chain.</summary>
     public string Title
@@ -85,7 +85,8 @@ internal sealed class ChainSetup
         ChainOptions Read() => file.Validate().Single(chain => chain.ChainId == id);
 
         // A public facilitator cannot serve a chain that runs on this machine.
-        var builtIn = entry["facilitatorUrl"] is null && !Read().RpcUrl.IsLoopback ? KnownChains.Find(id)?.FacilitatorUrl?.OriginalString : null;
+        var usesBuiltIn = entry["facilitatorUrl"] is null && !Read().RpcUrl.IsLoopback;
+        var builtIn = usesBuiltIn ? KnownChains.Find(id)?.FacilitatorUrl?.OriginalString : null;
         if ((ChainSelection.GetUrl(cli.Parsed, _facilitatorUrl) ?? builtIn) is { } facilitatorUrl)
         {
             entry["facilitatorUrl"] = facilitatorUrl;
@@ -109,11 +110,8 @@ internal sealed class ChainSetup
         }
 
         var facilitatorProblem = await ChainCheck.CheckFacilitatorAsync(chain, cli.Token);
-        string?[] warnings =
-        [
-            facilitatorProblem is null ? null : $"{facilitatorProblem} To use another facilitator, pass --facilitator-url URL.",
-            await peer.SaveAsync(file, cli.Token),
-        ];
+        var saveWarning = await peer.SaveAsync(file, cli.Token);
+        string?[] warnings = [facilitatorProblem is null ? null : $"{facilitatorProblem} To use another facilitator, pass --facilitator-url URL.", saveWarning];
         return new ConfiguredChain(chain, status, before, [.. warnings.OfType<string>()])
         {
             HasFacilitator = chain is { FacilitatorUrl: not null, UsesBatchEscrow: true } && facilitatorProblem is null,

@@ -46,19 +46,19 @@ internal static class LedgerCommand
         new ApiCommand<LedgerIncome>("income", "Show your earnings, and how much of them you have received.")
             .With(r => r.By, r => r.Limit)
             .Option(r => r.Since, help: "The first UTC date to include, such as 2026-12-31.", parse: text => Values.Date(text, DateTimeKind.Utc))
-            .Runs(
-                (cli, r) =>
-                    cli.TableAsync(
-                        r,
-                        new Table<Income>("This peer has earned nothing yet.")
-                            .Label(r.By.ToUpperInvariant(), income => PeerNames.Replace(income.Name ?? "(other)"))
-                            .Number("CALLS", income => income.Calls)
-                            .Number("EARNED", income => Quantities.Money(income.Amount, income.Currency))
-                            .Number("PAID", income => income.Paid)
-                            .Number("CLAIMABLE", income => income.Claimable)
-                            .Number("OWED", income => income.Owed)
-                    )
-            );
+            .Runs(ShowIncomeAsync);
+
+    private static Task ShowIncomeAsync(CommandContext cli, LedgerIncome request) =>
+        cli.TableAsync(
+            request,
+            new Table<Income>("This peer has earned nothing yet.")
+                .Label(request.By.ToUpperInvariant(), income => PeerNames.Replace(income.Name ?? "(other)"))
+                .Number("CALLS", income => income.Calls)
+                .Number("EARNED", income => Quantities.Money(income.Amount, income.Currency))
+                .Number("PAID", income => income.Paid)
+                .Number("CLAIMABLE", income => income.Claimable)
+                .Number("OWED", income => income.Owed)
+        );
 
     private static Task ShowCreditAsync(CommandContext cli, IRequest<IReadOnlyList<Credit>> request) =>
         cli.TableAsync(
@@ -105,13 +105,21 @@ internal static class LedgerCommand
 
     private static void PrintAudit(Audit audit)
     {
-        audit.Differences.ToList().ForEach(Print.Lines);
+        foreach (var difference in audit.Differences)
+        {
+            Print.Lines(difference);
+        }
+
         Print.Fields(audit with { Differences = null! });
     }
 
     private static void PrintSettlements(Settlements settlements)
     {
-        settlements.Own.Concat(settlements.Heard).ToList().ForEach(PrintSettlement);
+        foreach (var settlement in settlements.Own.Concat(settlements.Heard))
+        {
+            PrintSettlement(settlement);
+        }
+
         new Table<SettlementPair>("There are no reports to compare.")
             .Label("PEER", pair => PeerNames.Replace(pair.PeerId))
             .Label("OTHER", pair => PeerNames.Replace(pair.Counterparty))

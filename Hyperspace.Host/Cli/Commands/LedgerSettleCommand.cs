@@ -41,7 +41,8 @@ internal static class LedgerSettleCommand
 
                 await cli.PrintAsync(new { debts, transfers = sent }, _ => { });
 
-                cli.ExitCode = debts.TrueForAll(debt => debt.Problem is null) && sent.TrueForAll(TransferClient.IsComplete) ? 0 : 1;
+                var hasSucceeded = debts.TrueForAll(debt => debt.Problem is null) && sent.TrueForAll(TransferClient.IsComplete);
+                cli.ExitCode = hasSucceeded ? 0 : 1;
             }
         );
     }
@@ -55,8 +56,9 @@ internal static class LedgerSettleCommand
             try
             {
                 var order = new TransferOrder(TransferClient.CreateId(), debt.ChainId!.Value, debt.To!, (ulong)(debt.Payable * Amount.Scale), debt.Creditor);
-                sent.Add(await TransferClient.SendAsync(client, order, wallet, stop));
-                await output.WriteLineAsync(TransferClient.Describe(sent[^1]));
+                var transfer = await TransferClient.SendAsync(client, order, wallet, stop);
+                sent.Add(transfer);
+                await output.WriteLineAsync(TransferClient.Describe(transfer));
             }
             catch (CommandException e) when (!stop.IsCancellationRequested)
             {
@@ -80,9 +82,13 @@ internal static class LedgerSettleCommand
     {
         var payable = TransferClient.Format(debt.Payable, debt.Currency);
         yield return $"You owe {TransferClient.Format(debt.Owed, debt.Currency)} to {PeerNames.Annotate(debt.Creditor)}.";
-        if (debt.Problem is not null || debt.Payable < debt.Owed)
+        if (debt.Problem is not null)
         {
-            yield return $"  {debt.Problem ?? $"The creditor's ledger shows only {payable}, so the difference is not paid."}";
+            yield return $"  {debt.Problem}";
+        }
+        else if (debt.Payable < debt.Owed)
+        {
+            yield return $"  The creditor's ledger shows only {payable}, so the difference is not paid.";
         }
 
         if (debt.Payable > 0)

@@ -42,12 +42,13 @@ internal static class LessonsExportCommand
         // The folder is usually committed, so private text needs an explicit request.
         var withheld = filter.Audience is null ? selected.RemoveAll(lesson => lesson.Audience == "private") : 0;
         var privacy = withheld > 0 ? $"Omitted {Count(withheld, "private lesson")}. To export private lessons, pass --audience private." : null;
-        var lessons =
-            selected.Count > 0
-                ? LessonSkill.Rank(selected).Take(limit).ToList()
-                : throw new CommandException(
-                    $"No active lessons match. Nothing was exported. {privacy ?? "To see the lessons, run 'hyperspace lessons list'."}"
-                );
+        if (selected.Count == 0)
+        {
+            var remedy = privacy ?? "To see the lessons, run 'hyperspace lessons list'.";
+            throw new CommandException($"No active lessons match. Nothing was exported. {remedy}");
+        }
+
+        var lessons = LessonSkill.Rank(selected).Take(limit).ToList();
         var files = await InstallAsync(cli.Api, target, LessonSkill.Render(name, lessons), cli.Token);
         var omitted = selected.Count - lessons.Count;
         var own = lessons.Count(lesson => lesson.Audience == "private");
@@ -70,7 +71,10 @@ internal static class LessonsExportCommand
         try
         {
             source.CreateSubdirectory(LessonSkill.ReferencesFolder);
-            files.ForEach(file => File.WriteAllText(Path.Combine(source.FullName, file.Path), file.Text));
+            foreach (var (path, text) in files)
+            {
+                File.WriteAllText(Path.Combine(source.FullName, path), text);
+            }
 
             // Lessons were redacted when they were written.
             var skill = await client.CallAsync(new SkillsAdd(source.FullName, "private", Examples: paths), ct);

@@ -24,20 +24,18 @@ internal static class MatrixCommand
             new ApiCommand<MatrixFeedback>("feedback", "Vote on a search result.")
                 .Argument(r => r.Id, help: "The ID from 'hyperspace matrix search'.")
                 .Argument(r => r.Query, help: "The query that returned the result.")
-                .Argument(
-                    r => r.Vote,
-                    help: "The vote: up or down.",
-                    parse: vote =>
-                        vote switch
-                        {
-                            "up" => 1,
-                            "down" => -1,
-                            _ => throw CommandException.Usage($"Invalid vote '{vote}'. Specify up or down."),
-                        }
-                )
+                .Argument(r => r.Vote, help: "The vote: up or down.", parse: vote => ParseVote(vote))
                 .With(r => r.Audience)
                 .Shows(result => Print.Fields(result with { Redacted = null })),
             new ApiCommand<MatrixRegister>("register", "Offer one of this peer's agents.").With(r => r.Tags, r => r.Audience).Shows(Print.Fields),
             new ApiCommand<MatrixUnregister>("unregister", "Remove one of this peer's agents from the network.").Shows(Print.Fields),
+        };
+
+    private static int ParseVote(string vote) =>
+        vote switch
+        {
+            "up" => 1,
+            "down" => -1,
+            _ => throw CommandException.Usage($"Invalid vote '{vote}'. Specify up or down."),
         };
 }

@@ -16,7 +16,8 @@ internal static class PeerCommands
             {
                 // A follower also serves the dashboard, on its own port, so point the link at the process that was called.
                 var link = await cli.CallAsync(r);
-                var url = new Uri(cli.Api.Address.Url, new Uri(link.Url).PathAndQuery + new Uri(link.Url).Fragment).ToString();
+                var issued = new Uri(link.Url);
+                var url = new Uri(cli.Api.Address.Url, issued.PathAndQuery + issued.Fragment).ToString();
                 await cli.ReportAsync(link with { Url = url }, url);
                 if (!cli.IsJson)
                 {
@@ -60,9 +61,15 @@ internal static class PeerCommands
             .With(r => r.PeerId, r => r.SessionId, r => r.RequestId)
             .Runs(
                 (cli, r) =>
-                    new[] { r.PeerId, r.SessionId, r.RequestId }.Count(id => id is not null) == 1
-                        ? cli.ShowAsync(r, Print.Fields)
-                        : throw CommandException.Usage("Specify exactly one of --peer, --session or --request.")
+                {
+                    string?[] subjects = [r.PeerId, r.SessionId, r.RequestId];
+                    if (subjects.Count(id => id is not null) != 1)
+                    {
+                        throw CommandException.Usage("Specify exactly one of --peer, --session or --request.");
+                    }
+
+                    return cli.ShowAsync(r, Print.Fields);
+                }
             );
 
     public static Command Shared() =>
@@ -108,10 +115,13 @@ internal static class PeerCommands
         new Table<SharedItem>("No matching data has left this peer.")
             .Label("WHEN", item => item.At)
             .Label("KIND", item => item.Kind)
-            .Label("TO", item => item.RecipientType is "circle" or "peer" ? $"{item.RecipientType} {PeerNames.Replace(item.Recipient)}" : item.Recipient)
+            .Label("TO", DescribeRecipient)
             .Text("CONTENT", item => item.Count > 1 ? $"({item.Count} times) {item.Summary}" : item.Summary)
             .Optional("ID", item => item.Id)
             .Print(items);
         Print.Notices(items.Count == limit ? $"Showing the newest {items.Count} entries. To see more, raise --limit or add a filter." : null);
     }
+
+    private static string DescribeRecipient(SharedItem item) =>
+        item.RecipientType is "circle" or "peer" ? $"{item.RecipientType} {PeerNames.Replace(item.Recipient)}" : item.Recipient;
 }

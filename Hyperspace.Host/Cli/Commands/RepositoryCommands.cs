@@ -43,7 +43,8 @@ internal static class RepositoryCommands
         }
 
         var circle = (await api.CallAsync(new CircleGetDefault(), cancellationToken)).Audience;
-        var canAnswer = mayAsk && ApiClient.User == CallerKind.Person && !Terminal.IsInputRedirected && circle != PeerDirectoryExtensions.PrivateName;
+        var isInteractive = mayAsk && ApiClient.User == CallerKind.Person && !Terminal.IsInputRedirected;
+        var canAnswer = isInteractive && circle != PeerDirectoryExtensions.PrivateName;
         if (canAnswer && repository?.Name is { } name && await Confirmation.AskAsync($"Share your agents' work in {name} with '{circle}'?", cancellationToken))
         {
             Print.Lines(Describe(await api.CallAsync(new CircleAddRepository(repository.Root), cancellationToken)));
@@ -56,7 +57,12 @@ internal static class RepositoryCommands
     private static string Describe(CircleRepository added)
     {
         var name = GitRepository.Find(Terminal.Folder)?.Name;
-        var link = name == added.Project ? "" : $" It is linked to {added.Project}. If it is another project, run 'hyperspace circle add-repo --separate'.";
-        return $"Added {name} to the circle '{added.Circle}'. Members' coding agents now share their work in it.{link}";
+        var text = $"Added {name} to the circle '{added.Circle}'. Members' coding agents now share their work in it.";
+        if (name == added.Project)
+        {
+            return text;
+        }
+
+        return $"{text} It is linked to {added.Project}. If it is another project, run 'hyperspace circle add-repo --separate'.";
     }
 }

@@ -52,9 +52,12 @@ internal abstract class ApiCommand(Type request, string name, string description
         Argument argument = isList ? new Argument<string[]>(label) : new Argument<string>(label).AcceptOnlyFromAmong(choices);
         var single = parameter.HasDefaultValue ? ArgumentArity.ZeroOrOne : ArgumentArity.ExactlyOne;
         argument.Arity = isList ? ArgumentArity.OneOrMore : single;
-        foreach (var earlier in Arguments.Where(_ => !parameter.HasDefaultValue))
+        if (!parameter.HasDefaultValue)
         {
-            earlier.Arity = ArgumentArity.ExactlyOne;
+            foreach (var earlier in Arguments)
+            {
+                earlier.Arity = ArgumentArity.ExactlyOne;
+            }
         }
 
         Add(argument);
@@ -62,7 +65,11 @@ internal abstract class ApiCommand(Type request, string name, string description
     }
 
     /// <summary>Creates a record from the command line. A member named <c>Folder</c> without an option is the working directory.</summary>
-    protected object Read(Type type, ParseResult parsed) => ApiRecord.For(type).Create([.. ApiRecord.For(type).Members.Select(m => Read(m, parsed))]);
+    protected object Read(Type type, ParseResult parsed)
+    {
+        var record = ApiRecord.For(type);
+        return record.Create([.. record.Members.Select(member => Read(member, parsed))]);
+    }
 
     private object? Read(ApiMember member, ParseResult parsed)
     {
@@ -104,20 +111,36 @@ internal sealed class ApiCommand<T>(string name, string description) : ApiComman
     }
 
     /// <summary>Adds an option for each member, with the member's own name and help.</summary>
-    public ApiCommand<T> With(params Expression<Func<T, object?>>[] members) => members.Aggregate(this, (command, member) => command.Option(member));
+    public ApiCommand<T> With(params Expression<Func<T, object?>>[] members)
+    {
+        foreach (var member in members)
+        {
+            Option(member);
+        }
+
+        return this;
+    }
 
     /// <summary>Sets the handler. Unless the command declares its arguments, they are the request's required members that have no option.</summary>
     public Command Runs(Func<CommandContext, T, Task> handler)
     {
-        foreach (var parameter in Arguments.Count == 0 ? Request.GetConstructors()[0].GetParameters() : [])
+        if (Arguments.Count == 0)
+        {
+            BindRequiredParameters();
+        }
+
+        return this.Runs(cli => handler(cli, (T)Read(Request, cli.Parsed)));
+    }
+
+    private void BindRequiredParameters()
+    {
+        foreach (var parameter in Request.GetConstructors()[0].GetParameters())
         {
             if (!parameter.HasDefaultValue && !Bindings.Exists(binding => binding.Property.Name == parameter.Name))
             {
                 Bind(Request.GetProperty(parameter.Name!)!, isOption: false);
             }
         }
-
-        return this.Runs(cli => handler(cli, (T)Read(Request, cli.Parsed)));
     }
 }
 

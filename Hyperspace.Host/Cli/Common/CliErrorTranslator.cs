@@ -60,25 +60,44 @@ internal static partial class CliErrorTranslator
     /// <summary>Replaces the API's names in a command's message or help, except those that occur in <paramref name="typed"/>.</summary>
     public static string Translate(Command current, string message, params string[] typed)
     {
-        var withCommands = MethodPattern()
-            .Replace(message, match =>
-                !WasTyped(match) && FindCommand((CommandRoot)current.GetAncestors().Last(), match.Groups["name"].Value) is { } command
-                    ? $"{match.Groups["call"].Value switch { "Call " => "Run ", "call " => "run ", _ => "" }}'hyperspace {command}'"
-                    : match.Value
-            );
-        return ParameterPattern().Replace(withCommands, match => (WasTyped(match) ? null : FindOption(current, match.Groups["name"].Value)) ?? match.Value);
+        var withCommands = MethodPattern().Replace(message, match => WasTyped(match) ? match.Value : ToCommand(current, match));
+        return ParameterPattern().Replace(withCommands, match => WasTyped(match) ? match.Value : ToOption(current, match));
 
         bool WasTyped(Match match) => typed.Any(word => word.Contains(match.Groups["name"].Value, StringComparison.Ordinal));
     }
 
+    private static string ToCommand(Command current, Match method)
+    {
+        var root = (CommandRoot)current.GetAncestors().Last();
+        if (FindCommand(root, method.Groups["name"].Value) is not { } command)
+        {
+            return method.Value;
+        }
+
+        var verb = method.Groups["call"].Value switch
+        {
+            "Call " => "Run ",
+            "call " => "run ",
+            _ => "",
+        };
+        return $"{verb}'hyperspace {command}'";
+    }
+
+    private static string ToOption(Command current, Match parameter) => FindOption(current, parameter.Groups["name"].Value) ?? parameter.Value;
+
     /// <summary>Returns the command's option or argument that corresponds to an API parameter, or null if there is none.</summary>
-    private static string? FindOption(Command command, string parameter) =>
+    private static string? FindOption(Command command, string parameter)
+    {
         // A tool's own errors can name a parameter of the tool, and sessionId is a common name.
-        (command.Name, parameter)
-            is ("invoke", "sessionId")
-            ? null
-            : (command as ApiCommand)?.Bindings.Find(binding => binding.Member.Name == parameter)?.Symbol.Name
-                ?? command.Options.FirstOrDefault(option => option.Name == $"--{JsonNamingPolicy.KebabCaseLower.ConvertName(parameter)}")?.Name;
+        if (command.Name == "invoke" && parameter == "sessionId")
+        {
+            return null;
+        }
+
+        var bound = (command as ApiCommand)?.Bindings.Find(binding => binding.Member.Name == parameter);
+        var optionName = $"--{JsonNamingPolicy.KebabCaseLower.ConvertName(parameter)}";
+        return bound?.Symbol.Name ?? command.Options.FirstOrDefault(option => option.Name == optionName)?.Name;
+    }
 
     [GeneratedRegex(@"(?<call>\b[Cc]all )?(?<![\w./'-])(?<name>[a-z][A-Za-z]*(\.[a-z][A-Za-z0-9]*)+)(?![\w/-])")]
     private static partial Regex MethodPattern();

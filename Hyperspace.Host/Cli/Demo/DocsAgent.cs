@@ -31,11 +31,12 @@ internal sealed class DocsAgent(ApiClient api, Tool tool, CancellationToken canc
                 from run in context.Exemplars
                 from step in run.Steps
                 where run.Reward == 1 && step.Name == tool.Id && step.Input is not null
-                select step.Input!.Value.Deserialize<Parameters>()!.ToDictionary(p => p.Key, p => p.Value == $"{run.Input}" ? question.Text : p.Value);
+                select ReplaceValue(step.Input!.Value, $"{run.Input}", question.Text);
             foreach (var parameters in imitations.Concat(FromSchema(question)).Take(maxAttempts))
             {
-                attempts.Add(await AttemptAsync(question, parameters));
-                if (attempts[^1].Solved)
+                var attempt = await AttemptAsync(question, parameters);
+                attempts.Add(attempt);
+                if (attempt.Solved)
                 {
                     break;
                 }
@@ -46,6 +47,9 @@ internal sealed class DocsAgent(ApiClient api, Tool tool, CancellationToken canc
     }
 
     private static JsonElement ToJson(object value) => JsonSerializer.SerializeToElement(value);
+
+    private static Parameters ReplaceValue(JsonElement input, string oldValue, string newValue) =>
+        input.Deserialize<Parameters>()!.ToDictionary(p => p.Key, p => p.Value == oldValue ? newValue : p.Value);
 
     private async Task<Attempt> AttemptAsync(Question question, Parameters parameters)
     {

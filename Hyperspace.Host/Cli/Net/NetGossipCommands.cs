@@ -26,7 +26,8 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
             }
 
             var meter = request.Quiet ? new ReceivedMeter() : null;
-            _subscriptions.Add(topic, (pubSub.Subscribe(topic, meter is null ? WriteMessageEvent : meter.Add), meter));
+            var handle = pubSub.Subscribe(topic, meter is null ? WriteMessageEvent : meter.Add);
+            _subscriptions.Add(topic, (handle, meter));
         }
 
         return new NetReply();
@@ -68,10 +69,11 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
         }
     }
 
-    public NetReply GetScores(NetRequest request, IEnumerable<PeerId> connected) =>
-        new ScoreReply([
-            .. (request.Peer is null ? connected : [NetCommandDispatcher.RequirePeerId(request)]).Select(p => new ScoreLine(p.ToString(), pubSub.GetScore(p))),
-        ]);
+    public NetReply GetScores(NetRequest request, IEnumerable<PeerId> connected)
+    {
+        var peers = request.Peer is null ? connected : [NetCommandDispatcher.RequirePeerId(request)];
+        return new ScoreReply([.. peers.Select(peer => new ScoreLine(peer.ToString(), pubSub.GetScore(peer)))]);
+    }
 
     public async Task<NetReply> PublishAsync(NetRequest request, CancellationToken cancellationToken)
     {
@@ -88,13 +90,8 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
             );
         }
 
-        var size = NetCommandDispatcher.RequireInRange(
-            request.Size ?? throw new NetRequestException("data: one of data, dataBase64 or size is required."),
-            "size",
-            0,
-            0,
-            1 << 20
-        );
+        var requestedSize = request.Size ?? throw new NetRequestException("data: one of data, dataBase64 or size is required.");
+        var size = NetCommandDispatcher.RequireInRange(requestedSize, "size", 0, 0, 1 << 20);
         var count = NetCommandDispatcher.RequireInRange(request.Count, "count", 1, 1, int.MaxValue);
         if (request.Rate is { } rate and not (> 0 and <= MaxRate))
         {

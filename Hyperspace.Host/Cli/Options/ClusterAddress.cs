@@ -29,5 +29,9 @@ internal static class ClusterAddress
     }
 
     /// <summary>Returns an endpoint with a free port on the given local IP address. If that address is public, uses the loopback address instead.</summary>
-    public static ClusterEndpoint FromLocalAddress(IPAddress address) => new((PublicAddresses.IsPublic(address) ? IPAddress.Loopback : address).ToString(), 0);
+    public static ClusterEndpoint FromLocalAddress(IPAddress address)
+    {
+        var host = PublicAddresses.IsPublic(address) ? IPAddress.Loopback : address;
+        return new ClusterEndpoint(host.ToString(), 0);
+    }
 }

@@ -88,7 +88,8 @@ internal sealed record ClientPlan(
             var used = current.DataDirectory is { Length: > 0 } named ? named : UserService.DataDirectory ?? PeerLocation.DefaultDataDirectory;
             var isOurs = Path.GetRelativePath(used, data) == ".";
             var server = current.WithDataDirectory(isOurs ? Path.GetFullPath(used) : data);
-            return new(client, server, isOurs && installer.PlanUninstall().Changed.Count > 0, installer.PlanInstall(server).Changed)
+            var isConnected = isOurs && installer.PlanUninstall().Changed.Count > 0;
+            return new ClientPlan(client, server, isConnected, installer.PlanInstall(server).Changed)
             {
                 AllowsReading = allowsReading,
                 UsesPlugin = Path.GetRelativePath(PeerLocation.DefaultDataDirectory, data) == "." && HookFeature.HasPlugin(client),
@@ -96,7 +97,7 @@ internal sealed record ClientPlan(
         }
         catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException)
         {
-            return new(client, null, false, [], e.Message);
+            return new ClientPlan(client, Server: null, IsConnected: false, Changes: [], Problem: e.Message);
         }
     }
 }

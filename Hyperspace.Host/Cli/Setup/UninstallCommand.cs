@@ -17,7 +17,8 @@ internal static class UninstallCommand
             async (parsed, cancellationToken) =>
             {
                 var given = parsed.GetValue(CommonOptions.Data)!.FullName;
-                var data = parsed.GetResult(CommonOptions.Data) is { Implicit: false } ? given : UserService.DataDirectory ?? given;
+                var isExplicit = parsed.GetResult(CommonOptions.Data) is { Implicit: false };
+                var data = isExplicit ? given : UserService.DataDirectory ?? given;
                 var code = 0;
                 var steps = Plan(data, cancellationToken).ToList();
                 steps.ForEach(step => Print.Lines($"  - {step.Description}"));
@@ -38,9 +39,8 @@ internal static class UninstallCommand
                     }
                 }
 
-                Print.Lines(
-                    $"{(code == 0 ? "Uninstalled" : "Partly uninstalled")}. Restart your coding agents. Your keys, funds and lessons remain in {data}."
-                );
+                var outcome = code == 0 ? "Uninstalled" : "Partly uninstalled";
+                Print.Lines($"{outcome}. Restart your coding agents. Your keys, funds and lessons remain in {data}.");
                 return code;
             }
         );
@@ -86,7 +86,8 @@ internal static class UninstallCommand
             await api.CallAsync(new SkillsFollow(circle, Stop: true), cancellationToken);
         }
 
-        foreach (var name in skills.Where(skill => skill is { Status: not "local", Folders.Count: > 0 }).Select(skill => skill.Name).Distinct())
+        var installed = skills.Where(skill => skill is { Status: not "local", Folders.Count: > 0 });
+        foreach (var name in installed.Select(skill => skill.Name).Distinct())
         {
             await api.CallAsync(new SkillsRemove(name, UninstallOnly: true), cancellationToken);
         }

@@ -13,8 +13,7 @@ internal sealed class ImportLog(string dataDirectory, bool isSharing)
     /// <summary>Whether the user asked to share this import.</summary>
     public bool IsSharing => isSharing;
 
-    private ILookup<string, string[]> Lines =>
-        field ??= (File.Exists(_file) ? File.ReadLines(_file) : []).Select(line => line.Split('\t')).ToLookup(line => line[0], line => line[1..]);
+    private ILookup<string, string[]> Lines => field ??= ReadLines();
 
     /// <summary>Returns whether a run has already been imported. Only a private run has values, and it can still be shared.</summary>
     public bool Contains(string id) => Find(id) is { } values && (values is [] || !isSharing);
@@ -24,4 +23,10 @@ internal sealed class ImportLog(string dataDirectory, bool isSharing)
 
     /// <summary>Replaces the values of a key.</summary>
     public Task SetAsync(string key, params string[] values) => File.AppendAllLinesAsync(_file, [string.Join('\t', values.Prepend(key))]);
+
+    private ILookup<string, string[]> ReadLines()
+    {
+        var lines = File.Exists(_file) ? File.ReadLines(_file) : [];
+        return lines.Select(line => line.Split('\t')).ToLookup(fields => fields[0], fields => fields[1..]);
+    }
 }

@@ -20,10 +20,18 @@ internal static partial class InjectedText
             var name = tag.Groups["name"].Value;
             var closing = $"</{name}>";
             var end = name == Reminder ? text.IndexOf(closing, tag.Index, StringComparison.Ordinal) : text.LastIndexOf(closing, StringComparison.Ordinal);
-            var isUsersTag = end < tag.Index && !tag.Groups["known"].Success;
-            written.Append(text, at, tag.Index - at + (isUsersTag ? tag.Length : 0));
-            var elementEnd = end < tag.Index ? text.Length : end + closing.Length;
-            at = isUsersTag ? tag.Index + tag.Length : elementEnd;
+            var isUnclosed = end < tag.Index;
+            var isUsersTag = isUnclosed && !tag.Groups["known"].Success;
+            written.Append(text, at, tag.Index - at);
+            if (isUsersTag)
+            {
+                written.Append(tag.ValueSpan);
+                at = tag.Index + tag.Length;
+            }
+            else
+            {
+                at = isUnclosed ? text.Length : end + closing.Length;
+            }
         }
 
         return written.Append(text, at, text.Length - at).ToString().Trim();
