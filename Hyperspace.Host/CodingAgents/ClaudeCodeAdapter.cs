@@ -57,11 +57,16 @@ internal sealed partial class ClaudeCodeAdapter(UserEnvironment user)
         var rules = Path.Combine(folder, DefaultFolder, "rules");
         var options = new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 3 };
         var own = FindFiles(folder, "CLAUDE.md", ".claude/CLAUDE.md", "CLAUDE.local.md").ToList();
-        return [.. own.Count > 0 ? own : FindFiles(folder, "AGENTS.md"), .. Directory.Exists(rules) ? Directory.GetFiles(rules, "*.md", options) : []];
+        var instructions = own.Count > 0 ? own : FindFiles(folder, "AGENTS.md");
+        var ruleFiles = Directory.Exists(rules) ? Directory.GetFiles(rules, "*.md", options) : [];
+        return [.. instructions, .. ruleFiles];
     }
 
-    public override string GetMemoryFile(GitRepository project) =>
-        Path.Combine(Folder, "projects", string.Concat(project.MainRoot.Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')), "memory", MemoryFile);
+    public override string GetMemoryFile(GitRepository project)
+    {
+        var projectName = string.Concat(project.MainRoot.Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-'));
+        return Path.Combine(Folder, "projects", projectName, "memory", MemoryFile);
+    }
 
     public override string GetLoadedText(string path, string text)
     {
@@ -81,10 +86,9 @@ internal sealed partial class ClaudeCodeAdapter(UserEnvironment user)
     {
         var response = input.FindMember("tool_response") ?? default;
         var error = input.FindString("error") is { } text ? ErrorHeader().Replace(text, "") : null;
-        return new(response, error, input.FindString("tool_response") ?? $"{response.FindString("stdout")}\n{response.FindString("stderr")}")
-        {
-            IsBackground = input.FindMember("tool_input")?.IsTrue("run_in_background") == true || response.FindString("backgroundTaskId") is not null,
-        };
+        var output = input.FindString("tool_response") ?? $"{response.FindString("stdout")}\n{response.FindString("stderr")}";
+        var startsInBackground = input.FindMember("tool_input") is { } arguments && arguments.IsTrue("run_in_background");
+        return new HookResult(response, error, output) { IsBackground = startsInBackground || response.FindString("backgroundTaskId") is not null };
     }
 
     [GeneratedRegex(@"\AExit code \d+")]

@@ -48,6 +48,11 @@ internal static class KnownClients
 
         var agents = LocateAgents(user);
         string[] installed = [.. agents.Select(agent => agent.SharedSkillsFolder).Distinct().Order(StringComparer.Ordinal)];
-        return Path.IsPathFullyQualified(user.Home) ? new(installed, [.. installed.Union(agents.Select(agent => agent.SkillsFolder))]) : SkillFolders.None;
+        if (!Path.IsPathFullyQualified(user.Home))
+        {
+            return SkillFolders.None;
+        }
+
+        return new SkillFolders(installed, [.. installed.Union(agents.Select(agent => agent.SkillsFolder))]);
     }
 }

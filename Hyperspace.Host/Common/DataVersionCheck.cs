@@ -34,8 +34,8 @@ internal static class DataVersionCheck
         }
 
         // Without the version file, the record store distinguishes current data from earlier data.
-        var hasData =
-            Has("memory.db") || Has("network-mode") || Has("start-options") || (JournalAccess.HasJournalFiles(directory) && Has(IdentityStore.KeyFile));
+        var hasEarlierFiles = Has("memory.db") || Has("network-mode") || Has("start-options");
+        var hasData = hasEarlierFiles || (JournalAccess.HasJournalFiles(directory) && Has(IdentityStore.KeyFile));
         return hasData && !Has("records.db") ? 0 : DataVersion.Current;
 
         bool Has(string name) => File.Exists(Path.Combine(directory, name));

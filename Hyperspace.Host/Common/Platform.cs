@@ -12,7 +12,8 @@ internal static class Platform
         // Unlike UTF-8, this setting leaves the code page of the user's console unchanged.
         if (OperatingSystem.IsWindows())
         {
-            Console.OutputEncoding = Console.InputEncoding = Encoding.Unicode;
+            Console.InputEncoding = Encoding.Unicode;
+            Console.OutputEncoding = Encoding.Unicode;
         }
 
         if (Console.IsInputRedirected)

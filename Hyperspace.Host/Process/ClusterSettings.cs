@@ -34,7 +34,8 @@ internal static partial class ClusterSettings
     public static async Task<PeerOptions> LoadAsync(PeerOptions local, ILogger logger, CancellationToken cancellationToken)
     {
         var own = Read(local);
-        var options = Apply(local, await SettingsTable.MergeAsync(local.Database!.Url, own, overwrite: false, cancellationToken));
+        var stored = await SettingsTable.MergeAsync(local.Database!.Url, own, overwrite: false, cancellationToken);
+        var options = Apply(local, stored);
         foreach (var (name, _) in Read(options).Except(own))
         {
             LogOverridden(logger, own[name] == PeerSettings.Get(name).Default ? LogLevel.Information : LogLevel.Warning, name);
@@ -60,9 +61,15 @@ internal static partial class ClusterSettings
 
     private static PeerOptions Apply(PeerOptions local, IReadOnlyDictionary<string, string> values)
     {
-        var options = Shared.Aggregate(local, (o, setting) =>
-            setting.ReadShared!(o) == values[setting.Name] ? o : setting.Apply(o, GetValue(values, setting.Name))
-        );
+        var options = local;
+        foreach (var setting in Shared)
+        {
+            if (setting.ReadShared!(options) != values[setting.Name])
+            {
+                options = setting.Apply(options, GetValue(values, setting.Name));
+            }
+        }
+
         try
         {
             var chains = JsonSerializer.Deserialize<ChainTerms[]>(values[PeerSettings.Chains.Name], JsonSerializerOptions.Web)!;

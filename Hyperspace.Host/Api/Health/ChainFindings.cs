@@ -54,12 +54,15 @@ internal static class ChainFindings
         var escrow = hasEscrow ? RunAsync("escrow contract", ChainCheck.CheckEscrowAsync) : Task.FromResult<string?>(null);
         var facilitator = RunAsync("facilitator", ChainCheck.CheckFacilitatorAsync);
         var status = await ChainStatus.ReadAsync(chain, wallet, Timeout, cancellationToken);
-        var hasFacilitator = await facilitator is null && chain is { FacilitatorUrl: not null, UsesBatchEscrow: true };
+        var facilitatorProblem = await facilitator;
+        var escrowProblem = await escrow;
+        var hasFacilitator = facilitatorProblem is null && chain is { FacilitatorUrl: not null, UsesBatchEscrow: true };
+        var entry = $"'{chain.Name}' in chains.json";
         return
         [
             FromStatus(status, Hex.Encode(wallet.Span), hasFacilitator),
-            await escrow is { } unusable && status.Problem is null ? Findings.Broken("chain", unusable, $"Check '{chain.Name}' in chains.json.") : null,
-            await facilitator is { } problem ? Findings.Warning("chain", problem, $"Check facilitatorUrl for '{chain.Name}' in chains.json.") : null,
+            escrowProblem is not null && status.Problem is null ? Findings.Broken("chain", escrowProblem, $"Check {entry}.") : null,
+            facilitatorProblem is not null ? Findings.Warning("chain", facilitatorProblem, $"Check facilitatorUrl for {entry}.") : null,
         ];
 
         async Task<string?> RunAsync(string subject, Func<ChainOptions, CancellationToken, Task<string?>> check)

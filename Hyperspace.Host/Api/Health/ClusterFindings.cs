@@ -17,9 +17,15 @@ internal static class ClusterFindings
     /// <summary>Returns a warning for each process that has a problem, or nothing if the peer is not a cluster.</summary>
     public static async Task<IEnumerable<Finding?>> CheckAsync(DatabaseOptions? database, CancellationToken cancellationToken)
     {
+        if (database?.Cluster is null)
+        {
+            return [];
+        }
+
         try
         {
-            return database?.Cluster is null ? [] : (await ProcessInfo.ListAsync(database.Url, cancellationToken)).Select(ToFinding);
+            var processes = await ProcessInfo.ListAsync(database.Url, cancellationToken);
+            return processes.Select(ToFinding);
         }
         catch (DatabaseException e)
         {
@@ -42,6 +48,7 @@ internal static class ClusterFindings
         }
 
         var cause = Findings.FromMessage(Name, problem, "Check the log of that process.");
-        return Findings.Warning(Name, $"{name} {(process.IsLeader ? "cannot accept members" : "cannot join the cluster")}. {cause.Problem}", cause.Remedy);
+        var failure = process.IsLeader ? "cannot accept members" : "cannot join the cluster";
+        return Findings.Warning(Name, $"{name} {failure}. {cause.Problem}", cause.Remedy);
     }
 }

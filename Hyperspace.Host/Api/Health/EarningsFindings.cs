@@ -30,17 +30,13 @@ internal static class EarningsFindings
     {
         var findings = new List<Finding>();
         var seconds = (ulong)now.ToUnixTimeSeconds();
-        var atRisk = channels
-            .Where(c => c.UnclaimedMicro > 0)
-            .Where(c => !isRunning || c.Error is not null || c.WithdrawableAt > 0 || seconds > c.ObservedAt + (c.WithdrawDelaySeconds / 4))
-            .ToList();
+        var atRisk = channels.Where(c => c.UnclaimedMicro > 0).Where(c => !isRunning || IsAtRisk(c, seconds)).ToList();
         if (atRisk.MinBy(GetDeadline) is { } first)
         {
             var deadline = DateTimeOffset.FromUnixTimeSeconds((long)Math.Min(GetDeadline(first), seconds + first.WithdrawDelaySeconds));
             var when = deadline <= now ? "at any time" : string.Create(CultureInfo.InvariantCulture, $"from {deadline:yyyy-MM-dd HH:mm} UTC");
-            var problem =
-                $"Earnings of {Sum(atRisk, c => c.UnclaimedMicro)} are not claimed yet. "
-                + (first.WithdrawableAt > 0 ? $"A buyer has started a withdrawal, and can complete it {when}." : $"A buyer could withdraw its part {when}.");
+            var risk = first.WithdrawableAt > 0 ? "has started a withdrawal, and can complete it" : "could withdraw its part";
+            var problem = $"Earnings of {Sum(atRisk, c => c.UnclaimedMicro)} are not claimed yet. A buyer {risk} {when}.";
             var remedy = first switch
             {
                 _ when !isRunning => "Start the peer, and keep it running until 'hyperspace wallet balance' shows nothing to claim.",
@@ -52,12 +48,14 @@ internal static class EarningsFindings
             findings.Add(isUrgent ? Findings.Broken(Name, problem, remedy) : Findings.Warning(Name, problem, remedy));
         }
 
-        if (channels.Where(c => c is { Phase: ChannelPhase.Closing, UnclaimedMicro: 0, HeldMicro: > 0, Error: not null }).ToList() is [var stuck, ..] refunds)
+        var refunds = channels.Where(c => c is { Phase: ChannelPhase.Closing, UnclaimedMicro: 0, HeldMicro: > 0, Error: not null }).ToList();
+        if (refunds is [var stuck, ..])
         {
             findings.Add(Findings.Warning(Name, $"Deposits of {Sum(refunds, c => c.HeldMicro)} have not been refunded to buyers yet.", stuck.Error!));
         }
 
-        if (channels.Where(c => c is { PayoutDueMicro: > 0, PayoutError: not null }).ToList() is [var delayed, ..] payouts)
+        var payouts = channels.Where(c => c is { PayoutDueMicro: > 0, PayoutError: not null }).ToList();
+        if (payouts is [var delayed, ..])
         {
             var amount = Sum(payouts, c => c.PayoutDueMicro);
             findings.Add(Findings.Warning(Name, $"Claimed earnings of {amount} have not reached the payout address yet.", delayed.PayoutError!));
@@ -65,6 +63,9 @@ internal static class EarningsFindings
 
         return findings;
     }
+
+    private static bool IsAtRisk(ChannelEarnings channel, ulong nowSeconds) =>
+        channel.Error is not null || channel.WithdrawableAt > 0 || nowSeconds > channel.ObservedAt + (channel.WithdrawDelaySeconds / 4);
 
     // A withdrawal may have started just after the last read.
     private static ulong GetDeadline(ChannelEarnings c) => c.WithdrawableAt > 0 ? c.WithdrawableAt : c.ObservedAt + c.WithdrawDelaySeconds;

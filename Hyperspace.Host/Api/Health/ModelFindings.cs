@@ -21,7 +21,8 @@ internal static class ModelFindings
         try
         {
             var sold = await actors.AskAsync<ActorKeys.Models, SoldModels>(new ModelCommands.List(), Timeout, cancellationToken);
-            return await Task.WhenAll(sold.Models.GroupBy(model => model.Backend.Url, model => model.Offer.Name).Select(m => CheckAsync(m, cancellationToken)));
+            var servers = sold.Models.GroupBy(model => model.Backend.Url, model => model.Offer.Name);
+            return await Task.WhenAll(servers.Select(models => CheckAsync(models, cancellationToken)));
         }
         catch (JsonRpcException)
         {

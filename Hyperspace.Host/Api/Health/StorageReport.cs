@@ -38,11 +38,10 @@ internal sealed class StorageReport(PeerStorage storage, IReadOnlyActorRegistry 
     {
         var excess = disk.TotalBytes > disk.MaxBytes ? ", over the limit" : "";
         var limit = disk.MaxBytes is { } max ? $" of {ByteSize.Format(max)}{excess}" : "";
-        var stores = string.Join(
-            ", ",
-            disk.Stores.Where(store => store.Bytes >= MinListedBytes).Select(store => $"{store.Name} {ByteSize.Format(store.Bytes)}")
-        );
-        return $"{ByteSize.Format(disk.TotalBytes)}{limit}{(stores.Length > 0 ? $" ({stores})" : "")}";
+        var listed = disk.Stores.Where(store => store.Bytes >= MinListedBytes);
+        var stores = string.Join(", ", listed.Select(store => $"{store.Name} {ByteSize.Format(store.Bytes)}"));
+        var total = ByteSize.Format(disk.TotalBytes) + limit;
+        return stores.Length > 0 ? $"{total} ({stores})" : total;
     }
 
     /// <summary>Returns one line with the retention periods.</summary>

@@ -44,7 +44,7 @@ internal static class WalletReport
     /// <summary>Sums the deposits and earnings of the funded channels on a chain.</summary>
     internal static Dto.ChannelFunds Sum(ulong chainId, ChannelTotals channels)
     {
-        var paying = channels.Paying.Where(c => c is { OnChain: true, Opening: false, Phase: not ChannelPhase.Closed } && c.ChainId == chainId).ToList();
+        var paying = channels.Paying.Where(c => HoldsDeposit(c) && c.ChainId == chainId).ToList();
         var receiving = channels.Receiving.Where(c => c.OnChain && c.ChainId == chainId).ToList();
         return new Dto.ChannelFunds(
             paying.Where(c => c.Phase != ChannelPhase.Closing).Sum(GetUnspent),
@@ -54,13 +54,15 @@ internal static class WalletReport
         );
     }
 
+    private static bool HoldsDeposit(PayerChannelView channel) => channel is { OnChain: true, Opening: false, Phase: not ChannelPhase.Closed };
+
     private static decimal GetUnspent(PayerChannelView channel) => Math.Max(0, channel.Deposit.ToDecimal() - channel.Accepted.ToDecimal());
 
     private static Dto.WalletChain ToApi(ChainOptions chain, ChainStatus status, ChannelTotals? channels) =>
         new(
             chain.Name,
             chain.ChainId,
-            KnownChains.Find(chain.ChainId)?.IsTestnet == true,
+            KnownChains.Find(chain.ChainId) is { IsTestnet: true },
             chain.Token.Currency,
             status.Problem is null ? ToTokens(status.TokenMicro) : null,
             status.Problem is null ? Divide(status.GasWei, WeiPerCoin) : null,

@@ -44,7 +44,12 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
 
     /// <summary>Returns the label of text with an outside origin, or null for any other origin.</summary>
     public static string? GetLabel(string origin) =>
-        origin is "web" or Stranger ? $"unapproved: written after reading {(origin == Stranger ? "a stranger's text" : "a web page")}" : null;
+        origin switch
+        {
+            "web" => "unapproved: written after reading a web page",
+            Stranger => "unapproved: written after reading a stranger's text",
+            _ => null,
+        };
 
     /// <summary>Returns the function to call with each result and notification of the current caller. It can be called from any thread.</summary>
     public Action<object?> Watch(ResultText text = ResultText.HasOrigin, object? request = null)
@@ -92,8 +97,8 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
             AssignedTask => If(request is RecursiveServe { Audience: PeerDirectoryExtensions.PublicName }),
             PublicBullet or Lesson { Origin: Stranger } or Bullet { Origin: Stranger } or RecalledItem { Origin: Stranger } => TextOrigin.Stranger,
             PendingRecord { Origin: Stranger } or Run { Trusted: false, Outline: false } => TextOrigin.Stranger,
-            RecalledMemory note => If(note.Origin == Stranger || (note.Audience == PeerDirectoryExtensions.PublicName && isStranger(note.Author))),
-            KeptMemory note => If(note.Origin == Stranger || (note.Audience == PeerDirectoryExtensions.PublicName && isStranger(note.Author))),
+            RecalledMemory note => OfNote(note.Origin, note.Audience, note.Author),
+            KeptMemory note => OfNote(note.Origin, note.Audience, note.Author),
             Run run => run.Steps.Where(step => step.Output is not null || step.Error is not null).Max(step => OfTool(step.Name)),
 
             // A task's step does not name its workers. MCP tools read their run's session without showing its results.
@@ -121,9 +126,23 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
 
         static TextOrigin? If(bool isOutside) => isOutside ? TextOrigin.Stranger : null;
         TextOrigin? OfAll(params IEnumerable<object> items) => items.Max(item => Classify(item, request, isStranger));
-        TextOrigin? OfTool(string? id) =>
-            id?.Split('/') is [var peer, .., var name] && PeerId.TryParse(peer, out _)
-                ? If(isStranger(peer)) ?? (WebTools.Contains(name) ? TextOrigin.Web : null)
-                : null;
+
+        TextOrigin? OfNote(string? origin, string? audience, string author) =>
+            If(origin == Stranger || (audience == PeerDirectoryExtensions.PublicName && isStranger(author)));
+
+        TextOrigin? OfTool(string? id)
+        {
+            if (id?.Split('/') is not [var peer, .., var name] || !PeerId.TryParse(peer, out _))
+            {
+                return null;
+            }
+
+            if (isStranger(peer))
+            {
+                return TextOrigin.Stranger;
+            }
+
+            return WebTools.Contains(name) ? TextOrigin.Web : null;
+        }
     }
 }

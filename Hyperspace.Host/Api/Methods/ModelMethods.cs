@@ -18,33 +18,40 @@ internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, 
     public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create((Dto.ModelsSell r, CancellationToken ct) => AskAsync(ToCommand(r), SellTimeout, ct)),
-            ApiMethod.Create(
-                async (Dto.ModelsList _, CancellationToken ct) =>
-                    new Dto.ModelCatalog(
-                        await AskAsync(new ModelCommands.List(), null, ct),
-                        ApiResults.MapAll(await services.GetRequiredService<IInference>().ListAsync(actors.Scope, ct), ToApi)
-                    )
-            ),
+            ApiMethod.Create((Dto.ModelsList _, CancellationToken ct) => ListAsync(ct)),
             ApiMethod.Create(async (Dto.ModelsRemove r, CancellationToken ct) => (await AskAsync(new ModelCommands.Remove(r.Name), null, ct))[0]),
         ];
 
-    private async Task<IReadOnlyList<Dto.OfferedModel>> AskAsync(object command, TimeSpan? timeout, CancellationToken cancellationToken) =>
-        ApiResults.MapAll(
-            (await actors.AskAsync<ActorKeys.Models, SoldModels>(command, timeout, cancellationToken)).Models.Where(model =>
-                command is not ModelCommands.List || actors.Scope.CanCall(model.Offer.Audience)
-            ),
-            ToApi
-        );
+    private async Task<Dto.ModelCatalog> ListAsync(CancellationToken cancellationToken)
+    {
+        var offered = await AskAsync(new ModelCommands.List(), null, cancellationToken);
+        var available = await services.GetRequiredService<IInference>().ListAsync(actors.Scope, cancellationToken);
+        return new Dto.ModelCatalog(offered, ApiResults.MapAll(available, ToApi));
+    }
+
+    private async Task<IReadOnlyList<Dto.OfferedModel>> AskAsync(object command, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        var sold = await actors.AskAsync<ActorKeys.Models, SoldModels>(command, timeout, cancellationToken);
+        var visible = sold.Models.Where(model => command is not ModelCommands.List || actors.Scope.CanCall(model.Offer.Audience));
+        return ApiResults.MapAll(visible, ToApi);
+    }
 
     private ModelCommands.Sell ToCommand(Dto.ModelsSell r) =>
         new(ParseBackend(r.Backend), r.Models ?? [], ParsePrice(r), Offers.ResolveAudience(directory, r.Audience))
         {
-            ApiKey =
-                r.BackendKey is null || (r.BackendKey.Length > 0 && r.BackendKey.All(c => c is > ' ' and <= '~'))
-                    ? r.BackendKey
-                    : throw JsonRpcException.BadParams("Invalid backend key: expected printable ASCII characters without spaces or line breaks."),
+            ApiKey = ParseKey(r.BackendKey),
             Concurrency = r.Concurrency,
         };
+
+    private static string? ParseKey(string? key)
+    {
+        if (key is null || (key.Length > 0 && key.All(c => c is > ' ' and <= '~')))
+        {
+            return key;
+        }
+
+        throw JsonRpcException.BadParams("Invalid backend key: expected printable ASCII characters without spaces or line breaks.");
+    }
 
     // Results and errors show the URL, so it must not be able to carry a secret.
     private static Uri? ParseBackend(string? text)

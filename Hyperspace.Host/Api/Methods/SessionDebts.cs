@@ -33,9 +33,8 @@ internal sealed class SessionDebts(PeerActors actors, SessionView session, strin
         {
             var seller = costs.Key;
             var id = CallPrefix + Hash(costs.Key);
-            var debt = (await AskAsync<DebtList>(new TokenTransferCommands.GetDebts(seller))).Debts.FirstOrDefault(d =>
-                d.Owed.Currency == session.Budget.Max.Currency
-            );
+            var list = await AskAsync<DebtList>(new TokenTransferCommands.GetDebts(seller));
+            var debt = list.Debts.FirstOrDefault(d => d.Owed.Currency == session.Budget.Max.Currency);
             var earlier = (await ListAsync(SessionPrefix)).FindAll(transfer => transfer.Order.Creditor == seller);
             var unpaid = costs.Sum() - earlier.Where(t => t.Status != TokenTransferStatus.Failed).Sum(t => (long)t.Order.AmountMicro);
             var due = debt switch
@@ -50,12 +49,18 @@ internal sealed class SessionDebts(PeerActors actors, SessionView session, strin
             }
 
             var owed = new Amount((ulong)due, debt!.Owed.Currency);
-            var problem = debt.Problem
-                ?? (due > left || owed.Currency != max.Currency ? $"{max} does not cover the session's debts. Increase 'amount'." : null);
-            var refusal = problem is null
-                ? await SendAsync(new(id, debt.ChainId!.Value, debt.To!, owed.MicroUnits, seller))
-                : new(ErrorCodes.PaymentRequired, problem);
-            left -= problem is null ? due : 0;
+            var isCovered = due <= left && owed.Currency == max.Currency;
+            Refusal? refusal;
+            if (debt.Problem is null && isCovered)
+            {
+                refusal = await SendAsync(new TransferOrder(id, debt.ChainId!.Value, debt.To!, owed.MicroUnits, seller));
+                left -= due;
+            }
+            else
+            {
+                refusal = new Refusal(ErrorCodes.PaymentRequired, debt.Problem ?? $"{max} does not cover the session's debts. Increase 'amount'.");
+            }
+
             if (refusal is not null)
             {
                 Problems.Add(new(refusal.Code, $"The session owes {owed} to {seller}. {refusal.Message}"));
@@ -81,10 +86,8 @@ internal sealed class SessionDebts(PeerActors actors, SessionView session, strin
         var refusal = await AskAsync<object>(new TokenTransferCommands.Forward(order)) as Refusal;
         if (refusal is { Code: not (ErrorCodes.Timeout or ErrorCodes.JournalFailed) })
         {
-            (await actors.GetAsync<ActorKeys.Quotas>(cancellationToken)).Tell(
-                new QuotaCommands.Adjust(QuotaKind.Spending, -(long)lease.Units, lease.Day),
-                null
-            );
+            var quotas = await actors.GetAsync<ActorKeys.Quotas>(cancellationToken);
+            quotas.Tell(new QuotaCommands.Adjust(QuotaKind.Spending, -(long)lease.Units, lease.Day), null);
         }
 
         return refusal;
@@ -98,8 +101,11 @@ internal sealed class SessionDebts(PeerActors actors, SessionView session, strin
             if (step.Kind == StepKinds.Task)
             {
                 costs.AddRange(await GetCostsAsync(await actors.GetSessionAsync($"ses_{step.Name}", cancellationToken)));
+                continue;
             }
-            else if (step.Name.Split('/')[0].Split(':')[^1] is var seller && PeerId.TryParse(seller, out _))
+
+            var seller = step.Name.Split('/')[0].Split(':')[^1];
+            if (PeerId.TryParse(seller, out _))
             {
                 costs.Add((seller, (long)step.Cost.MicroUnits));
             }
@@ -108,12 +114,11 @@ internal sealed class SessionDebts(PeerActors actors, SessionView session, strin
         return costs;
     }
 
-    private async Task<List<TokenTransferView>> ListAsync(string prefix) =>
-        [
-            .. (await AskAsync<TokenTransferList>(new TokenTransferCommands.List())).Transfers.Where(t =>
-                t.Order.Id.StartsWith(prefix, StringComparison.Ordinal)
-            ),
-        ];
+    private async Task<List<TokenTransferView>> ListAsync(string prefix)
+    {
+        var list = await AskAsync<TokenTransferList>(new TokenTransferCommands.List());
+        return [.. list.Transfers.Where(transfer => transfer.Order.Id.StartsWith(prefix, StringComparison.Ordinal))];
+    }
 
     private Task<T> AskAsync<T>(object command) => actors.AskAsync<ActorKeys.TokenTransfers, T>(command, Timeout, cancellationToken);
 }

@@ -19,57 +19,52 @@ internal static class StateMethods
 
     public static IEnumerable<ApiMethod> All(PeerActors actors, IPeerDirectory directory, PeerOptions options, ActorSystem system) =>
         [
-            ApiMethod.Create(
-                async (Dto.StateBegin request, CancellationToken ct) =>
-                {
-                    var max = request.Budget.ToLimit(null);
-                    var begin = new SessionCommands.Begin(
-                        request.IdempotencyKey is { } key ? new SessionId(DeriveSessionId(actors.Scope.Partition + key)) : system.NewSessionId(),
-                        request.AgentId,
-                        max,
-                        request.Context.ToText()
-                    )
-                    {
-                        MaxTokens = request.MaxTokens,
-                    };
-                    return ApiResults.From(await actors.AskAsync<ActorKeys.Sessions, SessionView>(begin, cancellationToken: ct));
-                }
-            ),
+            ApiMethod.Create(async (Dto.StateBegin request, CancellationToken ct) => ApiResults.From(await BeginAsync(actors, system, request, ct))),
             ApiMethod.Create(async (Dto.StateGet request, CancellationToken ct) => ApiResults.From(await actors.GetSessionAsync(request.SessionId, ct))),
-            ApiMethod.Create(
-                async (Dto.StateList request, CancellationToken ct) =>
-                {
-                    // The journal does not index sessions by scope, so more are read if some may be left out.
-                    var isShared = directory.HasOtherScopes();
-                    var ids = await Task.Run(() => SessionList.GetNewest(options, isShared ? Math.Max(request.Limit, MaxScanned) : request.Limit), ct);
-                    var replies = await Task.WhenAll(
-                        ids.Select(id => actors.AskAsync<ActorKeys.Sessions, SessionView>(new SessionCommands.Get(id), null, ct, ProjectScope.Unrestricted))
-                    );
-                    var visible = replies.Where(session => session.Owner is { } owner ? actors.Scope.Includes(owner) : !isShared);
-                    return ApiResults.MapAll(visible.Take(request.Limit), ToListedSession);
-                }
-            ),
-            ApiMethod.Create(
-                async (Dto.StateEnd request, CancellationToken ct) =>
-                {
-                    var end = new SessionCommands.End(new SessionId(request.SessionId), request.Result.ToText());
-                    return ApiResults.From(await actors.AskAsync<ActorKeys.Sessions, SessionView>(end, cancellationToken: ct));
-                }
-            ),
-            ApiMethod.Create(
-                async (Dto.GuardCheck request, CancellationToken ct) =>
-                {
-                    var session = await actors.GetSessionAsync(request.SessionId, ct);
-                    var check = new SessionCommands.Check(
-                        new SessionId(request.SessionId),
-                        request.Operation,
-                        request.EstimatedCost.ToAmount(session.Budget.Max.Currency)
-                    );
-                    var verdict = await actors.AskAsync<ActorKeys.Sessions, GuardVerdict>(check, cancellationToken: ct);
-                    return new Dto.GuardVerdict(verdict.Allowed, verdict.Code, verdict.Reason, verdict.Remaining.ToDecimal());
-                }
-            ),
+            ApiMethod.Create((Dto.StateList request, CancellationToken ct) => ListAsync(actors, directory, options, request.Limit, ct)),
+            ApiMethod.Create(async (Dto.StateEnd request, CancellationToken ct) => ApiResults.From(await EndAsync(actors, request, ct))),
+            ApiMethod.Create((Dto.GuardCheck request, CancellationToken ct) => CheckAsync(actors, request, ct)),
         ];
+
+    private static Task<SessionView> BeginAsync(PeerActors actors, ActorSystem system, Dto.StateBegin request, CancellationToken ct)
+    {
+        var max = request.Budget.ToLimit(null);
+        var id = request.IdempotencyKey is { } key ? new SessionId(DeriveSessionId(actors.Scope.Partition + key)) : system.NewSessionId();
+        var begin = new SessionCommands.Begin(id, request.AgentId, max, request.Context.ToText()) { MaxTokens = request.MaxTokens };
+        return actors.AskAsync<ActorKeys.Sessions, SessionView>(begin, cancellationToken: ct);
+    }
+
+    private static async Task<IReadOnlyList<Dto.ListedSession>> ListAsync(
+        PeerActors actors,
+        IPeerDirectory directory,
+        PeerOptions options,
+        int limit,
+        CancellationToken ct
+    )
+    {
+        // The journal does not index sessions by scope, so more are read if some may be left out.
+        var isShared = directory.HasOtherScopes();
+        var ids = await Task.Run(() => SessionList.GetNewest(options, isShared ? Math.Max(limit, MaxScanned) : limit), ct);
+        var replies = await Task.WhenAll(
+            ids.Select(id => actors.AskAsync<ActorKeys.Sessions, SessionView>(new SessionCommands.Get(id), null, ct, ProjectScope.Unrestricted))
+        );
+        var visible = replies.Where(session => session.Owner is { } owner ? actors.Scope.Includes(owner) : !isShared);
+        return ApiResults.MapAll(visible.Take(limit), ToListedSession);
+    }
+
+    private static Task<SessionView> EndAsync(PeerActors actors, Dto.StateEnd request, CancellationToken ct)
+    {
+        var end = new SessionCommands.End(new SessionId(request.SessionId), request.Result.ToText());
+        return actors.AskAsync<ActorKeys.Sessions, SessionView>(end, cancellationToken: ct);
+    }
+
+    private static async Task<Dto.GuardVerdict> CheckAsync(PeerActors actors, Dto.GuardCheck request, CancellationToken ct)
+    {
+        var session = await actors.GetSessionAsync(request.SessionId, ct);
+        var check = new SessionCommands.Check(new SessionId(request.SessionId), request.Operation, request.EstimatedCost.ToAmount(session.Budget.Max.Currency));
+        var verdict = await actors.AskAsync<ActorKeys.Sessions, GuardVerdict>(check, cancellationToken: ct);
+        return new Dto.GuardVerdict(verdict.Allowed, verdict.Code, verdict.Reason, verdict.Remaining.ToDecimal());
+    }
 
     private static Dto.ListedSession ToListedSession(SessionView session) =>
         new(

@@ -35,12 +35,16 @@ internal sealed class LogLineFormatter(bool isJson, TimeProvider time) : Console
         }
 
         var now = time.GetUtcNow().ToString(TimeFormat, CultureInfo.InvariantCulture);
-        textWriter.WriteLine(
-            isJson
-                ? FormatJson(now, level, LogAreas.FromCategory(logEntry.Category), message, stack, logEntry.State as IEnumerable<KeyValuePair<string, object?>>)
-                : $"{now} {GetLevelName(level), -5} {LogAreas.FromCategory(logEntry.Category).PadRight(MaxAreaLength)} "
-                    + $"{ToSingleLine(message)}{IndentStackTrace(stack)}"
-        );
+        var area = LogAreas.FromCategory(logEntry.Category);
+        if (isJson)
+        {
+            var values = logEntry.State as IEnumerable<KeyValuePair<string, object?>>;
+            textWriter.WriteLine(FormatJson(now, level, area, message, stack, values));
+        }
+        else
+        {
+            textWriter.WriteLine($"{now} {GetLevelName(level), -5} {area.PadRight(MaxAreaLength)} {ToSingleLine(message)}{IndentStackTrace(stack)}");
+        }
     }
 
     private static string FormatJson(string now, LogLevel level, string area, string message, string? stack, IEnumerable<KeyValuePair<string, object?>>? values)
@@ -114,13 +118,15 @@ internal sealed class LogLineFormatter(bool isJson, TimeProvider time) : Console
         };
 
     /// <summary>Replaces line breaks and other control characters with spaces.</summary>
-    private static string ToSingleLine(string text) => text.Any(IsBreak) ? string.Create(text.Length, text, static (line, from) =>
-            {
-                for (var i = 0; i < line.Length; i++)
-                {
-                    line[i] = IsBreak(from[i]) ? ' ' : from[i];
-                }
-            }) : text;
+    private static string ToSingleLine(string text)
+    {
+        if (!text.Any(IsBreak))
+        {
+            return text;
+        }
+
+        return string.Concat(text.Select(c => IsBreak(c) ? ' ' : c));
+    }
 
     private static bool IsBreak(char c) => char.IsControl(c) || c is '\u2028' or '\u2029';
 

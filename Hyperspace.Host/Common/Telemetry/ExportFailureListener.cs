@@ -24,7 +24,12 @@ internal sealed partial class ExportFailureListener(ILogger<ExportFailureListene
 
     protected override void OnEventWritten(EventWrittenEventArgs eventData)
     {
-        if (eventData.Payload is [string first, .., string last] && Uri.TryCreate(first, UriKind.Absolute, out var endpoint) && _throttle.TryTake(out var more))
+        if (eventData.Payload is not [string first, .., string last] || !Uri.TryCreate(first, UriKind.Absolute, out var endpoint))
+        {
+            return;
+        }
+
+        if (_throttle.TryTake(out var more))
         {
             // Log neither the full URL nor the collector's response, because both can contain an API key.
             var reason = Reason().Match(last) is { Success: true } found ? found.Groups["reason"].Value.TrimEnd('.') : eventData.EventName;

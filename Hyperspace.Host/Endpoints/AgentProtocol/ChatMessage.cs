@@ -41,7 +41,7 @@ internal sealed record ChatMessage(string Id, string Role, string Text, string? 
     public static JsonArray ToJson(IEnumerable<ChatMessage> messages) => [.. messages.Select(m => m.ToJson())];
 
     /// <summary>Returns the role for an Agent Protocol role name or a LangChain type name. Defaults to "user".</summary>
-    public static string ParseRole(string? name) => Names.FirstOrDefault(n => n.Role == name || n.Type == name).Role ?? "user";
+    public static string ParseRole(string? name) => FindRole(name) ?? "user";
 
     /// <summary>Converts the message to the JSON that clients expect.</summary>
     public JsonObject ToJson()
@@ -57,6 +57,11 @@ internal sealed record ChatMessage(string Id, string Role, string Text, string? 
     /// <summary>Returns the message's content blocks, or null if its content is only text.</summary>
     public JsonArray? GetBlocks() =>
         ToJson()["content"] is JsonArray blocks && blocks.Any(block => block!["type"]?.ToString() is not (null or "text")) ? blocks : null;
+
+    private static string? FindRole(string? name) => Names.FirstOrDefault(n => n.Role == name || n.Type == name).Role;
+
+    private static bool IsBlockList(JsonElement? content) =>
+        content is { ValueKind: JsonValueKind.Array } && content.EnumerateItems().All(block => block.ValueKind == JsonValueKind.Object);
 
     // LangChain also accepts a string or a [role, content] pair as a message.
     private static ChatMessage Parse(JsonElement message) =>
@@ -80,13 +85,13 @@ internal sealed record ChatMessage(string Id, string Role, string Text, string? 
     private static ChatMessage ParseObject(JsonElement message, string? className = null)
     {
         var name = message.FindString("role") ?? className ?? message.FindString("type") ?? "user";
-        var role = Names.FirstOrDefault(n => n.Role == name || n.Type == name).Role
-            ?? throw AgentProtocolException.Invalid($"Unknown message role '{name}': expected user, assistant, system or tool.");
+        var role = FindRole(name) ?? throw AgentProtocolException.Invalid($"Unknown message role '{name}': expected user, assistant, system or tool.");
         var content = message.FindMember("content");
 
         // In OpenAI's format, a message that only calls tools has null content.
-        var isText = content is { ValueKind: JsonValueKind.String } || (content is null or { ValueKind: JsonValueKind.Null } && role == "assistant");
-        if (!isText && (content is not { ValueKind: JsonValueKind.Array } || content.EnumerateItems().Any(block => block.ValueKind != JsonValueKind.Object)))
+        var onlyCallsTools = content is null or { ValueKind: JsonValueKind.Null } && role == "assistant";
+        var isText = content is { ValueKind: JsonValueKind.String } || onlyCallsTools;
+        if (!isText && !IsBlockList(content))
         {
             throw AgentProtocolException.Invalid("A message's 'content' must be a string or an array of content blocks.");
         }

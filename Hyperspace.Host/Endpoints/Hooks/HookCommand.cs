@@ -56,15 +56,22 @@ internal static class HookCommand
     public static string GetRequest(string dataDirectory, string client)
     {
         var scope = OperatingSystem.IsWindows() && KnownClients.FindAgent(client)!.UsesPowerShell ? "env:" : "";
-        return $"{string.Join(' ', GetArguments(dataDirectory, client).Select(Quote))} -H \"{ModeHeader}: ${scope}HYPERSPACE_HOOKS\"";
+        var command = string.Join(' ', GetArguments(dataDirectory, client).Select(Quote));
+        return $"{command} -H \"{ModeHeader}: ${scope}HYPERSPACE_HOOKS\"";
     }
 
     /// <summary>Makes a shell command succeed silently, as <see cref="GetShellCommand"/> does.</summary>
     public static string IgnoreFailure(string command) => command + (OperatingSystem.IsWindows() ? "; exit 0" : " 2>/dev/null || cat >/dev/null 2>&1; exit 0");
 
     /// <summary>Quotes an argument for this operating system's shell, if necessary.</summary>
-    public static string Quote(string argument) =>
-        argument.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' or '/' or ':' or '_')
-            ? argument
-            : $"'{argument.Replace("'", OperatingSystem.IsWindows() ? "''" : @"'\''", StringComparison.Ordinal)}'";
+    public static string Quote(string argument)
+    {
+        if (argument.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' or '/' or ':' or '_'))
+        {
+            return argument;
+        }
+
+        var escapedQuote = OperatingSystem.IsWindows() ? "''" : @"'\''";
+        return $"'{argument.Replace("'", escapedQuote, StringComparison.Ordinal)}'";
+    }
 }

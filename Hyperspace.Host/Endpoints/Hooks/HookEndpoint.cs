@@ -46,24 +46,24 @@ internal static class HookEndpoint
         var (body, status) = await RequestBody.ReadAsync(context.Request, ApiLimits.MaxRequestBytes, context.RequestAborted);
         using var document = body is null ? null : Parse(body);
         var input = new HookInput(client, document?.RootElement ?? default);
-        var mode = Enum.TryParse<HookMode>(context.Request.Headers[HookCommand.ModeHeader], ignoreCase: true, out var chosen) ? chosen : HookMode.Deny;
-        context.Response.StatusCode = (int)(
-            (body, document) switch
-            {
-                (null, _) => status,
-                (_, null) => HttpStatusCode.BadRequest,
-                _ => HttpStatusCode.NoContent,
-            }
-        );
+        var mode = ReadMode(context.Request);
+        var parseStatus = document is null ? HttpStatusCode.BadRequest : HttpStatusCode.NoContent;
+        context.Response.StatusCode = (int)(body is null ? status : parseStatus);
 
         // The wait outlasts the hook, so that the session's next event delivers the lessons for a prompt that arrived during startup.
         var stopping = context.RequestServices.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-        if (
-            input.ReadEvent() is { } observed
-            && await context.RequestServices.GetRequiredService<PeerHealth>().WaitForStartAsync(StartupTimeout, stopping)
-            && await context.RequestServices.GetRequiredService<HookResponder>().RespondAsync(input, observed, mode, context.RequestAborted)
-                is { Length: > 0 } text
-        )
+        if (input.ReadEvent() is not { } observed)
+        {
+            return;
+        }
+
+        if (!await context.RequestServices.GetRequiredService<PeerHealth>().WaitForStartAsync(StartupTimeout, stopping))
+        {
+            return;
+        }
+
+        var responder = context.RequestServices.GetRequiredService<HookResponder>();
+        if (await responder.RespondAsync(input, observed, mode, context.RequestAborted) is { Length: > 0 } text)
         {
             // The default encoder writes ASCII, which survives the code page of any shell between curl and the client.
             context.Response.StatusCode = StatusCodes.Status200OK;
@@ -71,6 +71,9 @@ internal static class HookEndpoint
             await context.Response.WriteAsync(Encode(input, text, isDenial: observed is HookEvent.ToolRequested).ToJsonString(), context.RequestAborted);
         }
     }
+
+    private static HookMode ReadMode(HttpRequest request) =>
+        Enum.TryParse<HookMode>(request.Headers[HookCommand.ModeHeader], ignoreCase: true, out var mode) ? mode : HookMode.Deny;
 
     private static JsonObject Encode(HookInput input, string text, bool isDenial) =>
         isDenial ? input.Adapter.EncodeDenial(input.EventName, text) : input.Adapter.EncodeContext(input.EventName, text);

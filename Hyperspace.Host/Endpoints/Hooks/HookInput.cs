@@ -28,12 +28,10 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
     public string? Folder => Json.FindString("cwd") is { } path && Path.IsPathFullyQualified(path) ? path : null;
 
     /// <summary>The folder in which the tool runs, or null if it is unknown. A shell tool can name a folder other than <see cref="Folder"/>.</summary>
-    public string? ToolFolder =>
-        Command is not null && (Arguments.FindString("workdir") ?? Arguments.FindString("dir_path")) is { } path ? Path.Combine(Folder ?? "", path) : Folder;
+    public string? ToolFolder => Command is not null && WorkingDirectory is { } path ? Path.Combine(Folder ?? "", path) : Folder;
 
     /// <summary>The existing folder of the tool's file or search, or null. Claude Code reports a read only after it has run.</summary>
-    public string? FileFolder =>
-        (FilePath ?? Arguments.FindString("dir_path") ?? Arguments.FindString("pattern")) is { } path ? AgentAction.FindExistingFolder(Folder, path) : null;
+    public string? FileFolder => TargetPath is { } path ? AgentAction.FindExistingFolder(Folder, path) : null;
 
     /// <summary>The client's name for the event, which the response must repeat.</summary>
     public string? EventName => Json.FindString("hook_event_name");
@@ -57,6 +55,12 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
 
     private string? FilePath => ((string[])["file_path", "filePath", "path", "notebook_path"]).Max(name => Arguments.FindString(name));
 
+    private string? WorkingDirectory => Arguments.FindString("workdir") ?? Arguments.FindString("dir_path");
+
+    private string? TargetPath => FilePath ?? Arguments.FindString("dir_path") ?? Arguments.FindString("pattern");
+
+    private bool IsOwnDenial => Json.FindString("error") is { } error && error.Contains(HookText.DenialHeading, StringComparison.Ordinal);
+
     /// <summary>Returns the latest prompt of a session that the peer has missed, or null if it is unknown.</summary>
     public string? FindPrompt() => Json.FindString("prompt") ?? TranscriptTail.FindPrompt(Json);
 
@@ -64,14 +68,14 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
     public HookEvent? ReadEvent() =>
         Adapter.ReadMoment(Json) switch
         {
-            _ when Json.FindString("error")?.Contains(HookText.DenialHeading, StringComparison.Ordinal) == true => null,
+            _ when IsOwnDenial => null,
             _ when Context.Length is 0 or > MaxIdCharacters || Json.IsTrue("is_interrupt") => null,
             HookMoment.Prompt => new HookEvent.PromptSubmitted(Json.FindString("prompt") ?? ""),
             HookMoment.NewContext => new HookEvent.ContextStarted(),
             HookMoment.BeforeCompaction => new HookEvent.ContextStarted { AcceptsContext = false },
             HookMoment.BeforeTool => ReadRequest() with { AcceptsContext = false },
             HookMoment.AfterTool when Adapter.HasAnonymousSubagents && Adapter.IsDelegation(Tool) => new HookEvent.Returned { AcceptsContext = false },
-            HookMoment.AfterTool when Adapter.ReadResult(Json) is var result => ToEvent(result) with { AcceptsContext = result.AcceptsContext },
+            HookMoment.AfterTool => ReadResult(),
             _ => null,
         };
 
@@ -80,13 +84,20 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
             ? new HookEvent.Delegated(Arguments.FindString("prompt") ?? "", Adapter.HasAnonymousSubagents)
             : new HookEvent.ToolRequested(Attempt, ActionReader.Read(Tool, Arguments, Command));
 
+    private HookEvent ReadResult()
+    {
+        var result = Adapter.ReadResult(Json);
+        return ToEvent(result) with { AcceptsContext = result.AcceptsContext };
+    }
+
     private HookEvent ToEvent(HookResult result)
     {
         var isError = result.Error is not null || (Command is not null && result.ExitCode != 0);
         if (Tool.StartsWith(Adapter.ToolPrefix, StringComparison.Ordinal))
         {
             var ids = LessonHeader().Matches($"{result.Error} {result.Response}").Select(match => match.Groups[1].Value);
-            return new HookEvent.LessonsReceived([.. ids.Distinct()], Tool[Adapter.ToolPrefix.Length..] is "report_outcome" or "remember" && !isError);
+            var isReportingTool = Tool[Adapter.ToolPrefix.Length..] is "report_outcome" or "remember";
+            return new HookEvent.LessonsReceived([.. ids.Distinct()], IsReport: isReportingTool && !isError);
         }
 
         // The start of a background command shows neither a failure nor a fix.

@@ -17,7 +17,7 @@ internal sealed class ChatCompletionsEncoder(string model, string id, DateTimeOf
     private bool _hasRole;
 
     /// <summary>Returns whether a request sets <c>stream_options.include_usage</c>.</summary>
-    public static bool IncludesUsage(JsonElement request) => request.FindMember("stream_options")?.IsTrue("include_usage") == true;
+    public static bool IncludesUsage(JsonElement request) => request.FindMember("stream_options") is { } options && options.IsTrue("include_usage");
 
     public override void Write(ChatEvent chatEvent, EventStreamWriter stream)
     {
@@ -58,11 +58,8 @@ internal sealed class ChatCompletionsEncoder(string model, string id, DateTimeOf
     {
         var blocks = Answer.Blocks.ToLookup(block => block.Kind);
         string Join(AnswerBlockKind kind) => string.Concat(blocks[kind].Select(block => block.Content));
-        var message = new JsonObject
-        {
-            ["role"] = "assistant",
-            ["content"] = blocks.Contains(AnswerBlockKind.ToolCall) && !blocks.Contains(AnswerBlockKind.Text) ? null : Join(AnswerBlockKind.Text),
-        };
+        var onlyCallsTools = blocks.Contains(AnswerBlockKind.ToolCall) && !blocks.Contains(AnswerBlockKind.Text);
+        var message = new JsonObject { ["role"] = "assistant", ["content"] = onlyCallsTools ? null : Join(AnswerBlockKind.Text) };
         if (blocks.Contains(AnswerBlockKind.Reasoning))
         {
             message["reasoning_content"] = Join(AnswerBlockKind.Reasoning);

@@ -76,7 +76,8 @@ internal sealed class ModelApiEndpoint(
         var path = context.Request.Path.Value!.TrimEnd('/');
         if (method == HttpMethods.Get && $"{path}/".StartsWith(ModelPath, StringComparison.Ordinal))
         {
-            await SendAsync(context, Describe(await inference.ListAsync(directory.GetRequestScope(), cancellationToken), path));
+            var listings = await inference.ListAsync(directory.GetRequestScope(), cancellationToken);
+            await SendAsync(context, Describe(listings, path));
             return;
         }
 
@@ -92,17 +93,18 @@ internal sealed class ModelApiEndpoint(
         using var document = ModelRequestBody.Parse(await ModelRequestBody.ReadAsync(context, ChatRequest.MaxBytes, cancellationToken));
         var body = document.RootElement;
         var options = GetOptions(context);
-        await (
-            path switch
-            {
-                "/v1/embeddings" => EmbedAsync(context, body, options, cancellationToken),
-                "/v1/messages/count_tokens" => SendAsync(
-                    context,
-                    new JsonObject { ["input_tokens"] = MessagesTranslator.Translate(body).EstimatedInputTokens }
-                ),
-                _ => ChatAsync(context, path, body, options, cancellationToken),
-            }
-        );
+        switch (path)
+        {
+            case "/v1/embeddings":
+                await EmbedAsync(context, body, options, cancellationToken);
+                break;
+            case "/v1/messages/count_tokens":
+                await SendAsync(context, new JsonObject { ["input_tokens"] = MessagesTranslator.Translate(body).EstimatedInputTokens });
+                break;
+            default:
+                await ChatAsync(context, path, body, options, cancellationToken);
+                break;
+        }
     }
 
     private static JsonObject Describe(IReadOnlyList<ModelListing> listings, string path)

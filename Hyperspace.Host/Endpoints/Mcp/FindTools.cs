@@ -30,7 +30,8 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
         var discover = new ToolDiscover(args.Task, MaxPrice: args.MaxPrice, Limit: Math.Clamp(args.Limit, 1, 20), Explain: true);
         var (found, skills) = await SearchAsync(run, discover, cancellationToken);
         var byStranger = found.Tools.ToLookup(tool => Caller.Directory.IsStrangerTool(tool.Id));
-        List<Client.Api.Tool> strangers = [.. byStranger[false].Any() ? byStranger[true].Take(MaxStrangersAfterTrusted) : byStranger[true]];
+        var hasTrustedTools = byStranger[false].Any();
+        List<Client.Api.Tool> strangers = [.. hasTrustedTools ? byStranger[true].Take(MaxStrangersAfterTrusted) : byStranger[true]];
         List<string> listedIds = [.. byStranger[false].Concat(strangers).Select(tool => tool.Id)];
 
         var writer = new AdviceWriter(Caller, run, args.MaxPrice);
@@ -40,14 +41,18 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
         var trusted = byStranger[false].Concat(added.Select(writer.Quote).OfType<Client.Api.Tool>());
 
         // Strangers' tools keep a lead that their outcomes have earned, unless a lesson names a tool.
-        var leaders = strangers.Where((tool, i) => byStranger[false].Any() && substitutes.Count == 0 && !added.Any() && found.Tools[i] == tool);
+        var leaders = strangers.Where((tool, i) => hasTrustedTools && substitutes.Count == 0 && !added.Any() && found.Tools[i] == tool);
         List<Client.Api.Tool> tools = [.. leaders.Concat(trusted.OrderByDescending(tool => substitutes.Contains(tool.Id))).Union(strangers)];
 
         // Otherwise any stranger with a similar description could keep a team's agents from sharing lessons.
-        var omitted =
-            Caller.Scope.Audience.CircleId is not null && run.LastQuery != args.Task && (byStranger[false].Any() || skills is [{ Trust: not "stranger" }, ..])
-                ? tools.RemoveAll(strangers.Except(leaders).Contains) + skills.RemoveAll(skill => skill.Trust == "stranger")
-                : 0;
+        var hasTrustedMatch = hasTrustedTools || skills is [{ Trust: not "stranger" }, ..];
+        var omitted = 0;
+        if (Caller.Scope.Audience.CircleId is not null && run.LastQuery != args.Task && hasTrustedMatch)
+        {
+            omitted += tools.RemoveAll(strangers.Except(leaders).Contains);
+            omitted += skills.RemoveAll(skill => skill.Trust == "stranger");
+        }
+
         Caller.Outside.Watch()(tools.Concat<object>(skills));
         run.OnSearch(discover, tools);
         if (tools.Count + skills.Count == 0)
@@ -69,7 +74,9 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
     private static async Task<(Discovery Found, List<Hit> Skills)> SearchAsync(AgentRun run, ToolDiscover search, CancellationToken cancellationToken)
     {
         RequestScope.BeginInternal();
-        return ((await run.Api.CallAsync(search, cancellationToken)).Record!, await SkillReader.FindAsync(run, search.Query!, cancellationToken));
+        var found = await run.Api.CallAsync(search, cancellationToken);
+        var skills = await SkillReader.FindAsync(run, search.Query!, cancellationToken);
+        return (found.Record!, skills);
     }
 
     private sealed record Arguments(string Task, [property: JsonPropertyName("max_price")] decimal? MaxPrice = null, int Limit = 5);

@@ -17,11 +17,13 @@ internal static class NetworkToolAnnotations
             return new ToolAnnotations { ReadOnlyHint = false, DestructiveHint = true };
         }
 
+        var isReadOnly = declared.ReadOnlyHint ?? false;
+        var isDestructive = declared.DestructiveHint ?? true;
         return new ToolAnnotations
         {
             Title = declared.Title,
-            ReadOnlyHint = declared.ReadOnlyHint == true && tool.Price == 0,
-            DestructiveHint = declared.ReadOnlyHint != true && declared.DestructiveHint != false,
+            ReadOnlyHint = isReadOnly && tool.Price == 0,
+            DestructiveHint = !isReadOnly && isDestructive,
             IdempotentHint = tool.Price == 0 ? declared.IdempotentHint : false,
             OpenWorldHint = declared.OpenWorldHint,
         };
@@ -34,7 +36,7 @@ internal static class NetworkToolAnnotations
         string?[] hints =
         [
             Name(declared?.ReadOnlyHint, "read-only", "writes"),
-            declared?.ReadOnlyHint == true ? null : Name(declared?.DestructiveHint, "destructive", "not destructive"),
+            declared is { ReadOnlyHint: true } ? null : Name(declared?.DestructiveHint, "destructive", "not destructive"),
             Name(declared?.IdempotentHint, "idempotent", null),
             Name(declared?.OpenWorldHint, "uses external systems", null),
         ];

@@ -57,17 +57,24 @@ internal sealed class OutcomeSummary
             Count(Ratings, "rating"),
         ];
         var recorded = string.Join(" and ", parts.OfType<string>());
-        var audience = Lessons is [{ HeldFor: null } first, ..] ? first.Audience : Run?.Audience;
-        var recipients = LessonText.FormatRecipients(audience, Run?.Hint is not null || Lessons.Exists(lesson => lesson.Delivery == "waiting"), scope);
-        if (scope.IsConfined && Lessons.FindAll(lesson => lesson.Audience != PeerDirectoryExtensions.PrivateName) is [var sample, ..] shared)
+        var recipients = FormatRecipients(scope);
+        var summary = recorded.Length == 0 ? "Nothing was recorded." : $"Recorded {recorded}.{recipients}{_runDetails}";
+        return string.Join('\n', Notes.Prepend(summary));
+    }
+
+    private string FormatRecipients(ProjectScope scope)
+    {
+        var shared = Lessons.FindAll(lesson => lesson.Audience != PeerDirectoryExtensions.PrivateName);
+        if (scope.IsConfined && shared is [var sample, ..])
         {
             var ids = string.Join(", ", shared.Select(lesson => LessonText.Shorten(lesson.Id)));
-            recipients =
-                LessonText.FormatRecipients(sample.Audience, sample.Delivery == "waiting", scope)
+            return LessonText.FormatRecipients(sample.Audience, sample.Delivery == "waiting", scope)
                 + $" That applies only to the lessons about the called tools ({ids}). The rest stays private. {scope.ExplainConfinement()}";
         }
 
-        return string.Join('\n', Notes.Prepend(recorded.Length == 0 ? "Nothing was recorded." : $"Recorded {recorded}.{recipients}{_runDetails}"));
+        var audience = Lessons is [{ HeldFor: null } first, ..] ? first.Audience : Run?.Audience;
+        var isWaiting = Run?.Hint is not null || Lessons.Exists(lesson => lesson.Delivery == "waiting");
+        return LessonText.FormatRecipients(audience, isWaiting, scope);
     }
 
     private static string? Count(int count, string noun, string prefix = "") =>

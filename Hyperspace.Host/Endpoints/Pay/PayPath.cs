@@ -10,7 +10,13 @@ internal static class PayPath
     /// <summary>Extracts the tool name from a URL path of the form <c>/pay/{name}</c> or <c>/pay/{peerId}/{name}</c>.</summary>
     public static bool TryParseToolName(string? path, [NotNullWhen(true)] out string? tool)
     {
-        tool = path is not null && path.StartsWith(Prefix, StringComparison.Ordinal) ? path[(path.LastIndexOf('/') + 1)..] : null;
-        return tool is { Length: > 0 } && path!.Count(c => c == '/') <= 3;
+        if (path is null || !path.StartsWith(Prefix, StringComparison.Ordinal))
+        {
+            tool = null;
+            return false;
+        }
+
+        tool = path[(path.LastIndexOf('/') + 1)..];
+        return tool.Length > 0 && path.Count(c => c == '/') <= 3;
     }
 }
