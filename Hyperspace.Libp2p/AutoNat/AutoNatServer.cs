@@ -45,8 +45,8 @@ public sealed class AutoNatServer
         Message response;
         try
         {
-            response = await HandleRequestAsync((PeerStream)stream, await AutoNatMessages.ReadAsync(stream, timeout.Token).ConfigureAwait(false), timeout.Token)
-                .ConfigureAwait(false);
+            var request = await AutoNatMessages.ReadAsync(stream, timeout.Token).ConfigureAwait(false);
+            response = await HandleRequestAsync((PeerStream)stream, request, timeout.Token).ConfigureAwait(false);
         }
         catch (AutoNatException e)
         {

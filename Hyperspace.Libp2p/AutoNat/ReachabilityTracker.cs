@@ -57,8 +57,15 @@ internal sealed class ReachabilityTracker(AutoNatOptions options)
     }
 
     /// <summary>Returns whether a host is outside this peer's own network. Only connections from such hosts pass through the router or firewall.</summary>
-    public bool IsOutside(IPAddress ip) =>
-        options.PrivateNetwork || (PublicAddress.IsPublic(ip) && Candidates.All(own => GetPrefix(IpGroup.GetIpAddress(own)!, 6) != GetPrefix(ip, 6)));
+    public bool IsOutside(IPAddress ip)
+    {
+        if (options.PrivateNetwork)
+        {
+            return true;
+        }
+
+        return PublicAddress.IsPublic(ip) && Candidates.All(own => GetPrefix(IpGroup.GetIpAddress(own)!, 6) != GetPrefix(ip, 6));
+    }
 
     /// <summary>Returns whether to ask a server now. If so, call <see cref="EndRequest"/> afterwards.</summary>
     public bool TryBeginRequest(string voter, DateTimeOffset now)
@@ -70,13 +77,18 @@ internal sealed class ReachabilityTracker(AutoNatOptions options)
 
         // While the votes contradict each other, further servers are asked one at a time.
         var isContested = _pending.Count == 0 && State.Confidence < options.RequiredVotes;
-        if (
-            Candidates.Count == 0
-            || _asked.Contains(voter)
-            || _asked.Count >= MaxAskedPerRound
-            || (_voted.Union(_pending).Count() >= 2 * options.RequiredVotes && !isContested)
-            || (IsThrottled = !_requests.TryTake(0, now))
-        )
+        if (Candidates.Count == 0 || _asked.Contains(voter) || _asked.Count >= MaxAskedPerRound)
+        {
+            return false;
+        }
+
+        if (_voted.Union(_pending).Count() >= 2 * options.RequiredVotes && !isContested)
+        {
+            return false;
+        }
+
+        IsThrottled = !_requests.TryTake(0, now);
+        if (IsThrottled)
         {
             return false;
         }
@@ -127,7 +139,7 @@ internal sealed class ReachabilityTracker(AutoNatOptions options)
     /// <param name="now">The current time.</param>
     public void RecordInbound(IPAddress remote, Multiaddr dialed, DateTimeOffset now)
     {
-        if (State.Verdict != Reachability.Public && IsOutside(remote) && Candidates.Any(own => WithoutPort(own).SequenceEqual(WithoutPort(dialed))))
+        if (State.Verdict != Reachability.Public && IsOutside(remote) && MatchesCandidate(dialed))
         {
             if (State.Verdict == Reachability.Private)
             {
@@ -144,6 +156,8 @@ internal sealed class ReachabilityTracker(AutoNatOptions options)
 
     private static string GetPrefix(IPAddress ip, int ipv6Bytes) =>
         Convert.ToHexString(ip.GetAddressBytes().AsSpan(0, ip.AddressFamily == AddressFamily.InterNetwork ? 2 : ipv6Bytes));
+
+    private bool MatchesCandidate(Multiaddr address) => Candidates.Any(own => WithoutPort(own).SequenceEqual(WithoutPort(address)));
 
     private void Vote(string voter, Multiaddr? reachedAt, DateTimeOffset now, bool conclusive)
     {

@@ -22,10 +22,17 @@ internal sealed class GossipSignatureVerifier(AuthorCache authors, int paralleli
         {
             for (var i = 0; i < messages.Count; i++)
             {
-                // If two messages have the same key but different bytes, either could be forged, so verify both.
-                if (!_inFlight.TryAdd(messages[i].Key, messages[i]) && _inFlight[messages[i].Key].Encoded.Span.SequenceEqual(messages[i].Encoded.Span))
+                var message = messages[i];
+                if (_inFlight.TryAdd(message.Key, message))
                 {
-                    messages[i] = _inFlight[messages[i].Key];
+                    continue;
+                }
+
+                // If two messages have the same key but different bytes, either could be forged, so verify both.
+                var running = _inFlight[message.Key];
+                if (running.Encoded.Span.SequenceEqual(message.Encoded.Span))
+                {
+                    messages[i] = running;
                 }
             }
         }

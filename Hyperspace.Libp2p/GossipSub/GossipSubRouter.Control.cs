@@ -27,9 +27,16 @@ internal sealed partial class GossipSubRouter
             foreach (var id in announcement.Ids)
             {
                 var key = MessageKey.FromId(id.Span);
-                if (!_seen.Contains(key) && (requested ??= []).Add(key))
+                if (_seen.Contains(key))
                 {
-                    (wanted ??= []).Add(id);
+                    continue;
+                }
+
+                requested ??= [];
+                if (requested.Add(key))
+                {
+                    wanted ??= [];
+                    wanted.Add(id);
                 }
             }
         }
@@ -47,7 +54,8 @@ internal sealed partial class GossipSubRouter
 
         peer.IWantIdCount += wanted.Count;
         GetPendingRpc(peer).IWant = wanted;
-        _promises.Add(MessageKey.FromId(wanted[_random.Next(wanted.Count)].Span), peer.Peer, now + (long)_parameters.IWantFollowUp.TotalMilliseconds);
+        var sample = MessageKey.FromId(wanted[_random.Next(wanted.Count)].Span);
+        _promises.Add(sample, peer.Peer, now + (long)_parameters.IWantFollowUp.TotalMilliseconds);
     }
 
     private void OnIWant(PeerState peer, List<ReadOnlyMemory<byte>>? ids, List<GossipEffect> effects)
@@ -60,9 +68,9 @@ internal sealed partial class GossipSubRouter
         foreach (var id in ids)
         {
             var count = _cache.GetForPeer(MessageKey.FromId(id.Span), peer.Peer, out var message);
-            if (count > 0 && count <= _parameters.GossipRetransmission && !IsUnwanted(peer, message!.Key))
+            if (message is not null && count > 0 && count <= _parameters.GossipRetransmission && !IsUnwanted(peer, message.Key))
             {
-                Send(peer, message!, effects);
+                Send(peer, message, effects);
             }
         }
     }
@@ -79,7 +87,8 @@ internal sealed partial class GossipSubRouter
         peer.IDontWantIdCount += accepted;
         for (var i = 0; i < accepted; i++)
         {
-            (peer.Unwanted ??= [])[MessageKey.FromId(ids[i].Span)] = _ticks;
+            peer.Unwanted ??= [];
+            peer.Unwanted[MessageKey.FromId(ids[i].Span)] = _ticks;
         }
     }
 

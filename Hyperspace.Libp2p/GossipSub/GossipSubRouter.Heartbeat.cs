@@ -168,7 +168,9 @@ internal sealed partial class GossipSubRouter
                 KeepRandomSubset(announced, GossipSubLimits.MaxIHaveLength);
             }
 
-            (GetPendingRpc(peer).IHave ??= []).Add(new IHave(topic.Name, announced));
+            var rpc = GetPendingRpc(peer);
+            rpc.IHave ??= [];
+            rpc.IHave.Add(new IHave(topic.Name, announced));
         }
     }
 

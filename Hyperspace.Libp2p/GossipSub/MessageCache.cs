@@ -44,9 +44,9 @@ internal sealed class MessageCache(int historyLength, int historyGossip, long ma
         }
 
         message = entry.Message;
-        var sent = entry.Sent ??= [];
-        var count = sent.GetValueOrDefault(peer) + 1;
-        sent[peer] = count;
+        entry.Sent ??= [];
+        var count = entry.Sent.GetValueOrDefault(peer) + 1;
+        entry.Sent[peer] = count;
         return count;
     }
 

@@ -61,10 +61,16 @@ internal static class KademliaMessages
         var seen = new HashSet<PeerId>();
         foreach (var peer in peers.Take(maxPeers))
         {
-            if (ReadPeerId(peer.Id.Span) is { } id && seen.Add(id))
+            if (ReadPeerId(peer.Id.Span) is not { } id)
+            {
+                continue;
+            }
+
+            if (seen.Add(id))
             {
                 var addresses = peer.Addrs.Take(KademliaLimits.MaxParsedAddressesPerPeer).Select(a => ReadAddress(a.Span, id)).OfType<Multiaddr>();
-                read.Add(new PeerAddresses(id, [.. addresses.Where(a => accept?.Invoke(a) != false).Take(maxAddresses)]));
+                var accepted = accept is null ? addresses : addresses.Where(accept);
+                read.Add(new PeerAddresses(id, [.. accepted.Take(maxAddresses)]));
             }
         }
 

@@ -136,7 +136,12 @@ internal sealed class CircuitListener : ITransportListener
         Reservation = reservation;
         var reported = _relay.Inbound ? reservation.Addresses : reservation.Addresses.Append(_relay.RemoteAddress.WithPeer(_relay.RemotePeer));
         Multiaddr[] addresses = [.. RelayAddresses.Select(_dialed, reported).Select(a => Multiaddr.Parse($"{a}/p2p-circuit"))];
-        if (!addresses.SequenceEqual(Addresses) && (Addresses.Count == 0 || _time.GetElapsedTime(_addressesChangedAt) >= MinAddressLifetime))
+        if (addresses.SequenceEqual(Addresses))
+        {
+            return;
+        }
+
+        if (Addresses.Count == 0 || _time.GetElapsedTime(_addressesChangedAt) >= MinAddressLifetime)
         {
             Addresses = addresses;
             _addressesChangedAt = _time.GetTimestamp();

@@ -40,14 +40,15 @@ internal static class CircuitPipe
         CancellationToken cancellationToken
     )
     {
-        using var lifetime = new TimedCancellation(limit.Duration > TimeSpan.Zero ? limit.Duration : Timeout.InfiniteTimeSpan, time, cancellationToken);
-        var ends = await Task.WhenAll(CopyAsync(a, b, limit.Bytes, bufferSize, meter, lifetime), CopyAsync(b, a, limit.Bytes, bufferSize, meter, lifetime))
-            .ConfigureAwait(false);
+        var duration = limit.Duration > TimeSpan.Zero ? limit.Duration : Timeout.InfiniteTimeSpan;
+        using var lifetime = new TimedCancellation(duration, time, cancellationToken);
+        var forward = CopyAsync(a, b, limit.Bytes, bufferSize, meter, lifetime);
+        var backward = CopyAsync(b, a, limit.Bytes, bufferSize, meter, lifetime);
+        var ends = await Task.WhenAll(forward, backward).ConfigureAwait(false);
 
         // Prefer a limit as the reason. When one direction reaches a limit, the other direction only sees a reset.
-        return Array.Find(ends, e => e is CircuitEndReason.ByteLimit or CircuitEndReason.TimeLimit) is var cause and not CircuitEndReason.Closed
-            ? cause
-            : Array.Find(ends, e => e != CircuitEndReason.Closed);
+        var fallback = ends.Contains(CircuitEndReason.Broken) ? CircuitEndReason.Broken : CircuitEndReason.Closed;
+        return ends.FirstOrDefault(end => end is CircuitEndReason.ByteLimit or CircuitEndReason.TimeLimit, fallback);
     }
 
     private static async Task<CircuitEndReason> CopyAsync(
@@ -59,7 +60,7 @@ internal static class CircuitPipe
         TimedCancellation lifetime
     )
     {
-        var end = CircuitEndReason.Broken;
+        var isClosed = false;
         var remaining = maxBytes > 0 ? maxBytes : ulong.MaxValue;
         var buffer = ArrayPool<byte>.Shared.Rent(bufferSize);
         try
@@ -70,12 +71,13 @@ internal static class CircuitPipe
                 if (read == 0)
                 {
                     await to.CloseWriteAsync(lifetime.Token).ConfigureAwait(false);
-                    return end = CircuitEndReason.Closed;
+                    isClosed = true;
+                    return CircuitEndReason.Closed;
                 }
 
                 if (meter is not null && !await meter(read, lifetime.Token).ConfigureAwait(false))
                 {
-                    return end = CircuitEndReason.ByteLimit;
+                    return CircuitEndReason.ByteLimit;
                 }
 
                 var allowed = (int)Math.Min(remaining, (ulong)read);
@@ -83,17 +85,17 @@ internal static class CircuitPipe
                 await to.WriteAsync(buffer.AsMemory(0, allowed), lifetime.Token).ConfigureAwait(false);
                 if (allowed < read)
                 {
-                    return end = CircuitEndReason.ByteLimit;
+                    return CircuitEndReason.ByteLimit;
                 }
             }
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            return end = e is OperationCanceledException && lifetime.TimedOut ? CircuitEndReason.TimeLimit : CircuitEndReason.Broken;
+            return e is OperationCanceledException && lifetime.TimedOut ? CircuitEndReason.TimeLimit : CircuitEndReason.Broken;
         }
         finally
         {
-            if (end != CircuitEndReason.Closed)
+            if (!isClosed)
             {
                 from.Reset();
                 to.Reset();

@@ -88,10 +88,10 @@ internal sealed class RelayAdmission(RelayServiceOptions options)
         }
 
         CircuitCount++;
-        _circuitsFromIp[ip] = _circuitsFromIp.GetValueOrDefault(ip) + 1;
-        _circuitsFromIpTo[(ip, target)] = _circuitsFromIpTo.GetValueOrDefault((ip, target)) + 1;
-        _circuitsFrom[source] = _circuitsFrom.GetValueOrDefault(source) + 1;
-        _circuitsTo[target] = _circuitsTo.GetValueOrDefault(target) + 1;
+        Increment(_circuitsFromIp, ip);
+        Increment(_circuitsFromIpTo, (ip, target));
+        Increment(_circuitsFrom, source);
+        Increment(_circuitsTo, target);
         circuit = new Circuit(source, target, ip);
         return RelayStatus.Ok;
     }
@@ -110,11 +110,9 @@ internal sealed class RelayAdmission(RelayServiceOptions options)
         }
 
         // Circuits within the budget never expire, so one host with many peer ids must not hold all of them, or all of those to one peer.
-        return options.DailyBudget > 0
-            && (
-                _circuitsFromIp.GetValueOrDefault(ip) * RelayServiceLimits.BudgetShares >= options.MaxCircuits
-                || _circuitsFromIpTo.GetValueOrDefault((ip, target)) * 2 >= maxToTarget
-            );
+        var holdsRelayShare = _circuitsFromIp.GetValueOrDefault(ip) * RelayServiceLimits.BudgetShares >= options.MaxCircuits;
+        var holdsTargetShare = _circuitsFromIpTo.GetValueOrDefault((ip, target)) * 2 >= maxToTarget;
+        return options.DailyBudget > 0 && (holdsRelayShare || holdsTargetShare);
     }
 
     /// <summary>Releases a closed circuit. Call this exactly once per circuit.</summary>
@@ -130,10 +128,14 @@ internal sealed class RelayAdmission(RelayServiceOptions options)
     /// <summary>Removes a peer's reservation after its last connection closes.</summary>
     public void RemoveReservation(PeerId peer) => _reservations.Remove(peer);
 
+    private static void Increment<TKey>(Dictionary<TKey, int> counts, TKey key)
+        where TKey : notnull => counts[key] = counts.GetValueOrDefault(key) + 1;
+
     private static void Decrement<TKey>(Dictionary<TKey, int> counts, TKey key)
         where TKey : notnull
     {
-        if (--counts[key] == 0)
+        counts[key]--;
+        if (counts[key] == 0)
         {
             counts.Remove(key);
         }
@@ -143,7 +145,13 @@ internal sealed class RelayAdmission(RelayServiceOptions options)
     {
         DropExpired(now);
         var others = _reservations.Count - (_reservations.ContainsKey(peer) ? 1 : 0);
-        return others < options.MaxReservations && _reservations.Count(r => r.Value.Ip == ip && r.Key != peer) < options.MaxReservationsPerIp;
+        if (others >= options.MaxReservations)
+        {
+            return false;
+        }
+
+        var othersAtIp = _reservations.Count(r => r.Value.Ip == ip && r.Key != peer);
+        return othersAtIp < options.MaxReservationsPerIp;
     }
 
     private void DropExpired(DateTimeOffset now)

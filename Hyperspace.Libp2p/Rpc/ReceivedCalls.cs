@@ -23,14 +23,14 @@ internal sealed class ReceivedCalls(int capacity, TimeProvider time)
         lock (_gate)
         {
             var now = time.GetTimestamp();
-            while (_byAge.TryPeek(out var oldest) && (_byAge.Count >= capacity || time.GetElapsedTime(oldest.At, now) >= RpcLimits.CallIdRetention))
+            Evict(now);
+
+            if (MayBeForgotten(repeatedAfter, now))
             {
-                _ids.Remove(_byAge.Dequeue().Call);
-                _newestForgotten = oldest.At;
+                return false;
             }
 
-            var mayBeForgotten = repeatedAfter > TimeSpan.Zero && _newestForgotten is { } at && time.GetElapsedTime(at, now) <= repeatedAfter + MaxTransitTime;
-            if (mayBeForgotten || !_ids.Add((caller, id)))
+            if (!_ids.Add((caller, id)))
             {
                 return false;
             }
@@ -39,4 +39,22 @@ internal sealed class ReceivedCalls(int capacity, TimeProvider time)
             return true;
         }
     }
+
+    private void Evict(long now)
+    {
+        while (_byAge.TryPeek(out var oldest))
+        {
+            if (_byAge.Count < capacity && time.GetElapsedTime(oldest.At, now) < RpcLimits.CallIdRetention)
+            {
+                return;
+            }
+
+            _byAge.Dequeue();
+            _ids.Remove(oldest.Call);
+            _newestForgotten = oldest.At;
+        }
+    }
+
+    private bool MayBeForgotten(TimeSpan repeatedAfter, long now) =>
+        repeatedAfter > TimeSpan.Zero && _newestForgotten is { } at && time.GetElapsedTime(at, now) <= repeatedAfter + MaxTransitTime;
 }

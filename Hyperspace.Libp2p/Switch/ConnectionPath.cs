@@ -37,7 +37,12 @@ public sealed record ConnectionPath(PathKind Kind, PeerId? Relay = null, bool Is
             return new ConnectionPath(PathKind.Relayed, CircuitAddress.TryParse(remote, out var circuit) ? circuit.Relay : null, isLimited);
         }
 
-        var isLan = IpGroup.GetIpAddress(remote) is { } ip && (!PublicAddress.IsPublic(ip) || local.Select(IpGroup.From).Contains(IpGroup.From(ip)));
+        if (IpGroup.GetIpAddress(remote) is not { } ip)
+        {
+            return new ConnectionPath(PathKind.Direct);
+        }
+
+        var isLan = !PublicAddress.IsPublic(ip) || local.Select(IpGroup.From).Contains(IpGroup.From(ip));
         return new ConnectionPath(isLan ? PathKind.Lan : PathKind.Direct);
     }
 }

@@ -54,7 +54,8 @@ internal sealed class ConnectionUpgrader(SwitchOptions options)
                 await SelectAsync(plaintext, inbound, NoiseHandshake.Protocol, cancellationToken).ConfigureAwait(false);
             }
 
-            var offersChain = raw.Stream is CircuitStream && options is { NeighborProtocol: not null, EarlyMuxer: true } && CircuitChain.CanUse(raw.Limit);
+            var supportsChains = options is { NeighborProtocol: not null, EarlyMuxer: true };
+            var offersChain = raw.Stream is CircuitStream && supportsChains && CircuitChain.CanUse(raw.Limit);
             using var handshake = new NoiseHandshake(!inbound, options.KeyPair, options.EarlyMuxer ? Muxers : [], expected, offersChain);
             var startedAt = options.TimeProvider.GetTimestamp();
             if (!inbound)

@@ -62,6 +62,8 @@ internal sealed partial class PeerConnection : IYamuxHost
         _refused.Clear();
     }
 
+    private static bool TryReserve(PeerStream stream, int streams, int bytes) => stream.Lease is not { } lease || lease.TryAdd(streams, bytes);
+
     // The reset is deferred, because a callback must not call into the session.
     private void Refuse(PeerStream stream)
     {
@@ -93,7 +95,7 @@ internal sealed partial class PeerConnection : IYamuxHost
     void IYamuxHost.StreamOpened(YamuxStream stream)
     {
         var opened = new PeerStream(this, stream);
-        if (opened.Lease?.TryAdd(1, 0) == false)
+        if (!TryReserve(opened, streams: 1, bytes: 0))
         {
             Refuse(opened);
         }
@@ -114,7 +116,7 @@ internal sealed partial class PeerConnection : IYamuxHost
         }
 
         var target = (PeerStream)stream.Host!;
-        if (target.IsFaulted || target.Lease?.TryAdd(0, data.Length) == false)
+        if (target.IsFaulted || !TryReserve(target, streams: 0, bytes: data.Length))
         {
             Refuse(target);
             return;

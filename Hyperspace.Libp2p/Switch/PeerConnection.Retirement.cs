@@ -99,5 +99,13 @@ internal sealed partial class PeerConnection
     private static bool IsOnThisMachine(Multiaddr address) => PublicAddress.IsLoopback(address) || address.Components is [{ Value: "localhost" }, ..];
 
     // Called under the lock.
-    private bool IsDrained() => _session is { GoingAway: true, StreamCount: 0 } && (!_session.IsDraining || _time.GetElapsedTime(_retiredAt) >= DrainTimeout);
+    private bool IsDrained()
+    {
+        if (_session is not { GoingAway: true, StreamCount: 0 })
+        {
+            return false;
+        }
+
+        return !_session.IsDraining || _time.GetElapsedTime(_retiredAt) >= DrainTimeout;
+    }
 }

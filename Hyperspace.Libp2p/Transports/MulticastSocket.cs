@@ -56,10 +56,9 @@ internal sealed class MulticastSocket : IDisposable
         try
         {
             var received = await _socket.ReceiveMessageFromAsync(buffer, SocketFlags.None, _any, cancellationToken).ConfigureAwait(false);
-            var isForGroup = received.PacketInformation.Address?.GetAddressBytes().AsSpan().SequenceEqual(_group.Address.GetAddressBytes()) == true;
-            return isForGroup && received.PacketInformation.Interface == _interfaceIndex
-                ? (received.ReceivedBytes, ((IPEndPoint)received.RemoteEndPoint).Address)
-                : null;
+            var packet = received.PacketInformation;
+            var isForGroup = packet.Address is { } target && target.GetAddressBytes().AsSpan().SequenceEqual(_group.Address.GetAddressBytes());
+            return isForGroup && packet.Interface == _interfaceIndex ? (received.ReceivedBytes, ((IPEndPoint)received.RemoteEndPoint).Address) : null;
         }
         catch (SocketException)
         {

@@ -28,12 +28,15 @@ internal static class WebSocketProxy
         }
 
         settings ??= HttpClient.DefaultProxy;
-        return settings.IsBypassed(target) || settings.GetProxy(target) is not { } proxy || proxy == target
-            ? null
-            : new WebProxy(proxy.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped))
-            {
-                Credentials = settings.Credentials ?? CredentialCache.DefaultCredentials,
-            };
+        if (settings.IsBypassed(target) || settings.GetProxy(target) is not { } proxy || proxy == target)
+        {
+            return null;
+        }
+
+        return new WebProxy(proxy.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped))
+        {
+            Credentials = settings.Credentials ?? CredentialCache.DefaultCredentials,
+        };
     }
 
     /// <summary>Opens a WebSocket to an address through the proxy that <see cref="Find"/> returned for it.</summary>
@@ -87,7 +90,12 @@ internal static class WebSocketProxy
         }
 
         var kind = Uri.CheckHostName(host);
+        if (kind == UriHostNameType.Unknown)
+        {
+            return null;
+        }
+
         var urlHost = kind == UriHostNameType.IPv6 ? $"[{host}]" : host;
-        return kind != UriHostNameType.Unknown && Uri.TryCreate($"{scheme}://{urlHost}:{port}/", UriKind.Absolute, out var url) ? url : null;
+        return Uri.TryCreate($"{scheme}://{urlHost}:{port}/", UriKind.Absolute, out var url) ? url : null;
     }
 }

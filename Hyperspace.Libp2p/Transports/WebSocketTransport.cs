@@ -38,7 +38,8 @@ internal sealed class WebSocketTransport(HostResolver hosts, IWebProxy? proxySet
         }
 
         var host = address.Components[0].Value!;
-        Stream stream = new NetworkStream(await TcpSockets.ConnectAsync(address, hosts, Report, cancellationToken).ConfigureAwait(false), ownsSocket: true);
+        var socket = await TcpSockets.ConnectAsync(address, hosts, Report, cancellationToken).ConfigureAwait(false);
+        Stream stream = new NetworkStream(socket, ownsSocket: true);
         try
         {
             if (IsSecure(address))
@@ -49,10 +50,8 @@ internal sealed class WebSocketTransport(HostResolver hosts, IWebProxy? proxySet
             }
 
             var name = address.Components[0].Protocol == "ip6" ? $"[{host}]" : host;
-            return new RawConnection(
-                await WebSocketUpgrade.ConnectAsync(stream, $"{name}:{address.Components[1].Value}", cancellationToken).ConfigureAwait(false),
-                address.WithoutPeer()
-            );
+            var upgraded = await WebSocketUpgrade.ConnectAsync(stream, $"{name}:{address.Components[1].Value}", cancellationToken).ConfigureAwait(false);
+            return new RawConnection(upgraded, address.WithoutPeer());
         }
         catch (Exception e)
         {
@@ -67,8 +66,12 @@ internal sealed class WebSocketTransport(HostResolver hosts, IWebProxy? proxySet
     }
 
     /// <inheritdoc/>
-    public Task<ITransportListener> ListenAsync(Multiaddr address, CancellationToken cancellationToken) =>
-        Task.FromResult<ITransportListener>(new Listener(IsSecure(address) ? WebSocketTls.CreateCertificate() : null, TcpSockets.Listen(address)));
+    public Task<ITransportListener> ListenAsync(Multiaddr address, CancellationToken cancellationToken)
+    {
+        var certificate = IsSecure(address) ? WebSocketTls.CreateCertificate() : null;
+        var socket = TcpSockets.Listen(address);
+        return Task.FromResult<ITransportListener>(new Listener(certificate, socket));
+    }
 
     /// <summary>
     /// Combines each TLS listener's port with this peer's external IP addresses. This is needed because a cloud server's public IP address is not assigned
