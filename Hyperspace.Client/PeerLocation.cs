@@ -32,6 +32,11 @@ public sealed record PeerLocation(Uri Url, string Token)
     {
         var url = Path.Combine(dataDirectory, UrlFileName);
         var token = Path.Combine(dataDirectory, TokenFileName);
-        return File.Exists(url) && File.Exists(token) ? new PeerLocation(new Uri(File.ReadAllText(url).Trim()), File.ReadAllText(token).Trim()) : null;
+        if (!File.Exists(url) || !File.Exists(token))
+        {
+            return null;
+        }
+
+        return new PeerLocation(new Uri(File.ReadAllText(url).Trim()), File.ReadAllText(token).Trim());
     }
 }

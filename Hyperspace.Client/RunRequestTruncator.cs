@@ -26,7 +26,8 @@ internal static class RunRequestTruncator
     {
         foreach (var name in TextFields)
         {
-            var text = part[name]?.GetValueKind() == JsonValueKind.String ? part[name]!.ToString() : part[name]?.ToJsonString(ApiJson.Options);
+            var value = part[name];
+            var text = value?.GetValueKind() == JsonValueKind.String ? value.ToString() : value?.ToJsonString(ApiJson.Options);
             if (text?.Length > length)
             {
                 // The last word is dropped, because the peer would not recognize a part of a secret.

@@ -18,7 +18,11 @@ public static class ErrorText
     /// Returns the code of an error string if it is one of the <see cref="ErrorCodes"/>, or an empty string otherwise. An unknown code is treated as free
     /// text.
     /// </summary>
-    public static string GetKnownCode(string text) => GetCode(text) is var code && KnownCodes.Contains(code) ? code : "";
+    public static string GetKnownCode(string text)
+    {
+        var code = GetCode(text);
+        return KnownCodes.Contains(code) ? code : "";
+    }
 
     /// <summary>
     /// Removes the advice that names a parameter of the JSON-RPC API, for the callers of other interfaces. Such advice is a sentence of the form "To ..., ...".
@@ -42,7 +46,7 @@ public static class ErrorText
             : new Refusal("", text);
 
     /// <summary>Returns whether an error string starts with the given code. The colon after the code is not required, because agents may omit it.</summary>
-    public static bool HasCode(string? text, string code) => text?.StartsWith(code, StringComparison.Ordinal) == true;
+    public static bool HasCode(string? text, string code) => text is not null && text.StartsWith(code, StringComparison.Ordinal);
 
     /// <summary>
     /// Returns the code at the start of an error string, or an empty string if there is no code. The error string may be a code without a message.

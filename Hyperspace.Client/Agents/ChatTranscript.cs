@@ -80,7 +80,8 @@ internal sealed class ChatTranscript(IReadOnlyList<ChatMessage> messages)
     {
         try
         {
-            return value is string or JsonElement { ValueKind: JsonValueKind.String } ? value.ToString()! : JsonSerializer.Serialize(value, JsonOptions);
+            var isText = value is string or JsonElement { ValueKind: JsonValueKind.String };
+            return isText ? $"{value}" : JsonSerializer.Serialize(value, JsonOptions);
         }
         catch (Exception e) when (e is JsonException or NotSupportedException or ArgumentException or InvalidOperationException)
         {
@@ -100,7 +101,9 @@ internal sealed class ChatTranscript(IReadOnlyList<ChatMessage> messages)
             else if (content is FunctionResultContent result && requested.TryGetValue(result.CallId, out var call))
             {
                 // By default, the result of a failed call is a fixed text without the cause.
-                yield return new(call.Name, ToText(call.Arguments), result.Exception?.Message ?? ToText(result.Result), result.Exception is null);
+                var input = ToText(call.Arguments);
+                var output = result.Exception?.Message ?? ToText(result.Result);
+                yield return new AgentCall(call.Name, input, output, Ok: result.Exception is null);
             }
         }
     }

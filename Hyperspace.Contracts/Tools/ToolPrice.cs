@@ -14,13 +14,18 @@ public readonly record struct ToolPrice(Amount Amount, int PerTokens = 0)
     /// Returns whether this price does not exceed <paramref name="limit"/>. Stream prices are compared per token. A zero price is always within the limit. Any
     /// other price must use the same currency and the same basis (per call or per token) as the limit.
     /// </summary>
-    public bool IsWithin(ToolPrice limit) =>
-        Amount.IsZero
-        || (
-            Amount.Currency == limit.Amount.Currency
-            && (PerTokens > 0) == (limit.PerTokens > 0)
-            && (UInt128)Amount.MicroUnits * (uint)Math.Max(1, limit.PerTokens) <= (UInt128)limit.Amount.MicroUnits * (uint)Math.Max(1, PerTokens)
-        );
+    public bool IsWithin(ToolPrice limit)
+    {
+        if (Amount.IsZero)
+        {
+            return true;
+        }
+
+        var hasSameUnit = Amount.Currency == limit.Amount.Currency && (PerTokens > 0) == (limit.PerTokens > 0);
+        var scaledPrice = (UInt128)Amount.MicroUnits * (uint)Math.Max(1, limit.PerTokens);
+        var scaledLimit = (UInt128)limit.Amount.MicroUnits * (uint)Math.Max(1, PerTokens);
+        return hasSameUnit && scaledPrice <= scaledLimit;
+    }
 
     /// <summary>Formats the price, such as <c>0.003 USDC</c> or <c>0.003 USDC per 1000 tokens</c>.</summary>
     public override string ToString() =>
