@@ -59,6 +59,7 @@ public static class EntityAskExtensions
                 or PayerChannelCommands.GetVoucher
                 or PayerChannelCommands.ReportOutcome
                 or PayerChannelCommands.Resolve
+                or PayerChannelCommands.Abandon
                 or PayerChannelCommands.ApplyRefund
                 or MeteringCommands.AbandonStream
                 or MeteringCommands.EndStream;

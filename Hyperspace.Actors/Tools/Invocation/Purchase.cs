@@ -20,6 +20,7 @@ namespace Hyperspace.Actors.Tools.Invocation;
 internal sealed class Purchase(InvocationServices services, PeerId seller, Currency currency, Reservation reservation, bool isStream)
 {
     private const int MaxVouchersInFlight = 32;
+    private static readonly TimeSpan ClaimRetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan VoucherTimeout = TimeSpan.FromSeconds(20);
     private readonly Queue<(ulong TotalMicro, Task<Reply<ByteString>> Receipt)> _vouchers = new();
     private Refusal? _voucherFailure;
@@ -192,8 +193,26 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
             : null;
 
     /// <summary>Gives up a call's result. The channel persists the claim, and requests the refund when the seller is reachable.</summary>
-    public Task ClaimRefundAsync() =>
-        services.AskChannelAsync<PayerChannelView>(new PayerChannelCommands.Abandon(Channel, reservation.Id, reservation.SessionId!.Value));
+    public async Task ClaimRefundAsync()
+    {
+        var claim = new PayerChannelCommands.Abandon(Channel, reservation.Id, reservation.SessionId!.Value);
+        if (!await TryStoreAsync().ConfigureAwait(false))
+        {
+            RetryAsync().LogFailure(services.Peer.Log, "store a refund claim");
+        }
+
+        async Task<bool> TryStoreAsync() =>
+            (await services.AskChannelAsync<PayerChannelView>(claim).ConfigureAwait(false)).Refusal?.Code != ErrorCodes.JournalFailed;
+
+        // After a shutdown, the request times out, which ends the loop.
+        async Task RetryAsync()
+        {
+            do
+            {
+                await Task.Delay(ClaimRetryInterval, services.Peer.Time).ConfigureAwait(false);
+            } while (!await TryStoreAsync().ConfigureAwait(false));
+        }
+    }
 
     /// <summary>Leaves an unknown cost to the session, and returns the error for the caller.</summary>
     public async Task<Refusal> HandOverAsync(string cause)

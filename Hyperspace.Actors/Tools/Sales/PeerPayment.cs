@@ -99,7 +99,7 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         else
         {
             // The channel's process can fail while this one keeps running. The report is then resent, so that the call does not count as lost.
-            _ = seller.Channels.AskChannelAsync<PayeeChannelView>(delivered, LeaseMargin);
+            ReportAsync(delivered).LogFailure(seller.Peer.Log, "record a delivered call");
         }
 
         return default;
@@ -170,6 +170,20 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         if (Confirmation is not null && !seller.Channels.Unsent.TrySend(_channel, RequestId))
         {
             throw Unknown();
+        }
+    }
+
+    private async Task ReportAsync(PayeeChannelCommands.Delivered delivered)
+    {
+        for (var waited = TimeSpan.Zero; waited < LeaseMargin; waited += RefundRetryInterval)
+        {
+            var reply = await seller.Channels.AskChannelAsync<PayeeChannelView>(delivered, LeaseMargin).ConfigureAwait(false);
+            if (reply.Refusal?.Code != ErrorCodes.JournalFailed)
+            {
+                return;
+            }
+
+            await Task.Delay(RefundRetryInterval, seller.Peer.Time).ConfigureAwait(false);
         }
     }
 
