@@ -98,12 +98,17 @@ internal sealed class InvocationRouter(ActorSystem system, PeerCluster cluster, 
     {
         var request = ReadHeader(call);
         var state = seller.Catalog.State;
-        if (!state.Tools.TryGetValue(request.Tool, out var tool) || !ReplicatedTools.Contains(state, tool))
+        var host = FindChannelHost(request);
+        if (
+            !state.Tools.TryGetValue(request.Tool, out var tool)
+            || !ReplicatedTools.Contains(state, tool)
+            || !ReplicatedTools.IsReachable(tool, host?.Host, seller.Peer.Options.Cluster!.Host)
+        )
         {
             return null;
         }
 
-        var visible = cluster.Leases.GetAddresses(FindChannelHost(request)).Select(Multiaddr.Parse).VisibleFrom(network.GetDistance(call.Caller));
+        var visible = cluster.Leases.GetAddresses(host).Select(Multiaddr.Parse).VisibleFrom(network.GetDistance(call.Caller));
         var referral = new MemberReferral { Addresses = { visible.Take(ClusterLimits.MaxReferralAddresses).Select(address => address.ToString()) } };
         return referral.Addresses.Count > 0 ? referral : null;
     }

@@ -115,8 +115,7 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
         var configuration = tool.Provider.Configuration;
         if (tool.Provider.Type == HttpRunner.TypeName)
         {
-            // A loopback URL refers to the leader's machine.
-            return cluster.GatewayAddress!.Host == peer.Options.Cluster!.Host || !HttpRunner.HasMachineLocalUrl(configuration) ? tool : null;
+            return ReplicatedTools.IsReachable(tool, peer.Options.Cluster!.Host, cluster.GatewayAddress!.Host) ? tool : null;
         }
 
         var server = servers.Find(McpToolConfiguration.Parse(configuration).Server);

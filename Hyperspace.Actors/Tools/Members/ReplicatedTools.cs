@@ -13,6 +13,10 @@ internal static class ReplicatedTools
     public static bool Contains(ToolRegistryState state, RegisteredTool tool) =>
         tool.Provider.Type == HttpRunner.TypeName || FindServer(state, tool) is not null;
 
+    /// <summary>Returns whether a member can reach a tool's backend. A loopback URL refers to the leader's machine.</summary>
+    public static bool IsReachable(RegisteredTool tool, string? memberHost, string? leaderHost) =>
+        memberHost == leaderHost || tool.Provider.Type != HttpRunner.TypeName || !HttpRunner.HasMachineLocalUrl(tool.Provider.Configuration);
+
     /// <summary>Returns a tool's MCP server if the server is stateless and is started as a command. Otherwise returns null.</summary>
     public static McpServerAdded? FindServer(ToolRegistryState state, RegisteredTool tool) =>
         tool.Provider.Type == McpRunner.TypeName
