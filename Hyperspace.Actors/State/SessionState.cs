@@ -148,12 +148,18 @@ internal sealed partial record SessionState
         {
             SessionEvents.Committed committed => Charge(committed.ReservationId, committed.Step.Cost),
             SessionEvents.Released released => Charge(released.ReservationId, released.Step.Cost),
-            SessionEvents.Refunded refund when Refundable[refund.ReservationId].TokenId is { } token => new ScopedTokenCommand.Refund(token, refund.Amount),
+            SessionEvents.Refunded refund when Refundable[refund.ReservationId] is { TokenId: { } token } paid => new ScopedTokenCommand.Refund(
+                token,
+                refund.Amount,
+                ChannelKey.Parse(paid.ChannelKey)
+            ),
             _ => null,
         };
 
         ScopedTokenCommand? Charge(string id, Amount cost) =>
-            Open[id].TokenId is { } token ? new ScopedTokenCommand.Commit(token, ScopedTokenCommand.GetRequestId(Begun.Id, id), cost) : null;
+            Open[id] is { TokenId: { } token, ChannelKey: { } channel }
+                ? new ScopedTokenCommand.Commit(token, ScopedTokenCommand.GetRequestId(Begun.Id, id), cost, ChannelKey.Parse(channel))
+                : null;
     }
 
     /// <summary>Returns the totals at which a meter exhausts the budget. Reservations do not count, because they may still be released.</summary>

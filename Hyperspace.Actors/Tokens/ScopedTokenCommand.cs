@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 
@@ -20,10 +21,10 @@ internal abstract record ScopedTokenCommand
     public sealed record Reserve(string TokenId, string RequestId, Amount Total) : ScopedTokenCommand, IInternalMessage;
 
     /// <summary>Replaces a request's reservation with its cost. The command has no reply.</summary>
-    public sealed record Commit(string TokenId, string RequestId, Amount Cost) : ScopedTokenCommand, IInternalMessage;
+    public sealed record Commit(string TokenId, string RequestId, Amount Cost, ChannelKey? Channel = null) : ScopedTokenCommand, IInternalMessage;
 
     /// <summary>Returns a refunded cost to the token's limit. The command has no reply, and must not be repeated.</summary>
-    public sealed record Refund(string TokenId, Amount Amount) : ScopedTokenCommand, IInternalMessage;
+    public sealed record Refund(string TokenId, Amount Amount, ChannelKey Channel) : ScopedTokenCommand, IInternalMessage;
 }
 
 /// <summary>Confirms that a token's limit covers a request.</summary>

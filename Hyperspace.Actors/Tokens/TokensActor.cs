@@ -3,6 +3,7 @@ using Akka.Persistence;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Tokens;
 
@@ -17,15 +18,20 @@ internal sealed class TokensActor : JournaledActor
     /// <summary>The number of events between snapshots. A snapshot deletes the earlier events.</summary>
     public const int SnapshotEvery = 200;
 
+    private static readonly Amount WholeReservation = Amount.MicroUsdc(Amount.MaxMicroUnits);
+
     private readonly Action<TokensState> _publish;
+    private readonly Predicate<string> _mayClaim;
     private TokensState _state = TokensState.Empty;
 
     /// <summary>Creates the actor.</summary>
     /// <param name="publish">Receives the state after recovery and after each change, before the reply is sent.</param>
-    public TokensActor(Action<TokensState> publish)
+    /// <param name="mayClaim">Returns whether a payee might claim a voucher on a chain after it has rejected or refunded that voucher.</param>
+    public TokensActor(Action<TokensState> publish, Predicate<string> mayClaim)
         : base(Id, Journals.Default)
     {
         _publish = publish;
+        _mayClaim = mayClaim;
         Recover<SnapshotOffer>(offer => _state = (TokensState)offer.Snapshot);
         Recover<ScopedToken>(token => _state = _state.Apply(token));
         Recover<RecoveryCompleted>(_ => publish(_state));
@@ -43,7 +49,7 @@ internal sealed class TokensActor : JournaledActor
     private void Handle(ScopedTokenCommand command)
     {
         var replyTo = command is ScopedTokenCommand.Commit or ScopedTokenCommand.Refund ? ActorRefs.Nobody : Sender;
-        var decision = _state.Decide(command);
+        var decision = _state.Decide(KeepClaimable(command));
         if (decision.IsRefused)
         {
             replyTo.Tell(decision.Refusal);
@@ -61,6 +67,15 @@ internal sealed class TokensActor : JournaledActor
             Apply(command, decision.Value, replyTo);
         }
     }
+
+    // Otherwise, a token's holder could pay its own sellers, have them report refunds, and spend the limit again.
+    private ScopedTokenCommand KeepClaimable(ScopedTokenCommand command) =>
+        command switch
+        {
+            ScopedTokenCommand.Commit { Channel: { } channel } commit when _mayClaim(channel.PayeePeerId) => commit with { Cost = WholeReservation },
+            ScopedTokenCommand.Refund refund when _mayClaim(refund.Channel.PayeePeerId) => refund with { Amount = Amount.MicroUsdc(0) },
+            _ => command,
+        };
 
     private void Apply(ScopedTokenCommand command, ScopedToken token, IActorRef replyTo)
     {

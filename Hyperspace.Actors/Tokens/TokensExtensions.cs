@@ -10,12 +10,17 @@ namespace Hyperspace.Actors.Tokens;
 internal static class TokensExtensions
 {
     /// <summary>Starts the actor that persists the tokens. The peer's start does not wait for its recovery.</summary>
-    public static AkkaConfigurationBuilder WithScopedTokens(this AkkaConfigurationBuilder builder) =>
+    public static AkkaConfigurationBuilder WithScopedTokens(this AkkaConfigurationBuilder builder, Predicate<string> mayClaim) =>
         builder
             .WithJournalFormat("hyperspace-inference-keys", SerializerIds.ScopedTokens, TokensJournal.Format)
             .WithLocalSingleton<ActorKeys.Tokens>(Primitive.Api, TokensActor.Id, (system, _, resolver) =>
             {
                 var tokens = resolver.GetService<ScopedTokens>();
-                return Supervision.RestartAfterStop(system, ActorProps.Create(() => new TokensActor(tokens.Publish)), "tokens", TokensActor.JournalFailed);
+                return Supervision.RestartAfterStop(
+                    system,
+                    ActorProps.Create(() => new TokensActor(tokens.Publish, mayClaim)),
+                    "tokens",
+                    TokensActor.JournalFailed
+                );
             });
 }

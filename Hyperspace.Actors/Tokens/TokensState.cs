@@ -112,7 +112,7 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
             UsedMicro = token.UsedMicro - Math.Min(token.Spent.MicroUnits, refund.Amount.MicroUnits),
         };
 
-    // A cost can exceed the reservation only after a restart, which has already counted the earlier reservation as spent.
+    // A request never costs more than its reservation. A restart has already counted the earlier reservation as spent.
     private static ScopedToken Commit(ScopedToken token, ScopedTokenCommand.Commit commit)
     {
         var reserved = token.Reservations.GetValueOrDefault(commit.RequestId);

@@ -21,12 +21,31 @@ public sealed class ScopedTokensTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _engine = await EngineFixture.StartAsync(builder => builder.WithScopedTokens(), services => services.AddSingleton<ScopedTokens>());
+        _engine = await EngineFixture.StartAsync(
+            builder => builder.WithScopedTokens(payee => payee == "stranger"),
+            services => services.AddSingleton<ScopedTokens>()
+        );
         _secret = (await Tokens.CreateAsync("app", TokenScope.Models, TimeSpan.FromDays(1), Amount.MicroUsdc(Limit))).Secret;
         _id = (await Tokens.AuthenticateAsync(_secret))!.Id;
     }
 
     public async Task DisposeAsync() => await _engine.DisposeAsync();
+
+    [Theory]
+    [InlineData("member", 1UL)]
+    [InlineData("stranger", 5UL)]
+    public async Task Amount_that_the_payee_can_still_claim_is_not_returned(string payee, ulong spentMicro)
+    {
+        var channel = new Contracts.Micropayments.ChannelKey(payee, Currency.Usdc);
+        var actor = _engine.Services.GetRequiredService<Akka.Hosting.ActorRegistry>().Get<Actors.Engine.ActorKeys.Tokens>();
+        Assert.Null(await Tokens.ReserveAsync(_id, "r", Amount.MicroUsdc(5)));
+        actor.Tell(new ScopedTokenCommand.Commit(_id, "r", Amount.MicroUsdc(3), channel), null);
+        actor.Tell(new ScopedTokenCommand.Refund(_id, Amount.MicroUsdc(2), channel), null);
+
+        // The reply follows both commands.
+        Assert.Null(await Tokens.ReserveAsync(_id, "next", Amount.MicroUsdc(0)));
+        Assert.Equal(Amount.MicroUsdc(spentMicro), Tokens.Find(_id)!.Spent);
+    }
 
     [Fact]
     public async Task Secret_authenticates_across_restarts_until_it_is_revoked()
