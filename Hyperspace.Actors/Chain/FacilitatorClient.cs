@@ -99,11 +99,8 @@ internal static class FacilitatorClient
 
         // Only an error code is shown. Free text could repeat the URL's API key, or carry instructions to a model.
         var reason = GetString(body, reasonMember) is { Length: > 0 and <= MaxReasonLength } code && IsErrorCode(code, url) ? code : "no error code";
-        return new FacilitatorReply(
-            $"The facilitator rejected the request ({reason}).",
-            hash,
-            hash is not null || reason is "settlement_pending" or "duplicate_settlement"
-        );
+        var mayHaveSubmitted = hash is not null || reason is "settlement_pending" or "duplicate_settlement";
+        return new FacilitatorReply($"The facilitator rejected the request ({reason}).", hash, mayHaveSubmitted);
     }
 
     /// <summary>
@@ -130,7 +127,8 @@ internal static class FacilitatorClient
         catch (HttpRequestException e)
         {
             var isUnsent = e.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError;
-            return (null, Failure($"{(isUnsent ? "is unreachable" : "returned no valid response")} ({e.HttpRequestError})", !isUnsent));
+            var problem = isUnsent ? "is unreachable" : "returned no valid response";
+            return (null, Failure($"{problem} ({e.HttpRequestError})", mayHaveSubmitted: !isUnsent));
         }
         catch (TaskCanceledException) when (!cancellation.IsCancellationRequested)
         {
@@ -138,9 +136,17 @@ internal static class FacilitatorClient
         }
     }
 
-    private static bool IsErrorCode(string text, Uri url) =>
-        text.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '_')
-        && !url.OriginalString.Split('/', '?', '&', '=', '@', ':').Any(part => part.Length >= 12 && text.Contains(part, StringComparison.OrdinalIgnoreCase));
+    private static bool IsErrorCode(string text, Uri url)
+    {
+        const int MinSecretLength = 12;
+        if (!text.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '_'))
+        {
+            return false;
+        }
+
+        var secrets = url.OriginalString.Split('/', '?', '&', '=', '@', ':').Where(part => part.Length >= MinSecretLength);
+        return !secrets.Any(secret => text.Contains(secret, StringComparison.OrdinalIgnoreCase));
+    }
 
     private static string? GetString(JsonObject json, string name) => json[name] is JsonValue value && value.TryGetValue<string>(out var text) ? text : null;
 

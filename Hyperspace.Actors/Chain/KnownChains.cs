@@ -27,7 +27,7 @@ public static class KnownChains
 
     /// <summary>The Base mainnet.</summary>
     public static KnownChain Base { get; } =
-        new("base", 8453, Usdc("0x833589fCD6eDb6E08f4c7C32D4f71b54bdA02913", "USD Coin"), 5)
+        new("base", ChainId: 8453, Usdc("0x833589fCD6eDb6E08f4c7C32D4f71b54bdA02913", "USD Coin"), Confirmations: 5)
         {
             RpcUrl = PublicUrl("https://mainnet.base.org"),
             FacilitatorUrl = PublicUrl("https://x402.dexter.cash"),
@@ -36,7 +36,7 @@ public static class KnownChains
 
     /// <summary>The Base Sepolia testnet.</summary>
     public static KnownChain BaseSepolia { get; } =
-        new("base-sepolia", 84532, Usdc("0x036CbD53842c5426634e7929541eC2318f3dCF7e", "USDC"), 5)
+        new("base-sepolia", ChainId: 84532, Usdc("0x036CbD53842c5426634e7929541eC2318f3dCF7e", "USDC"), Confirmations: 5)
         {
             RpcUrl = PublicUrl("https://sepolia.base.org"),
             FacilitatorUrl = PublicUrl("https://x402.org/facilitator"),
@@ -48,12 +48,12 @@ public static class KnownChains
     [
         Base,
         BaseSepolia,
-        new("arbitrum", 42161, Usdc("0xaf88d065e77c8cC2239327C5EDb3A432268e5831", "USD Coin"), 20)
+        new("arbitrum", ChainId: 42161, Usdc("0xaf88d065e77c8cC2239327C5EDb3A432268e5831", "USD Coin"), Confirmations: 20)
         {
             RpcUrl = PublicUrl("https://arb1.arbitrum.io/rpc"),
             IsTestnet = false,
         },
-        new("a1", 808080, null, 2),
+        new("a1", ChainId: 808080, Token: null, Confirmations: 2),
     ];
 
     /// <summary>Returns the chain with the specified name, ignoring case, or null if there is none.</summary>
@@ -64,5 +64,9 @@ public static class KnownChains
 
     private static ChainToken Usdc(string address, string domainName) => new(EvmAddress.TryParse(address)!, domainName, "2", "USDC");
 
-    private static Uri PublicUrl(string url) => new(Environment.GetEnvironmentVariable(UrlOverrideVariable) is { Length: > 0 } other ? other : url);
+    private static Uri PublicUrl(string url)
+    {
+        var configured = Environment.GetEnvironmentVariable(UrlOverrideVariable);
+        return new Uri(string.IsNullOrEmpty(configured) ? url : configured);
+    }
 }

@@ -70,7 +70,8 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
         {
             var first = end - Math.Min(end, BlocksPerQuery);
             var time = await GetTimeAsync(first);
-            foreach (var hash in time > authorization.ValidBefore ? [] : await GetCandidatesAsync(first, end - 1))
+            var candidates = time > authorization.ValidBefore ? [] : await GetCandidatesAsync(first, end - 1);
+            foreach (var hash in candidates)
             {
                 if (await IsSettlementAsync(hash) && await PaysAsync(await GetReceiptAsync(hash), since))
                 {
@@ -94,24 +95,35 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
             topics = authorization.Settler is null ? UsedTopics : TransferTopics,
         };
         var logs = GetItems(await node.InvokeAsync("eth_getLogs", default, filter));
-        return [.. logs.Where(log => authorization.Settler is null || IsTransfer(log)).Select(log => GetHex(log, "transactionHash")).Distinct().Reverse()];
+        var relevant = logs.Where(log => authorization.Settler is null || IsTransfer(log));
+        return [.. relevant.Select(log => GetHex(log, "transactionHash")).Distinct().Reverse()];
     }
 
     // Permit2 logs no nonce, so the call data identifies the payment. A facilitator may append an attribution tag.
-    private async Task<bool> IsSettlementAsync(string hash) =>
-        authorization.Settler is null
-        || (
-            await node.InvokeAsync("eth_getTransactionByHash", default, hash) is var transaction
-            && GetHex(transaction, "input").StartsWith(_call.Data, StringComparison.Ordinal)
-            && _call.To.Equals(GetMember(transaction, "to").ToString(), StringComparison.OrdinalIgnoreCase)
-        );
+    private async Task<bool> IsSettlementAsync(string hash)
+    {
+        if (authorization.Settler is null)
+        {
+            return true;
+        }
+
+        var transaction = await node.InvokeAsync("eth_getTransactionByHash", default, hash);
+        var hasCallData = GetHex(transaction, "input").StartsWith(_call.Data, StringComparison.Ordinal);
+        return hasCallData && _call.To.Equals(GetMember(transaction, "to").ToString(), StringComparison.OrdinalIgnoreCase);
+    }
 
     // An EIP-3009 token logs the transfer directly after the nonce, so one transfer cannot count for several authorizations.
     private async Task<bool> PaysAsync(JsonElement receipt, ulong since)
     {
         var logs = GetItems(GetMember(receipt, "logs"));
-        return (authorization.Settler is null ? logs.SkipWhile(log => !IsEvent(log, UsedTopics)).Skip(1).Take(1) : logs).Any(IsTransfer)
-            && await GetTimeAsync(RpcValue.ReadUInt64(GetMember(receipt, "blockNumber"))) >= since;
+        var candidates = authorization.Settler is null ? logs.SkipWhile(log => !IsEvent(log, UsedTopics)).Skip(1).Take(1) : logs;
+        if (!candidates.Any(IsTransfer))
+        {
+            return false;
+        }
+
+        var block = RpcValue.ReadUInt64(GetMember(receipt, "blockNumber"));
+        return await GetTimeAsync(block) >= since;
     }
 
     private bool IsTransfer(JsonElement log) => IsEvent(log, TransferTopics) && GetHex(log, "data") == Hex.Encode(AbiValue.Number(micro).Encoded);

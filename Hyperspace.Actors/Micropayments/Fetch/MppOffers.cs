@@ -48,9 +48,12 @@ internal static class MppOffers
             throw new FormatException("The challenge's digest does not match the request body.");
         }
 
-        var request = (
-            challenge is { Id.Length: > 0, Realm.Length: > 0, Request.Length: <= MaxRequestLength } ? CanonicalJson.FromBase64Url(challenge.Request) : null
-        ) ?? throw new FormatException($"The challenge needs an ID, a realm, and a JSON request of at most {MaxRequestLength} characters.");
+        var isComplete = challenge is { Id.Length: > 0, Realm.Length: > 0, Request.Length: <= MaxRequestLength };
+        if (!isComplete || CanonicalJson.FromBase64Url(challenge.Request) is not { } request)
+        {
+            throw new FormatException($"The challenge needs an ID, a realm, and a JSON request of at most {MaxRequestLength} characters.");
+        }
+
         var end = challenge.Expires is { } expires ? ParseExpiry(expires) : now + DefaultValidity;
         return method == Evm ? ReadToken(challenge, request, end, now) : ReadStripe(challenge, request, end, now);
     }
@@ -121,26 +124,31 @@ internal static class MppOffers
 
         var cents = PaymentOffer.ReadUnits(PaymentOffer.ReadString(request, "amount"));
         var reference = JsonObjectMembers.GetString(request, "externalId");
-        return new StripeOffer(
-            seller,
-            cents <= Amount.MaxMicroUnits / StripeOffer.MicroPerCent
-                ? cents
-                : throw new FormatException($"The price of {cents} cents exceeds the maximum amount."),
-            PaymentOffer.ReadExpiry(end < now + PaymentOffer.MaxValidity ? end : now + PaymentOffer.MaxValidity, now),
-            EvmCharge.ComputeNonce(challenge.Id, challenge.Realm),
-            GetCredentialHeader(challenge),
-            token =>
-                new MppCredential(
-                    challenge,
-                    reference is null ? new() { ["spt"] = token } : new() { ["spt"] = token, ["externalId"] = reference },
-                    null
-                ).ToHeader()
-        );
+        if (cents > Amount.MaxMicroUnits / StripeOffer.MicroPerCent)
+        {
+            throw new FormatException($"The price of {cents} cents exceeds the maximum amount.");
+        }
+
+        var latestEnd = now + PaymentOffer.MaxValidity;
+        var expiry = PaymentOffer.ReadExpiry(end < latestEnd ? end : latestEnd, now);
+        var nonce = EvmCharge.ComputeNonce(challenge.Id, challenge.Realm);
+        return new StripeOffer(seller, cents, expiry, nonce, GetCredentialHeader(challenge), token => CreateStripeCredential(challenge, token, reference));
+    }
+
+    private static string CreateStripeCredential(MppChallenge challenge, string token, string? reference)
+    {
+        var payload = new JsonObject { ["spt"] = token };
+        if (reference is not null)
+        {
+            payload["externalId"] = reference;
+        }
+
+        return new MppCredential(challenge, payload, null).ToHeader();
     }
 
     // Servers that run mppx 0.13 or later require a different nonce than the draft does. They are identified by a marker in each challenge.
     private static bool UsesFramedNonce(MppChallenge challenge) =>
-        challenge.Opaque is { } opaque && CanonicalJson.FromBase64Url(opaque)?.ContainsKey("_mppx_nonce") == true;
+        challenge.Opaque is { } opaque && CanonicalJson.FromBase64Url(opaque) is { } fields && fields.ContainsKey("_mppx_nonce");
 
     /// <summary>Returns the name of the header that carries the credential.</summary>
     /// <exception cref="FormatException">The challenge specifies a header that cannot be used for credentials.</exception>

@@ -18,7 +18,8 @@ internal static class X402Offers
     /// <exception cref="FormatException">The header is not a valid x402 version 2 header.</exception>
     public static JsonObject Parse(string header)
     {
-        if (header.Length <= MaxHeaderLength && X402Headers.Read(header) is { } required && required["accepts"] is JsonArray { Count: <= MaxOffers })
+        var required = header.Length <= MaxHeaderLength ? X402Headers.Read(header) : null;
+        if (required is not null && required["accepts"] is JsonArray { Count: <= MaxOffers })
         {
             return required;
         }
@@ -53,14 +54,16 @@ internal static class X402Offers
             throw new FormatException("The offer's maxTimeoutSeconds is missing or invalid.");
         }
 
+        // Use the validity period that the server requests, capped at this peer's maximum.
+        var validity = TimeSpan.FromSeconds(Math.Min(seconds, PaymentOffer.MaxValidity.TotalSeconds));
+
         return new TokenOffer(
             PaymentOffer.X402,
             chainId,
             PaymentOffer.ReadAddress(PaymentOffer.ReadString(accepted, "asset")),
             PaymentOffer.ReadAddress(PaymentOffer.ReadString(accepted, "payTo")),
             PaymentOffer.ReadUnits(PaymentOffer.ReadString(accepted, "amount")),
-            // Use the validity period that the server requests, capped at this peer's maximum.
-            (ulong)(now + TimeSpan.FromSeconds(Math.Min(seconds, PaymentOffer.MaxValidity.TotalSeconds))).ToUnixTimeSeconds(),
+            (ulong)(now + validity).ToUnixTimeSeconds(),
             extra?["name"]?.ToString(),
             extra?["version"]?.ToString(),
             null,

@@ -27,16 +27,7 @@ internal sealed partial class LedgerActor
     {
         Command<LedgerCommands.GetSettlements>(query => WhenCaughtUp(ledger => FetchSettlements(ledger, query)));
         Command<SettlementsFetched>(fetched => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Settlements, fetched.Query, _fromCircles.Values)));
-        Command<RecordChanges>(changes =>
-        {
-            foreach (var id in changes.Removed)
-            {
-                _fromCircles.Remove(id);
-            }
-
-            ReadOthers(changes.Added).ForEach(settlement => _fromCircles[settlement.Envelope.Id] = settlement);
-            Sender.Tell(Akka.Done.Instance);
-        });
+        Command<RecordChanges>(OnCircleSettlementsChanged);
         Command<StoreSettlements>(OnStoreSettlements);
         Command<PeerConnected>(connected =>
         {
@@ -48,6 +39,21 @@ internal sealed partial class LedgerActor
             _outbox.End(ended.Counterparty, ended.Record, ended.ShouldRetry);
             Deliver();
         });
+    }
+
+    private void OnCircleSettlementsChanged(RecordChanges changes)
+    {
+        foreach (var id in changes.Removed)
+        {
+            _fromCircles.Remove(id);
+        }
+
+        foreach (var settlement in ReadOthers(changes.Added))
+        {
+            _fromCircles[settlement.Envelope.Id] = settlement;
+        }
+
+        Sender.Tell(Akka.Done.Instance);
     }
 
     private void StartExchange()
@@ -93,14 +99,12 @@ internal sealed partial class LedgerActor
                 .PipeTo(
                     Self,
                     success: _ => new DeliveryEnded(counterparty, record, ShouldRetry: false),
-                    failure: e => new DeliveryEnded(
-                        counterparty,
-                        record,
-                        ShouldRetry: e is not RpcException { Status: RpcStatus.Unimplemented or RpcStatus.InvalidArgument }
-                    )
+                    failure: e => new DeliveryEnded(counterparty, record, ShouldRetry: IsRetryable(e))
                 );
         }
     }
+
+    private static bool IsRetryable(Exception e) => e is not RpcException { Status: RpcStatus.Unimplemented or RpcStatus.InvalidArgument };
 
     /// <summary>
     /// Fetches settlements from the index before a query is answered. If the query names no peer, fetches the settlements that recent counterparties did
@@ -134,7 +138,7 @@ internal sealed partial class LedgerActor
 
         WhenCaughtUp(ledger =>
         {
-            ledger.Settlements.Store(ReadOthers(command.Records), author => _services.Directory?.IsTrusted(author) == true);
+            ledger.Settlements.Store(ReadOthers(command.Records), author => _services.Directory is { } directory && directory.IsTrusted(author));
 
             // Acknowledge only after saving, because the sender treats acknowledged settlements as stored.
             ledger.SaveAsync().PipeTo(_replyTo, success: () => Akka.Done.Instance, failure: ToStorageRefusal);

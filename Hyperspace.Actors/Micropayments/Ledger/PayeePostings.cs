@@ -18,30 +18,24 @@ internal static class PayeePostings
     /// <param name="opened">The event that opened the channel.</param>
     public static Posting? FromEvent(string persistenceId, PayeeChannelEvents.Opened opened)
     {
-        if (persistenceId.IndexOf("0x", StringComparison.Ordinal) is var at and >= 0 && Currency.TryParse(opened.Terms.Currency, out var currency))
+        var at = persistenceId.IndexOf("0x", StringComparison.Ordinal);
+        var terms = opened.Terms;
+        if (at < 0 || !Currency.TryParse(terms.Currency, out var currency))
         {
-            return new Posting(
-                new PayeeBook(
-                    new ChannelId(persistenceId[at..]),
-                    opened.PayerPeerId,
-                    currency.Value,
-                    opened.Terms.ChainId,
-                    Convert.ToHexStringLower(opened.Terms.Token.Span)
-                )
-                {
-                    OnChain = opened.OnChain,
-                    SettledMicro = opened.SettledMicro,
-                    AcceptedMicro = opened.InitialSpentMicro,
-                    SpentMicro = opened.InitialSpentMicro,
-                    Receiver =
-                        opened.Terms.Receiver.IsEmpty || opened.Terms.Receiver == opened.Terms.Payee
-                            ? null
-                            : Convert.ToHexStringLower(opened.Terms.Receiver.Span),
-                }
-            );
+            return null;
         }
 
-        return null;
+        var isPaidToPayee = terms.Receiver.IsEmpty || terms.Receiver == terms.Payee;
+        var token = Convert.ToHexStringLower(terms.Token.Span);
+        var book = new PayeeBook(new ChannelId(persistenceId[at..]), opened.PayerPeerId, currency.Value, terms.ChainId, token)
+        {
+            OnChain = opened.OnChain,
+            SettledMicro = opened.SettledMicro,
+            AcceptedMicro = opened.InitialSpentMicro,
+            SpentMicro = opened.InitialSpentMicro,
+            Receiver = isPaidToPayee ? null : Convert.ToHexStringLower(terms.Receiver.Span),
+        };
+        return new Posting(book);
     }
 
     /// <summary>Returns the ledger changes for an event on an open channel, or null if the event is unexpected.</summary>
@@ -107,8 +101,12 @@ internal static class PayeePostings
             _ => null,
         };
 
-    private static Posting PostChange(PayeeBook before, PayeeBook after, string memo) =>
-        Post(before, after, memo, GetEarned(after) - GetEarned(before), after.OnChain ? Int128.Max(0, GetEarned(after) - after.SettledMicro) : 0);
+    private static Posting PostChange(PayeeBook before, PayeeBook after, string memo)
+    {
+        var earned = GetEarned(after) - GetEarned(before);
+        var claimable = after.OnChain ? Int128.Max(0, GetEarned(after) - after.SettledMicro) : 0;
+        return Post(before, after, memo, earned, claimable);
+    }
 
     /// <summary>
     /// Returns the ledger changes for closing a channel. If the settled amount exceeds the amount that the payer spent, the surplus is income. If the settled
@@ -132,13 +130,16 @@ internal static class PayeePostings
     {
         var payer = Account.Peer(book.Payer.Value);
         var channel = Account.Channel(book.ChannelId);
-        return book.OnChain
-            ? [new(LineKind.Earned, payer, book.Currency, micro), new(LineKind.Spent, Account.Income, book.Currency, -micro)]
-            :
-            [
-                .. Entry.Transfer(LineKind.Earned, book.Currency, micro, payer, channel),
-                .. Entry.Transfer(LineKind.Spent, book.Currency, micro, channel, Account.Income),
-            ];
+        if (book.OnChain)
+        {
+            return [new(LineKind.Earned, payer, book.Currency, micro), new(LineKind.Spent, Account.Income, book.Currency, -micro)];
+        }
+
+        return
+        [
+            .. Entry.Transfer(LineKind.Earned, book.Currency, micro, payer, channel),
+            .. Entry.Transfer(LineKind.Spent, book.Currency, micro, channel, Account.Income),
+        ];
     }
 
     private static IReadOnlyList<EntryLine> Secure(PayeeBook book, Int128 micro) =>

@@ -18,6 +18,8 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
 
     private const int MaxRequestLength = 16 * 1024;
 
+    private static readonly string[] RequiredParameters = ["id", "realm", "method", "intent", "request"];
+
     /// <summary>A human-readable description of the payment.</summary>
     public string? Description { get; init; }
 
@@ -53,16 +55,33 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
         }
 
         var parameters = json.ToDictionary(member => member.Key, member => member.Value!.GetValue<string>(), StringComparer.Ordinal);
-        return RequiredParameters.All(parameters.ContainsKey) && parameters["request"].Length <= MaxRequestLength ? FromParameters(parameters) : null;
+        var isValid = RequiredParameters.All(parameters.ContainsKey) && parameters["request"].Length <= MaxRequestLength;
+        return isValid ? FromParameters(parameters) : null;
     }
 
-    private static readonly string[] RequiredParameters = ["id", "realm", "method", "intent", "request"];
-
-    private IEnumerable<(string Name, string Value)> GetParameters() =>
-        RequiredParameters
-            .Concat(["description", "digest", "expires", "header", "opaque"])
-            .Zip((string?[])[Id, Realm, Method, Intent, Request, Description, Digest, Expires, Header, Opaque], (name, value) => (name, Value: value!))
-            .Where(parameter => parameter.Value is not null);
+    private IEnumerable<(string Name, string Value)> GetParameters()
+    {
+        (string Name, string? Value)[] parameters =
+        [
+            ("id", Id),
+            ("realm", Realm),
+            ("method", Method),
+            ("intent", Intent),
+            ("request", Request),
+            ("description", Description),
+            ("digest", Digest),
+            ("expires", Expires),
+            ("header", Header),
+            ("opaque", Opaque),
+        ];
+        foreach (var (name, value) in parameters)
+        {
+            if (value is not null)
+            {
+                yield return (name, value);
+            }
+        }
+    }
 
     /// <exception cref="FormatException">A required parameter is missing.</exception>
     public static MppChallenge FromParameters(IReadOnlyDictionary<string, string> parameters)

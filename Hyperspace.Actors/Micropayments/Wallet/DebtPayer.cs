@@ -35,7 +35,8 @@ internal sealed class DebtPayer(IChains chains, IPeerDirectory directory, Credit
             var owed = await accounts.GetOwedToAsync(peer);
             if (state.FindLastPayment(peer) is not { IsFinished: false } last)
             {
-                return (await Task.WhenAll(owed.Select(amount => QuoteAsync(peer, amount, cancellationToken)))).Select(quote => quote.Debt);
+                var quotes = await Task.WhenAll(owed.Select(amount => QuoteAsync(peer, amount, cancellationToken)));
+                return quotes.Select(quote => quote.Debt);
             }
 
             var status = last.Status == TokenTransferStatus.Pending ? "is pending" : "is confirmed, but the creditor has not acknowledged it yet";
@@ -47,7 +48,8 @@ internal sealed class DebtPayer(IChains chains, IPeerDirectory directory, Credit
     /// <summary>Checks that a transfer still matches the debt and the creditor's address. Returns the transfer with the creditor's quote attached.</summary>
     public async Task<Reply<TokenTransfer>> PrepareAsync(TokenTransfer transfer, string creditor, CancellationToken cancellationToken)
     {
-        var owed = (await accounts.GetOwedToAsync(creditor)).FirstOrDefault(amount => amount.Currency == transfer.Currency, Amount.Zero(transfer.Currency));
+        var amounts = await accounts.GetOwedToAsync(creditor);
+        var owed = amounts.FirstOrDefault(amount => amount.Currency == transfer.Currency, Amount.Zero(transfer.Currency));
         var (debt, address) = await QuoteAsync(creditor, owed, cancellationToken);
         string? problem = null;
         if (address is null)
@@ -90,16 +92,15 @@ internal sealed class DebtPayer(IChains chains, IPeerDirectory directory, Credit
             TransactionHash = ByteString.CopyFrom(Hex.Parse(transfer.TransactionHash!)),
         };
         var (reply, problem) = await CallAsync(transfer.Order.Creditor!, RpcMethods.DebtPaid, notice, DebtNoticeReply.Parser, cancellationToken);
-        return reply is { Recorded: true }
-            ? transfer with
-            {
-                Status = TokenTransferStatus.Acknowledged,
-                Error = null,
-            }
-            : transfer with
-            {
-                Error = problem ?? "The creditor's node does not show the transfer as confirmed yet.",
-            };
+        if (reply is { Recorded: true })
+        {
+            return transfer with { Status = TokenTransferStatus.Acknowledged, Error = null };
+        }
+
+        return transfer with
+        {
+            Error = problem ?? "The creditor's node does not show the transfer as confirmed yet.",
+        };
     }
 
     private async Task<(DebtView Debt, DebtAddress? Address)> QuoteAsync(string creditor, Amount owed, CancellationToken cancellationToken)
@@ -131,9 +132,13 @@ internal sealed class DebtPayer(IChains chains, IPeerDirectory directory, Credit
 
         // The lower figure protects against a creditor that inflates the debt, and against a restored backup that lacks an earlier payment.
         var payable = new Amount(Math.Min(owed.MicroUnits, quote.OwedMicro), owed.Currency);
-        return matches.FirstOrDefault() is { } address
-            ? (new DebtView(creditor, owed, payable, address.ChainId, Hex.Checksummed(address.Address.Span), null), address)
-            : (Unpayable(creditor, owed, $"The creditor has no address on {usable[0].Name}. Ask its owner to run 'hyperspace wallet payout ADDRESS'."), null);
+        if (matches.FirstOrDefault() is not { } address)
+        {
+            var missing = $"The creditor has no address on {usable[0].Name}. Ask its owner to run 'hyperspace wallet payout ADDRESS'.";
+            return (Unpayable(creditor, owed, missing), null);
+        }
+
+        return (new DebtView(creditor, owed, payable, address.ChainId, Hex.Checksummed(address.Address.Span), null), address);
     }
 
     private async Task<(T? Reply, string? Problem)> CallAsync<T>(
@@ -147,10 +152,8 @@ internal sealed class DebtPayer(IChains chains, IPeerDirectory directory, Credit
     {
         try
         {
-            return (
-                parser.ParseFrom((await rpc.CallUnaryAsync(PeerId.Parse(creditor), method, request.ToByteArray(), CallTimeout, cancellationToken)).Span),
-                null
-            );
+            var response = await rpc.CallUnaryAsync(PeerId.Parse(creditor), method, request.ToByteArray(), CallTimeout, cancellationToken);
+            return (parser.ParseFrom(response.Span), null);
         }
         catch (Exception e) when (e is RpcException or InvalidProtocolBufferException)
         {

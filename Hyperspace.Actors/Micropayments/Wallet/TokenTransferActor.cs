@@ -35,9 +35,7 @@ internal sealed class TokenTransferActor : JournaledActor, IWithTimers
         Recover<RecoveryCompleted>(_ => RetryAll(PollInterval));
         Command<TokenTransferCommands.Send>(OnSend);
         Command<TokenTransferCommands.Forward>(forward => Begin(forward.Order, isManual: false));
-        Command<TokenTransferCommands.List>(list =>
-            Sender.Tell(new TokenTransferList([.. _state.Transfers.Where(t => list.Id is null || t.Order.Id == list.Id).Select(t => t.ToView())]))
-        );
+        Command<TokenTransferCommands.List>(OnList);
         Command<TokenTransferCommands.GetDebts>(get =>
         {
             RetryAll(TimeSpan.Zero);
@@ -70,6 +68,12 @@ internal sealed class TokenTransferActor : JournaledActor, IWithTimers
         RetryAll(MaxSubmitBackoff);
     }
 
+    private void OnList(TokenTransferCommands.List list)
+    {
+        var matching = _state.Transfers.Where(transfer => list.Id is null || transfer.Order.Id == list.Id);
+        Sender.Tell(new TokenTransferList([.. matching.Select(transfer => transfer.ToView())]));
+    }
+
     private void OnSend(TokenTransferCommands.Send send)
     {
         if (TransferApproval.IsValid(send.Order, send.Approval, _sender.Address.Span))
@@ -98,7 +102,12 @@ internal sealed class TokenTransferActor : JournaledActor, IWithTimers
     private async Task<Reply<TokenTransfer>> PrepareAsync(TransferOrder order, CancellationToken cancellationToken)
     {
         var prepared = await _sender.PrepareAsync(order, cancellationToken);
-        return prepared.IsRefused || order.Creditor is null ? prepared : await _debts.PrepareAsync(prepared.Value, order.Creditor, cancellationToken);
+        if (prepared.IsRefused || order.Creditor is null)
+        {
+            return prepared;
+        }
+
+        return await _debts.PrepareAsync(prepared.Value, order.Creditor, cancellationToken);
     }
 
     private void OnPrepared(Prepared prepared)
@@ -125,7 +134,12 @@ internal sealed class TokenTransferActor : JournaledActor, IWithTimers
 
     private void OnAdvance(Advance advance)
     {
-        if (_state.Find(advance.TransferId) is { IsFinished: false } transfer && _busy.Add(advance.TransferId))
+        if (_state.Find(advance.TransferId) is not { IsFinished: false } transfer)
+        {
+            return;
+        }
+
+        if (_busy.Add(advance.TransferId))
         {
             AdvanceAsync(transfer, _stopped.Token)
                 .PipeTo(

@@ -52,7 +52,8 @@ internal sealed class ChannelWatcher(
             _channels.TryRemove(closed, out _);
         }
 
-        await ForEachAsync(open.Where(id => !_channels.TryGetValue(id, out var known) || IsDue(known)), MaxConcurrentQueries, id => UpdateAsync(id));
+        var stale = open.Where(id => !_channels.TryGetValue(id, out var known) || IsDue(known));
+        await ForEachAsync(stale, MaxConcurrentQueries, id => UpdateAsync(id));
 
         // Earnings at risk come first, by the earliest time at which a withdrawal could complete.
         var due = _channels
@@ -62,6 +63,7 @@ internal sealed class ChannelWatcher(
             .Take(ChannelClaimPolicy.MaxReadsPerInterval)
             .ToList();
         await ForEachAsync(due.Select(channel => channel.Earnings.ChannelId), MaxConcurrentReads, CheckAsync);
+        RemoveFinishedClaims();
         StartClaims();
     }
 
@@ -86,8 +88,9 @@ internal sealed class ChannelWatcher(
             return null;
         }
 
-        var known = _channels.GetValueOrDefault(id) ?? new Watched(earnings, default, default);
-        var checkAt = isChecked || !policy.NeedsRead(earnings, Now) ? time.GetUtcNow() + policy.GetPollInterval(earnings) : known.CheckAt;
+        var known = _channels.GetValueOrDefault(id) ?? new Watched(earnings, CheckAt: default, ClaimAt: default);
+        var isCurrent = isChecked || !policy.NeedsRead(earnings, Now);
+        var checkAt = isCurrent ? time.GetUtcNow() + policy.GetPollInterval(earnings) : known.CheckAt;
         _channels[id] = known with { Earnings = earnings, CheckAt = checkAt };
         return earnings;
     }
@@ -97,9 +100,11 @@ internal sealed class ChannelWatcher(
         var refusal = (await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Refresh(id))).Refusal;
 
         // A failed read also waits for the next poll, so that an unreadable chain does not use up the reads of the other chains.
-        if (await UpdateAsync(id, isChecked: true) is { } earnings && (refusal is null || earnings.WithdrawableAt > 0) && policy.ShouldClose(earnings, Now))
+        var earnings = await UpdateAsync(id, isChecked: true);
+        if (earnings is not null && (refusal is null || earnings.WithdrawableAt > 0) && policy.ShouldClose(earnings, Now))
         {
-            refusal = (await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Close(id, self, null))).Refusal ?? refusal;
+            var closed = await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Close(id, self, null));
+            refusal = closed.Refusal ?? refusal;
         }
 
         if (refusal is not null)
@@ -108,7 +113,7 @@ internal sealed class ChannelWatcher(
         }
     }
 
-    private void StartClaims()
+    private void RemoveFinishedClaims()
     {
         foreach (var (id, claim) in _claims.Where(claim => claim.Value.IsCompleted).ToList())
         {
@@ -118,9 +123,15 @@ internal sealed class ChannelWatcher(
                 log.Warning("Failed to claim from channel {0}; will retry: {1}", id, error.GetBaseException().Message);
             }
         }
+    }
 
+    private bool CanClaim(Watched channel) =>
+        channel.Earnings.OnChain && time.GetUtcNow() >= channel.ClaimAt && !_claims.ContainsKey(channel.Earnings.ChannelId);
+
+    private void StartClaims()
+    {
         var byEscrow = _channels
-            .Values.Where(channel => channel.Earnings.OnChain && time.GetUtcNow() >= channel.ClaimAt && !_claims.ContainsKey(channel.Earnings.ChannelId))
+            .Values.Where(CanClaim)
             .Select(channel => channel.Earnings)
             .GroupBy(channel => (channel.Terms.ChainId, channel.Terms.Escrow, channel.Terms.Token));
         foreach (var channels in byEscrow)
@@ -130,7 +141,10 @@ internal sealed class ChannelWatcher(
             foreach (var batch in policy.SelectClaims([.. channels], Now).Select(channel => channel.ChannelId).Chunk(size))
             {
                 var claim = ClaimAsync(batch);
-                Array.ForEach(batch, id => _claims[id] = claim);
+                foreach (var id in batch)
+                {
+                    _claims[id] = claim;
+                }
             }
         }
     }
@@ -188,8 +202,11 @@ internal sealed class ChannelWatcher(
     }
 
     private async Task<Reply<T>> AskAsync<T>(IPayeeChannelMessage message)
-        where T : class =>
-        await (await registry.GetAsync<ActorKeys.PayeeChannels>(stopping)).AskEntityAsync<T>(message, AskTimeout, (_, _) => TimedOut, stopping);
+        where T : class
+    {
+        var channels = await registry.GetAsync<ActorKeys.PayeeChannels>(stopping);
+        return await channels.AskEntityAsync<T>(message, AskTimeout, (_, _) => TimedOut, stopping);
+    }
 
     /// <summary>A channel's last known earnings, the time of its next check, and the earliest time at which a failed claim is retried.</summary>
     private sealed record Watched(ChannelEarnings Earnings, DateTimeOffset CheckAt, DateTimeOffset ClaimAt);

@@ -66,19 +66,35 @@ internal sealed record X402Requirements(
         };
 
     /// <summary>Parses payment requirements. Returns null if they are invalid or this peer does not support them.</summary>
-    public static X402Requirements? Read(JsonObject json) =>
-        JsonObjectMembers.GetString(json, "scheme") == Scheme
-        && EvmText.ParseNetwork(JsonObjectMembers.GetString(json, "network")) is { } chainId
-        && EvmText.TryParseUnits(JsonObjectMembers.GetString(json, "amount"), out var units)
-        && EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "asset"), Secp256k1.AddressSize, out var token)
-        && EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "payTo"), Secp256k1.AddressSize, out var payTo)
-        && JsonObjectMembers.GetUInt64(json, "maxTimeoutSeconds") is { } seconds
-        && json["extra"] is JsonObject extra
-        && JsonObjectMembers.GetString(extra, "name") is { } name
-        && JsonObjectMembers.GetString(extra, "version") is { } version
-        && (JsonObjectMembers.GetString(extra, "assetTransferMethod") ?? TransferMethod) == TransferMethod
-            ? new X402Requirements(chainId, units, token, payTo, seconds, name, version)
-            : null;
+    public static X402Requirements? Read(JsonObject json)
+    {
+        if (JsonObjectMembers.GetString(json, "scheme") != Scheme || EvmText.ParseNetwork(JsonObjectMembers.GetString(json, "network")) is not { } chainId)
+        {
+            return null;
+        }
+
+        if (
+            !EvmText.TryParseUnits(JsonObjectMembers.GetString(json, "amount"), out var units)
+            || !EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "asset"), Secp256k1.AddressSize, out var token)
+            || !EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "payTo"), Secp256k1.AddressSize, out var payTo)
+        )
+        {
+            return null;
+        }
+
+        if (JsonObjectMembers.GetUInt64(json, "maxTimeoutSeconds") is not { } seconds || json["extra"] is not JsonObject extra)
+        {
+            return null;
+        }
+
+        if (JsonObjectMembers.GetString(extra, "name") is not { } name || JsonObjectMembers.GetString(extra, "version") is not { } version)
+        {
+            return null;
+        }
+
+        var isSupported = JsonObjectMembers.GetString(extra, "assetTransferMethod") is null or TransferMethod;
+        return isSupported ? new X402Requirements(chainId, units, token, payTo, seconds, name, version) : null;
+    }
 
     /// <summary>Returns whether two sets of requirements have equal values, comparing addresses by content.</summary>
     public bool Equals(X402Requirements? other) =>
@@ -136,7 +152,11 @@ internal sealed record X402PaymentRequired(string Url, string Description, strin
 internal sealed record X402Payment(string? Url, X402Requirements Accepted, SignedTransfer Transfer)
 {
     /// <summary>Formats the payment as a header value.</summary>
-    public string ToHeader() => ToHeader(Accepted.ToJson(), Transfer, new() { ["resource"] = Url is null ? null : X402PaymentRequired.Resource(Url, "") });
+    public string ToHeader()
+    {
+        var resource = Url is null ? null : X402PaymentRequired.Resource(Url, "");
+        return ToHeader(Accepted.ToJson(), Transfer, new JsonObject { ["resource"] = resource });
+    }
 
     /// <summary>Formats a payment that echoes the chosen option, and the resource and extensions of the server's requirements.</summary>
     public static string ToHeader(JsonObject accepted, SignedTransfer transfer, JsonObject required)
@@ -156,16 +176,30 @@ internal sealed record X402Payment(string? Url, X402Requirements Accepted, Signe
     }
 
     /// <summary>Parses a payment from a header value. Returns null if the value is malformed.</summary>
-    public static X402Payment? Read(string header) =>
-        X402Headers.Read(header) is { } json
-        && json["accepted"] is JsonObject accepted
-        && X402Requirements.Read(accepted) is { } requirements
-        && json["payload"] is JsonObject payload
-        && payload["authorization"] is JsonObject authorization
-        && SignedTransfer.Read(authorization, JsonObjectMembers.GetString(payload, "signature")) is { } transfer
-        && TryGetUrl(json["resource"], out var url)
-            ? new X402Payment(url, requirements, transfer)
-            : null;
+    public static X402Payment? Read(string header)
+    {
+        if (X402Headers.Read(header) is not { } json)
+        {
+            return null;
+        }
+
+        if (json["accepted"] is not JsonObject accepted || X402Requirements.Read(accepted) is not { } requirements)
+        {
+            return null;
+        }
+
+        if (json["payload"] is not JsonObject payload || payload["authorization"] is not JsonObject authorization)
+        {
+            return null;
+        }
+
+        if (SignedTransfer.Read(authorization, JsonObjectMembers.GetString(payload, "signature")) is not { } transfer)
+        {
+            return null;
+        }
+
+        return TryGetUrl(json["resource"], out var url) ? new X402Payment(url, requirements, transfer) : null;
+    }
 
     /// <summary>Reads the URL of a payment's optional <c>resource</c> member. Returns false if the member is malformed.</summary>
     public static bool TryGetUrl(JsonNode? resource, out string? url)
@@ -201,7 +235,15 @@ internal sealed record X402Settled(ulong ChainId, ReadOnlyMemory<byte> Payer, ul
             ["network"] = isVersion1 ? X402Version1.GetNetworkName(ChainId) : EvmText.FormatNetwork(ChainId),
             ["payer"] = Hex.Encode(Payer.Span),
         };
-        json[ErrorReason is null ? "amount" : "errorReason"] = ErrorReason ?? Units.ToString(CultureInfo.InvariantCulture);
+        if (ErrorReason is null)
+        {
+            json["amount"] = Units.ToString(CultureInfo.InvariantCulture);
+        }
+        else
+        {
+            json["errorReason"] = ErrorReason;
+        }
+
         return X402Headers.Write(json);
     }
 }
