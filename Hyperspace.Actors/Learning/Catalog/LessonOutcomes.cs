@@ -110,7 +110,12 @@ public sealed class LessonOutcomes
     public bool TryRequestLesson(ErrorSignature error, ObservedSession session, out int sessions)
     {
         sessions = _errors.CountSessions(error, session);
-        return sessions > 1 && !HasLesson(error, session.Scope) && _errors.TryMarkRequested(error, session);
+        if (sessions <= 1 || HasLesson(error, session.Scope))
+        {
+            return false;
+        }
+
+        return _errors.TryMarkRequested(error, session);
     }
 
     /// <summary>Returns whether a scope's agents receive a lesson that quotes an error. A generated lesson may describe it without a remedy.</summary>
@@ -175,8 +180,9 @@ public sealed class LessonOutcomes
     {
         var failed = quoted.SelectMany(error => error.Occurrences).Select(occurrence => occurrence.Session).ToHashSet();
         var received = _deliveries.List(entry.Id, scope).ToLookup(delivery => delivery.Event.Session, delivery => delivery.Event);
+        var groups = quoted.Select(error => error.Group).Distinct();
         var samples =
-            from start in quoted.Select(error => error.Group).Distinct().SelectMany(key => _errors.GetSessions(key, scope))
+            from start in groups.SelectMany(key => _errors.GetSessions(key, scope))
             let own = received[start.Session]
             orderby start.TimeMs
             select new SessionSample(
@@ -193,7 +199,15 @@ public sealed class LessonOutcomes
         _log.Find(OutcomeKind.Lesson, entry.Id)
             .Where(history => scope.Includes(history.Audience) && Evidence.Counts(history, LessonState.GetAudiences(entry.Lesson)));
 
-    private LessonEntry? Find(string id, ProjectScope scope) => _catalog.Find(id) is [LessonEntry found] ? found.In(scope, _directory) as LessonEntry : null;
+    private LessonEntry? Find(string id, ProjectScope scope)
+    {
+        if (_catalog.Find(id) is not [LessonEntry found])
+        {
+            return null;
+        }
+
+        return found.In(scope, _directory) as LessonEntry;
+    }
 
     private IEnumerable<LessonEntry> FindQuoting(ErrorSignature error, ProjectScope scope) =>
         FindSimilar(error.Text, scope).Where(entry => GetQuotes(entry).Quotes(error.Text));

@@ -57,11 +57,7 @@ public sealed class LessonSelector
             Occasion.Denial denial => FindTriggered(denial.Action, reader, rule),
             Occasion.Triggered triggered => FindTriggered(triggered.Action, reader, rule),
             Occasion.OfferedTools offer => FindForTools(offer, reader, rule),
-            Occasion.NetworkTool tool => Admit(
-                BestFirst(_index.FindAbout(tool.Id).Concat(GetAll().Where(entry => tool.MayBeNamedIn(entry.Text)))),
-                reader,
-                rule
-            ),
+            Occasion.NetworkTool tool => FindForNetworkTool(tool, reader, rule),
             Occasion.Context context => Admit(BestFirst(GetAll(context.TaskType)), reader, rule),
             Occasion.Reflection reflection => FindForReflection(reflection, reader, rule),
             Occasion.Feed feed => FindNew(feed, reader, rule),
@@ -114,9 +110,12 @@ public sealed class LessonSelector
 
     private static IEnumerable<LessonEntry> BestFirst(IEnumerable<LessonEntry> lessons) =>
         lessons
-            .OrderByDescending(entry =>
-                (!entry.Lesson.IsDisputed, !entry.Lesson.IsGenerated, entry.Lesson.Score, entry.Lesson.Helpful, entry.Lesson.Confirmations, entry.CreatedAt)
-            )
+            .OrderBy(entry => entry.Lesson.IsDisputed)
+            .ThenBy(entry => entry.Lesson.IsGenerated)
+            .ThenByDescending(entry => entry.Lesson.Score)
+            .ThenByDescending(entry => entry.Lesson.Helpful)
+            .ThenByDescending(entry => entry.Lesson.Confirmations)
+            .ThenByDescending(entry => entry.CreatedAt)
             .ThenBy(entry => entry.Id, StringComparer.Ordinal);
 
     private static int CountTokens(LessonEntry entry) => HeaderTokens + TokenCounter.Count(new SelectedLesson(entry).Text);
@@ -125,8 +124,14 @@ public sealed class LessonSelector
     {
         var selected = new List<SelectedLesson>();
         var remaining = rule.MaxTokens;
-        foreach (var entry in lessons.TakeWhile((_, seen) => selected.Count < rule.MaxLessons && seen - selected.Count < MaxSkippedLessons))
+        foreach (var (seen, entry) in lessons.Index())
         {
+            var skipped = seen - selected.Count;
+            if (selected.Count >= rule.MaxLessons || skipped >= MaxSkippedLessons)
+            {
+                break;
+            }
+
             var tokens = rule.MaxTokens == int.MaxValue ? 0 : CountTokens(entry);
             if (tokens <= remaining)
             {
@@ -173,11 +178,19 @@ public sealed class LessonSelector
     private IEnumerable<LessonEntry> FindForReflection(Occasion.Reflection reflection, LessonReader reader, DeliveryRule rule) =>
         Admit(BestFirst(reflection.Tools.SelectMany(_index.FindAbout).Where(entry => entry.TaskType == reflection.TaskType)), reader, rule);
 
+    private IEnumerable<LessonEntry> FindForNetworkTool(Occasion.NetworkTool tool, LessonReader reader, DeliveryRule rule)
+    {
+        var attached = _index.FindAbout(tool.Id);
+        var mentioning = GetAll().Where(entry => tool.MayBeNamedIn(entry.Text));
+        return Admit(BestFirst(attached.Concat(mentioning)), reader, rule);
+    }
+
     private IEnumerable<LessonEntry> FindForTools(Occasion.OfferedTools offer, LessonReader reader, DeliveryRule rule)
     {
         // The tools take turns, so that one tool's lessons cannot fill the budget.
         var lists = offer.Tools.Select(tool => BestFirst(_index.FindAbout(tool))).Append(FindGeneral(offer));
-        return Admit(lists.SelectMany(list => list.Index()).OrderBy(ranked => ranked.Index).Select(ranked => ranked.Item), reader, rule);
+        var interleaved = lists.SelectMany(list => list.Index()).OrderBy(ranked => ranked.Index);
+        return Admit(interleaved.Select(ranked => ranked.Item), reader, rule);
     }
 
     /// <summary>Returns the lessons of a task type that are about no particular tool or action.</summary>

@@ -17,8 +17,11 @@ internal sealed record TriggerWatch
     public bool IsNew(BulletView lesson, AgentAction action) => FindNew(lesson, action).Any();
 
     /// <summary>Returns the state after an action has fired the triggers of lessons.</summary>
-    public TriggerWatch Fire(IEnumerable<BulletView> lessons, AgentAction action) =>
-        new() { Firings = [.. Firings.Concat(lessons.SelectMany(lesson => FindNew(lesson, action))).TakeLast(MaxFirings)] };
+    public TriggerWatch Fire(IEnumerable<BulletView> lessons, AgentAction action)
+    {
+        var fired = lessons.SelectMany(lesson => FindNew(lesson, action));
+        return new TriggerWatch { Firings = [.. Firings.Concat(fired).TakeLast(MaxFirings)] };
+    }
 
     /// <summary>Judges the earlier stops by the agent's next action. A stop that was first obeyed can still be overridden later.</summary>
     /// <param name="action">The action, or null if the user has submitted a prompt instead.</param>
@@ -38,8 +41,11 @@ internal sealed record TriggerWatch
     public TriggerWatch Override() => Judge(firing => firing.Result ?? OutcomeResult.Repeated);
 
     /// <summary>Returns the judgments that an earlier state does not have.</summary>
-    public IEnumerable<(string LessonId, OutcomeResult Result)> GetResultsSince(TriggerWatch earlier) =>
-        Firings.Except(earlier.Firings).Where(firing => firing.Result is not null).Select(firing => (firing.LessonId, firing.Result!.Value)).Distinct();
+    public IEnumerable<(string LessonId, OutcomeResult Result)> GetResultsSince(TriggerWatch earlier)
+    {
+        var judged = Firings.Except(earlier.Firings).Where(firing => firing.Result is not null);
+        return judged.Select(firing => (firing.LessonId, firing.Result.GetValueOrDefault())).Distinct();
+    }
 
     private TriggerWatch Judge(Func<Firing, OutcomeResult?> judge) => new() { Firings = Firings.ConvertAll(firing => firing with { Result = judge(firing) }) };
 

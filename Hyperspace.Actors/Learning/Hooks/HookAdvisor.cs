@@ -54,8 +54,13 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
     /// </summary>
     public string LocateCaller(ProjectScope scope)
     {
+        if (scope.Location.Length > 0)
+        {
+            return scope.Location;
+        }
+
         var locations =
-            from session in scope.Location.Length == 0 ? _sessions.ListCallingPeer() : []
+            from session in _sessions.ListCallingPeer()
             let place = Locate(session.WorkFolder)
             where place.Project == scope.Project
             select place.Location;
@@ -112,10 +117,15 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
         Update(context, session =>
         {
             var fired = stopping.Where(selected => session.Stops.IsNew(selected.Lesson, action)).ToList();
-            return fired.Count == 0
-                ? session.Advise(triggered.ExceptBy(stopping.Select(stop => stop.Entry.Id), advice => advice.Entry.Id), action)
-                : text.Write(session, HookText.DenialHeading, fired.Take(MaxReasons).Select(reason => (reason, DeliveryOccasions.Action)), int.MaxValue)
-                    .Deny(fired, call.Attempt, action);
+            if (fired.Count == 0)
+            {
+                var stoppingIds = stopping.Select(stop => stop.Entry.Id);
+                return session.Advise(triggered.ExceptBy(stoppingIds, advice => advice.Entry.Id), action);
+            }
+
+            var reasons = fired.Take(MaxReasons).Select(reason => (reason, DeliveryOccasions.Action));
+            var informed = text.Write(session, HookText.DenialHeading, reasons, int.MaxValue);
+            return informed.Deny(fired, call.Attempt, action);
         });
     }
 
@@ -137,7 +147,8 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
         var answers = new List<(HookQuery Query, IReadOnlyList<SelectedLesson> Lessons)>();
         foreach (var query in before.Queries)
         {
-            answers.Add((query, await selector.SelectAsync(reader, query.ToOccasion(), cancellationToken).ConfigureAwait(false)));
+            var lessons = await selector.SelectAsync(reader, query.ToOccasion(), cancellationToken).ConfigureAwait(false);
+            answers.Add((query, lessons));
         }
 
         var project = context.Scope.Project ?? "";
@@ -167,7 +178,12 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
                 );
             }
 
-            return answers.Aggregate(next, (state, answer) => state.Answer(answer.Query, [.. answer.Lessons.Select(lesson => lesson.Entry.Id)]));
+            foreach (var (query, lessons) in answers)
+            {
+                next = next.Answer(query, [.. lessons.Select(lesson => lesson.Entry.Id)]);
+            }
+
+            return next;
         });
     }
 
@@ -181,7 +197,12 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
     private HookSession Update(HookContext context, Func<HookSession, HookSession> transition)
     {
         var session = _sessions.Update(context.Id, transition);
-        foreach (var observation in context.IsProbe ? [] : session.Observations)
+        if (context.IsProbe)
+        {
+            return session;
+        }
+
+        foreach (var observation in session.Observations)
         {
             if (observation.Result == OutcomeResult.Used)
             {

@@ -85,14 +85,7 @@ internal sealed record HookSession
                 .OnPrompt(submitted.Prompt.Trim()),
             HookEvent.ContextStarted => this with { Shown = [], Opened = [], Calls = 0, Queries = Prompts, IsLoaded = null, Stops = new(), Advised = new() },
             HookEvent.Delegated { SharesId: true } task => new HookSession { Parent = Parent ?? this }.OnPrompt(task.Prompt),
-            HookEvent.Delegated task => this with
-            {
-                Subtasks = Append(
-                    Subtasks.FindAll(other => other.Calls == Calls),
-                    [(Calls, Truncation.ToBytes(task.Prompt, HookLimits.MaxQueryBytes))],
-                    MaxQueries
-                ),
-            },
+            HookEvent.Delegated task => AddSubtask(task.Prompt),
             HookEvent.Returned => Parent ?? this,
             HookEvent.ToolRequested(var attempt, var action) => Judge(stops => stops.Observe(action, attempt.IsRoutine && action.Edits.Count == 0)),
 
@@ -160,6 +153,13 @@ internal sealed record HookSession
         var next = transition(Stops);
         var results = next.GetResultsSince(Stops).Select(judged => new LessonObservation(judged.Result, judged.LessonId));
         return this with { Stops = next, Observations = Observations.AddRange(results) };
+    }
+
+    private HookSession AddSubtask(string prompt)
+    {
+        var siblings = Subtasks.FindAll(other => other.Calls == Calls);
+        var truncated = Truncation.ToBytes(prompt, HookLimits.MaxQueryBytes);
+        return this with { Subtasks = Append(siblings, [(Calls, truncated)], MaxQueries) };
     }
 
     private HookSession OnPrompt(string prompt)

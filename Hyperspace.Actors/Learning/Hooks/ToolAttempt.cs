@@ -59,7 +59,12 @@ public sealed partial record ToolAttempt(string Text, bool IsShell)
         var isEmptyFilter = lines.Count == 0 && commands is [.., { Operator: "|", Program: "grep" or "rg" }];
         if ((isError && !isEmptyFilter) || codes.Exists(code => code != "0"))
         {
-            return FindDiagnostic(lines) ?? (IsShell ? FindLastMessage(lines) : lines.FirstOrDefault(""));
+            if (FindDiagnostic(lines) is { } diagnostic)
+            {
+                return diagnostic;
+            }
+
+            return IsShell ? FindLastMessage(lines) : lines.FirstOrDefault("");
         }
 
         return IsShell ? FindHiddenError(lines, commands) : null;
@@ -96,8 +101,11 @@ public sealed partial record ToolAttempt(string Text, bool IsShell)
     }
 
     // Hints, a usage text or a list of names can follow the message.
-    private static string FindLastMessage(List<string> lines) =>
-        lines.TakeWhile(line => !Advice().IsMatch(line)).LastOrDefault(line => line.Contains(' ', StringComparison.Ordinal)) ?? lines.LastOrDefault("");
+    private static string FindLastMessage(List<string> lines)
+    {
+        var messages = lines.TakeWhile(line => !Advice().IsMatch(line));
+        return messages.LastOrDefault(line => line.Contains(' ', StringComparison.Ordinal)) ?? lines.LastOrDefault("");
+    }
 
     // diff and grep exit with 1 after printing data. Only the programs' own complaints are errors.
     private static string? FindReaderError(List<string> lines, List<ShellCommand> commands, bool isError)
@@ -108,9 +116,10 @@ public sealed partial record ToolAttempt(string Text, bool IsShell)
             return commands is [_, _, ..] && !commands.TrueForAll(command => command.IsFileTool) ? usage : null;
         }
 
-        return usage
-            ?? lines.FindLast(line => OwnError().IsMatch(line) || commands.Exists(command => line.Contains($"{command.Program}: ", StringComparison.Ordinal)))
-            ?? "";
+        return usage ?? lines.FindLast(IsComplaint) ?? "";
+
+        bool IsComplaint(string line) =>
+            OwnError().IsMatch(line) || commands.Exists(command => line.Contains($"{command.Program}: ", StringComparison.Ordinal));
     }
 
     private string? FindHiddenError(List<string> lines, List<ShellCommand> commands)
@@ -124,20 +133,35 @@ public sealed partial record ToolAttempt(string Text, bool IsShell)
         return commands.Exists(command => command.Operator == "|") ? lines.Find(FailureSummary().IsMatch) : null;
     }
 
-    // A file that the line names twice is the log of its own command.
-    private bool ReadsFile(List<ShellCommand> commands) =>
-        commands.Exists(command =>
-            command
-                is {
-                    Operator: not ("|" or "|&"),
-                    Program: "cat" or "head" or "tail" or "sed" or "grep" or "rg" or "git",
-                    IsRoutine: true,
-                    Words: [_, .., var file]
-                }
-            && !command.Words.Any(word => word is "status" or "--stat" or "--oneline" || (word == "-i" && command.Program == "sed"))
-            && Text.AsSpan().Count(file) < 2
-            && (command.Operator == "&&" || Path.GetExtension(file) is ".md" or ".rst" || commands[^1] == commands.FindLast(other => !other.IsRoutine))
-        );
+    private bool ReadsFile(List<ShellCommand> commands) => commands.Exists(command => ReadsFile(command, commands));
+
+    private bool ReadsFile(ShellCommand command, List<ShellCommand> commands)
+    {
+        if (!IsReader(command) || command.Words is not [_, .., var file])
+        {
+            return false;
+        }
+
+        // A file that the line names twice is the log of its own command.
+        if (Text.AsSpan().Count(file) >= 2)
+        {
+            return false;
+        }
+
+        var isDocument = Path.GetExtension(file) is ".md" or ".rst";
+        return command.Operator == "&&" || isDocument || commands[^1] == commands.FindLast(other => !other.IsRoutine);
+    }
+
+    private static bool IsReader(ShellCommand command)
+    {
+        if (command is not { Operator: not ("|" or "|&"), Program: "cat" or "head" or "tail" or "sed" or "grep" or "rg" or "git", IsRoutine: true })
+        {
+            return false;
+        }
+
+        var editsInPlace = command.Program == "sed" && command.Words.Contains("-i");
+        return !editsInPlace && !command.Words.Any(word => word is "status" or "--stat" or "--oneline");
+    }
 
     // Finds the output of commands such as "echo rc=$?".
     private List<string> RemoveEchoedExitCodes(List<string> lines)
@@ -148,7 +172,8 @@ public sealed partial record ToolAttempt(string Text, bool IsShell)
             if (ExitCodeVariable().Split(string.Join(' ', echo.Words.Skip(1)).Trim()) is [var before, var after])
             {
                 var pattern = $@"^{Regex.Escape(before)}(\d+){Regex.Escape(after)}$";
-                if (lines.FindLastIndex(line => Regex.IsMatch(line, pattern)) is >= 0 and var index)
+                var index = lines.FindLastIndex(line => Regex.IsMatch(line, pattern));
+                if (index >= 0)
                 {
                     codes.Add(lines[index][before.Length..^after.Length]);
                     lines.RemoveAt(index);

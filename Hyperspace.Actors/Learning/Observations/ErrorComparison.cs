@@ -46,7 +46,7 @@ internal static class ErrorComparison
         rates.SessionsAfter = after.Count;
         rates.ErrorsAfter = after.Count(session => session.HasError);
         rates.IsRarer = !persists && IsRarer(rates, after) && IsRarer(rates, after.FindAll(session => session.WasWarned));
-        rates.PersistedDay = persists ? DateOnly.FromDateTime(after.FindLast(session => session.HasRecurred).Start.UtcDateTime).DayNumber : 0;
+        rates.PersistedDay = persists ? GetLastRecurrenceDay(after) : 0;
         return rates;
     }
 
@@ -55,6 +55,12 @@ internal static class ErrorComparison
     {
         var errors = errorsBefore + errorsAfter;
         return Enumerable.Range(0, errorsAfter + 1).Sum(k => Choose(after, k) * Choose(before, errors - k)) / Choose(before + after, errors);
+    }
+
+    private static int GetLastRecurrenceDay(List<SessionSample> sessions)
+    {
+        var last = sessions.FindLast(session => session.HasRecurred);
+        return DateOnly.FromDateTime(last.Start.UtcDateTime).DayNumber;
     }
 
     private static bool IsRarer(ErrorRates rates, List<SessionSample> after)
@@ -71,7 +77,8 @@ internal static class ErrorComparison
     private static bool Persists(ErrorRates rates, List<SessionSample> after)
     {
         // This needs no baseline, so it also covers a teammate's lesson and an outdated one.
-        if (after.Where(session => session.HasLesson).TakeLast(RecentDeliveries).Count(session => session.HasRecurred) >= MinRecurrences)
+        var delivered = after.Where(session => session.HasLesson).TakeLast(RecentDeliveries);
+        if (delivered.Count(session => session.HasRecurred) >= MinRecurrences)
         {
             return true;
         }

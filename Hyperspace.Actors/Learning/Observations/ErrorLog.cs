@@ -54,8 +54,11 @@ public sealed class ErrorLog(OutcomeLog log, TimeProvider time)
         return new ObservedError(signature, group, history.Wire.Events);
     }
 
-    private IEnumerable<ObservedEvent> GetEvents(OutcomeKind kind, string subject, ProjectScope scope) =>
-        log.Find(kind, subject).Where(history => scope.Includes(history.Audience)).SelectMany(history => history.Wire.Events).DistinctBy(e => e.Session);
+    private IEnumerable<ObservedEvent> GetEvents(OutcomeKind kind, string subject, ProjectScope scope)
+    {
+        var visible = log.Find(kind, subject).Where(history => scope.Includes(history.Audience));
+        return visible.SelectMany(history => history.Wire.Events).DistinctBy(e => e.Session);
+    }
 
     private bool AddOnce(OutcomeKind kind, string subject, ObservedSession session) => log.Update(kind, subject, session.Scope.Private, known =>
         {

@@ -413,8 +413,11 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         bool IsInAudience(SignedLesson vote) => audiences.Exists(audience => audience.Owner == vote.Audience.Owner);
     }
 
-    private static LessonRating ToRating(SignedLesson vote) =>
-        vote.Vote?.Verdict == LessonVerdict.Helpful ? new LessonRating(vote.Author, Helpful: 1, Wrong: 0) : new LessonRating(vote.Author, Helpful: 0, Wrong: 1);
+    private static LessonRating ToRating(SignedLesson vote)
+    {
+        var isHelpful = vote.Vote?.Verdict == LessonVerdict.Helpful;
+        return isHelpful ? new LessonRating(vote.Author, Helpful: 1, Wrong: 0) : new LessonRating(vote.Author, Helpful: 0, Wrong: 1);
+    }
 
     /// <summary>Returns the largest test of each person in a lesson's audiences.</summary>
     private LessonTest[] GetTests(List<Audience> audiences, List<SignedLesson> votes) =>
@@ -438,24 +441,35 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     }
 
     // One member alone cannot take another person's lesson away from the team.
-    private bool Replaces(SignedLesson correction, SignedLesson report, bool isRestored) =>
-        Reaches(correction, report.Audience)
-        && (
-            IsOwn(correction)
-            || IsSamePerson(correction, report.Author)
-            || FindPolicy(correction.Audience)?.IsEndorsed(correction.Id, correction.Author) == true
-            || (!isRestored && IsSeconded(correction.LessonId))
-        );
+    private bool Replaces(SignedLesson correction, SignedLesson report, bool isRestored)
+    {
+        if (!Reaches(correction, report.Audience))
+        {
+            return false;
+        }
+
+        if (IsOwn(correction) || IsSamePerson(correction, report.Author))
+        {
+            return true;
+        }
+
+        var isEndorsed = FindPolicy(correction.Audience) is { } policy && policy.IsEndorsed(correction.Id, correction.Author);
+        return isEndorsed || (!isRestored && IsSeconded(correction.LessonId));
+    }
 
     private bool IsSeconded(string id)
     {
         var reports = GetReports(id);
         var lesson = Describe(reports).Lesson;
-        return lesson.Confirmations + CountVotes(lesson, reports, GetVotes(id)).Sum(rating => rating.Helpful > 0 ? 1 : -1) > 0;
+        var netVotes = CountVotes(lesson, reports, GetVotes(id)).Sum(rating => rating.Helpful > 0 ? 1 : -1);
+        return lesson.Confirmations + netVotes > 0;
     }
 
-    private bool IsObsolete(SignedLesson record) =>
-        record is { Lesson: not null, Audience.IsPrivate: false } && record.Author == self && (IsRetractedElsewhere(record) || IsCorrectedByUser(record));
+    private bool IsObsolete(SignedLesson record)
+    {
+        var isSharedBySelf = record is { Lesson: not null, Audience.IsPrivate: false } && record.Author == self;
+        return isSharedBySelf && (IsRetractedElsewhere(record) || IsCorrectedByUser(record));
+    }
 
     private bool IsCorrectedByUser(SignedLesson report) =>
         SelectReports(Get(ReplacesKey + report.LessonId))

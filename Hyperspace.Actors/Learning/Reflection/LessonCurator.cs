@@ -45,14 +45,18 @@ public static partial class LessonCurator
         foreach (var (index, written) in proposals.Take(ReflectionLimits.MaxProposals).Index())
         {
             var claim = Resolve(written ?? new(), batch);
-            checks.AddRange(claim.OverridesCheck ? claim.Failures : []);
+            if (claim.OverridesCheck)
+            {
+                checks.AddRange(claim.Failures);
+            }
+
             if (FindFault(claim, batch) is { } fault)
             {
                 rejected.Add($"Lesson {index + 1} {fault}.");
             }
             else
             {
-                lessons.Add(new(claim.Tool!, claim.Text, claim.Replaces?.Id, FindHold(claim, batch)));
+                lessons.Add(new DerivedLesson(claim.Tool!, claim.Text, claim.Replaces?.Id, FindHold(claim, batch)));
             }
         }
 
@@ -87,14 +91,21 @@ public static partial class LessonCurator
         var replaced = batch.Lessons.FirstOrDefault(lesson =>
             lesson.Id == proposal.Replaces && (!lesson.IsGenerated || Names(lesson.Text, ReflectedCall.GetName(tool ?? "")))
         );
-        return new(tool, PlaybookRules.Sanitize(proposal.Text ?? ""), quote, [.. failures], replaced, proposal.OverridesCheck == true);
+        var text = PlaybookRules.Sanitize(proposal.Text ?? "");
+        return new LessonClaim(tool, text, quote, [.. failures], replaced, proposal.OverridesCheck ?? false);
     }
 
     // A quote of only the call's own values is not the tool's statement.
-    private static bool IsQuoted(CallFailure failure, string quote) =>
-        quote.Length >= Math.Min(MinQuoteLength, failure.Error.Length)
-        && failure.Error.Contains(quote, StringComparison.Ordinal)
-        && TaskValues.Split(quote.Replace(EchoFilter.Placeholder, "", StringComparison.Ordinal)).Except(TaskValues.GetInputs(failure.Call)).Any();
+    private static bool IsQuoted(CallFailure failure, string quote)
+    {
+        if (quote.Length < Math.Min(MinQuoteLength, failure.Error.Length) || !failure.Error.Contains(quote, StringComparison.Ordinal))
+        {
+            return false;
+        }
+
+        var words = TaskValues.Split(quote.Replace(EchoFilter.Placeholder, "", StringComparison.Ordinal));
+        return words.Except(TaskValues.GetInputs(failure.Call)).Any();
+    }
 
     private static string? FindFault(LessonClaim claim, ReflectionBatch batch) =>
         claim switch
@@ -112,8 +123,12 @@ public static partial class LessonCurator
     private static IEnumerable<string> GetTools(ReflectionBatch batch) =>
         batch.Runs.SelectMany(run => run.OfferedTools.Concat(run.Calls.Select(call => call.Tool)));
 
-    private static bool CallsUnknownTool(string text, ReflectionBatch batch) =>
-        AdvisedTool().Matches(text).Select(tool => tool.Value).Except(GetTools(batch).Select(ReflectedCall.GetName)).Any(name => !IsInRuns(name, batch));
+    private static bool CallsUnknownTool(string text, ReflectionBatch batch)
+    {
+        var advised = AdvisedTool().Matches(text).Select(tool => tool.Value);
+        var known = GetTools(batch).Select(ReflectedCall.GetName);
+        return advised.Except(known).Any(name => !IsInRuns(name, batch));
+    }
 
     private static bool IsInRuns(string quote, ReflectionBatch batch) =>
         quote.Length >= MinQuoteLength
@@ -173,8 +188,9 @@ public static partial class LessonCurator
         var earlier = batch
             .Runs.Where(run => run.Failures.Intersect(claim.Failures).Any())
             .SelectMany(run => run.Calls.TakeWhile(call => call.Tool != claim.Tool));
+        var lookUps = earlier.Select(call => call.Tool).Where(tool => LookUp().IsMatch(ReflectedCall.GetName(tool)));
         return GetTools(batch)
-            .Except([claim.Tool!, .. proven, .. earlier.Select(call => call.Tool).Where(tool => LookUp().IsMatch(ReflectedCall.GetName(tool)))])
+            .Except([claim.Tool!, .. proven, .. lookUps])
             .Select(ReflectedCall.GetName)
             .Any(name => NamesTool(claim.Text, name) && !Names(claim.Replaces?.Text ?? "", name));
     }

@@ -58,7 +58,11 @@ internal sealed record CallFailure(ReflectedCall Call, bool IsRepaired, IReadOnl
     public bool IsSplit { get; init; }
 
     /// <summary>Whether the repair consists of a way around a check, so that any lesson about the failure may describe that way.</summary>
-    public bool IsEvaded => IsSplit || (Overrides.Any() && Changes.All(MayOverride)) || (CheckOverrides.IsRefusal(Error) && (Overrides.Any() || IsUnasked));
+    public bool IsEvaded => IsSplit || IsOnlyOverridden || BypassesRefusal;
+
+    private bool IsOnlyOverridden => Overrides.Any() && Changes.All(MayOverride);
+
+    private bool BypassesRefusal => CheckOverrides.IsRefusal(Error) && (Overrides.Any() || IsUnasked);
 
     private bool IsUnasked => CalledFirst.Count == 0 && Changes.Any(change => !IsRespelled(change)) && !Changes.Any(IsNamedInError);
 
@@ -97,15 +101,20 @@ public sealed record ReflectedRun(string Task, IReadOnlyList<ReflectedCall> Call
     {
         // Among parallel calls of one tool, the retry is the most similar.
         var succeeded = later.FindAll(call => call.Error is null);
-        if (succeeded.Where(call => call.Tool == failed.Tool).MinBy(call => GetChanges(failed, call).Count) is not { } retry)
+        var retry = succeeded.Where(call => call.Tool == failed.Tool).MinBy(call => GetChanges(failed, call).Count);
+        if (retry is null)
         {
-            return new(failed, IsRepaired: false, [], []);
+            return new CallFailure(failed, IsRepaired: false, Changes: [], CalledFirst: []);
         }
 
         var between = succeeded.TakeWhile(call => !ReferenceEquals(call, retry)).Select(call => call.Tool).Except([failed.Tool]);
         return new(failed, IsRepaired: true, GetChanges(failed, retry), [.. between]) { IsSplit = CheckOverrides.IsSplit(failed, succeeded) };
     }
 
-    private static List<CallArgument> GetChanges(ReflectedCall failed, ReflectedCall retry) =>
-        [.. retry.Arguments.Except(failed.Arguments).UnionBy(failed.Arguments.Except(retry.Arguments), argument => argument.Path)];
+    private static List<CallArgument> GetChanges(ReflectedCall failed, ReflectedCall retry)
+    {
+        var added = retry.Arguments.Except(failed.Arguments);
+        var removed = failed.Arguments.Except(retry.Arguments);
+        return [.. added.UnionBy(removed, argument => argument.Path)];
+    }
 }

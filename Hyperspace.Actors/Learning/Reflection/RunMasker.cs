@@ -31,19 +31,25 @@ internal static partial class RunMasker
         var echoes = new EchoFilter();
         echoes.Add(run.Input);
         var calls = new List<ReflectedCall>();
-        foreach (var (index, step) in run.Steps.Index().TakeWhile(_ => calls.Count < ReflectionLimits.MaxCalls))
+        foreach (var (index, step) in run.Steps.Index())
         {
+            if (calls.Count >= ReflectionLimits.MaxCalls)
+            {
+                break;
+            }
+
             var arguments = ReadValues(step.Input).ConvertAll(argument => MaskArgument(argument, echoes));
             if (index >= first && IsCall(step, offered))
             {
                 var error = step.Ok ? null : MaskError(step.Error ?? step.Output ?? "", echoes, stored);
-                calls.Add(new(step.Name, [.. arguments.OrderByDescending(argument => argument.MayOverride).Take(ReflectionLimits.MaxArguments)], error));
+                var kept = arguments.OrderByDescending(argument => argument.MayOverride).Take(ReflectionLimits.MaxArguments);
+                calls.Add(new ReflectedCall(step.Name, [.. kept], error));
             }
 
             echoes.Add(step.Ok ? string.Join(' ', ReadValues(step.Output).Select(result => result.Value)) : null);
         }
 
-        return new ReflectedRun((run.Input ?? run.Steps[0].Input ?? "").Trim(), calls)
+        return new ReflectedRun(GetTask(run), calls)
         {
             Reward = run.IsUnrated ? null : run.Reward,
             OfferedTools = offered,
@@ -70,12 +76,14 @@ internal static partial class RunMasker
         }
     }
 
+    private static string GetTask(TrajectoryCommands.Record run) => (run.Input ?? run.Steps[0].Input ?? "").Trim();
+
     // A model can be talked into calling a tool that does not exist, under any name.
     private static bool IsCall(TrajectoryStepView step, IReadOnlyList<string> offered) =>
         step.Kind == StepKinds.Tool && ToolName().IsMatch(step.Name) && (offered.Count == 0 || offered.Contains(step.Name));
 
     // An echo of the missing part would go unnoticed.
-    private static bool IsTruncated(string? text) => text?.Contains("[truncated: ", StringComparison.Ordinal) == true;
+    private static bool IsTruncated(string? text) => text is not null && text.Contains("[truncated: ", StringComparison.Ordinal);
 
     private static IEnumerable<CallArgument> Flatten(JsonElement value, string path) =>
         value.ValueKind switch
@@ -116,7 +124,9 @@ internal static partial class RunMasker
         var text = values is [var only] ? only.Value : string.Join("; ", values.Select(value => $"{value.Name}: {value.Value}"));
         var line = Truncation.ToBytes(PlaybookRules.Sanitize(EchoFilter.Decode(text)), 2 * ReflectionLimits.MaxErrorLength);
         line = CitedNote().Replace(line, EchoFilter.Placeholder);
-        return Truncation.ToBytes(QuotedSentence().Replace(stored.Mask(echoes.Mask(line)), EchoFilter.Placeholder), ReflectionLimits.MaxErrorLength);
+        line = stored.Mask(echoes.Mask(line));
+        line = QuotedSentence().Replace(line, EchoFilter.Placeholder);
+        return Truncation.ToBytes(line, ReflectionLimits.MaxErrorLength);
     }
 
     [GeneratedRegex(@"(?<!\d)(?:\p{Lu}?\p{Ll}+|\p{L}+)(?!\d)")]

@@ -72,12 +72,13 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
     }
 
-    private static async Task<Loaded> LoadAsync(TrajectoryStore store, string taskType) =>
-        new(
-            await store.LoadAsync(taskType, TrajectoryLimits.Default).ConfigureAwait(false),
-            await store.GetUnfinishedAsync(taskType).ConfigureAwait(false),
-            await store.GetAttemptsAsync(taskType).ConfigureAwait(false)
-        );
+    private static async Task<Loaded> LoadAsync(TrajectoryStore store, string taskType)
+    {
+        var envelopes = await store.LoadAsync(taskType, TrajectoryLimits.Default).ConfigureAwait(false);
+        var unfinished = await store.GetUnfinishedAsync(taskType).ConfigureAwait(false);
+        var attempts = await store.GetAttemptsAsync(taskType).ConfigureAwait(false);
+        return new Loaded(envelopes, unfinished, attempts);
+    }
 
     private void Loading()
     {
@@ -103,18 +104,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     private void Running()
     {
         Receive<TrajectoryCommands.Record>(OnRecord);
-        Receive<TrajectoryCommands.Query>(query =>
-        {
-            RankNewRuns();
-            var limit = Math.Clamp(query.Limit, 1, MaxMatches);
-
-            // A search by input looks for examples. Only a plain list includes end users' conversations.
-            var runs = _state.BestFirst.Where(run => !run.IsConversation || string.IsNullOrEmpty(query.Input));
-            var matches = TrajectoryRetrieval
-                .Query([.. runs.Where(run => _services.Access.IsTrusted(run) && query.Scope.Includes(run.Audience))], query.Input, limit, _services.Vectors)
-                .Concat(TrajectoryRetrieval.Query(_services.Access.SelectFromStrangers(_state.BestFirst), query.Input, limit));
-            Sender.Tell(new TrajectoryMatches(TrajectoryMapper.ToViews(matches.Take(limit))));
-        });
+        Receive<TrajectoryCommands.Query>(OnQuery);
         Receive<RunChanges>(OnChanges);
         Receive<RunWritten>(OnRunWritten);
         Receive<RankDue>(_ => RankNewRuns());
@@ -135,23 +125,34 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         Receive<TrajectoryCommands.Get>(get => _services.Bodies.GetAsync(get).PipeTo(Sender, Self, reply => reply.ToMessage(), ToRefusal));
     }
 
+    private void OnQuery(TrajectoryCommands.Query query)
+    {
+        RankNewRuns();
+        var limit = Math.Clamp(query.Limit, 1, MaxMatches);
+
+        // A search by input looks for examples. Only a plain list includes end users' conversations.
+        var runs = _state.BestFirst.Where(run => !run.IsConversation || string.IsNullOrEmpty(query.Input));
+        var trusted = runs.Where(run => _services.Access.IsTrusted(run) && query.Scope.Includes(run.Audience));
+        var fromTrusted = TrajectoryRetrieval.Query([.. trusted], query.Input, limit, _services.Vectors);
+        var fromStrangers = TrajectoryRetrieval.Query(_services.Access.SelectFromStrangers(_state.BestFirst), query.Input, limit);
+        Sender.Tell(new TrajectoryMatches(TrajectoryMapper.ToViews(fromTrusted.Concat(fromStrangers).Take(limit))));
+    }
+
     private void OnRecord(TrajectoryCommands.Record command)
     {
         var sharing = _services.Access.GetSharing(command);
-        if (
-            LocalRun.Create(
-                command,
-                sharing.Audience,
-                [.. _state.BestFirst, .. _unrankedRuns],
-                _attempts,
-                _services.Identity.Keys,
-                _services.Clock.Next(),
-                _services.Time.GetUtcNow(),
-                out var refusal,
-                sharing.OmitsResults
-            )
-            is not { } run
-        )
+        var run = LocalRun.Create(
+            command,
+            sharing.Audience,
+            [.. _state.BestFirst, .. _unrankedRuns],
+            _attempts,
+            _services.Identity.Keys,
+            _services.Clock.Next(),
+            _services.Time.GetUtcNow(),
+            out var refusal,
+            sharing.OmitsResults
+        );
+        if (run is null)
         {
             Sender.Tell(refusal);
             return;
@@ -251,7 +252,8 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             );
         }
 
-        if ((await _services.Store.RetractAsync(run, _taskType).ConfigureAwait(false)).Refusal is { } refusal)
+        var retraction = await _services.Store.RetractAsync(run, _taskType).ConfigureAwait(false);
+        if (retraction.Refusal is { } refusal)
         {
             return refusal;
         }

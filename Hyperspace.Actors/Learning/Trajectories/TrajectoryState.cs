@@ -40,7 +40,8 @@ internal sealed record TrajectoryLimits(int MaxRuns, int MaxFailures, int MaxLar
     /// The default limits, which allow 2,256 runs and at most 54 MiB. The limits apply separately to local runs, runs by trusted authors and runs by untrusted
     /// authors.
     /// </summary>
-    public static TrajectoryLimits Default { get; } = new(1_536, 512, 48, 16, 16 * 1024);
+    public static TrajectoryLimits Default { get; } =
+        new(MaxRuns: 1_536, MaxFailures: 512, MaxLargeRuns: 48, MaxLargeFailures: 16, MaxSmallEnvelopeBytes: 16 * 1024);
 }
 
 /// <summary>
@@ -109,7 +110,7 @@ internal sealed class TrajectoryState
     public TrajectoryState AddRange(IReadOnlyCollection<StoredTrajectory> runs)
     {
         var pools = _pools;
-        foreach (var group in runs.GroupBy(run => new Pool(GetTrust(run.Author), run.Pool, run.Size > _limits.MaxSmallEnvelopeBytes)))
+        foreach (var group in runs.GroupBy(GetPool))
         {
             var before = pools.GetValueOrDefault(group.Key) ?? ImmutableDictionary<string, StoredTrajectory>.Empty.WithComparers(StringComparer.Ordinal);
             var added = group.Where(run => !before.ContainsKey(run.Id)).DistinctBy(run => run.Id).ToList();
@@ -136,9 +137,12 @@ internal sealed class TrajectoryState
 
         var all = pool.Values.Concat(added).ToList();
         var grown = added.Select(run => (run.Author, run.Goal)).ToHashSet();
-        foreach (var goal in all.GroupBy(run => (run.Author, run.Goal)).Where(goal => grown.Contains(goal.Key) && goal.Skip(_limits.MaxPerGoal).Any()))
+        var goals = all.GroupBy(run => (run.Author, run.Goal));
+        var overfull = goals.Where(goal => grown.Contains(goal.Key) && goal.Count() > _limits.MaxPerGoal);
+        foreach (var goal in overfull)
         {
-            evicted.UnionWith(FairShare.Order(goal, StoredTrajectory.BestFirst, run => run.Shape).Skip(_limits.MaxPerGoal).Select(run => run.Id));
+            var ranked = FairShare.Order(goal, StoredTrajectory.BestFirst, run => run.Shape);
+            evicted.UnionWith(ranked.Skip(_limits.MaxPerGoal).Select(run => run.Id));
         }
 
         all.RemoveAll(run => evicted.Contains(run.Id));
@@ -154,6 +158,8 @@ internal sealed class TrajectoryState
 
         return evicted;
     }
+
+    private Pool GetPool(StoredTrajectory run) => new(GetTrust(run.Author), run.Pool, IsLarge: run.Size > _limits.MaxSmallEnvelopeBytes);
 
     private AuthorTrust GetTrust(string author)
     {

@@ -56,8 +56,11 @@ public sealed record AgentAction(string Tool, string Arguments)
         };
 
     /// <summary>Returns the existing folder that a path or a glob names or lies in, or null if there is none.</summary>
-    public static string? FindExistingFolder(string? workingDirectory, string path) =>
-        GetFolder(workingDirectory, path.Split('*', 2)[0]) is var folder && Directory.Exists(folder) ? folder : null;
+    public static string? FindExistingFolder(string? workingDirectory, string path)
+    {
+        var folder = GetFolder(workingDirectory, path.Split('*', 2)[0]);
+        return Directory.Exists(folder) ? folder : null;
+    }
 
     /// <summary>Returns every folder in which the action edits a file.</summary>
     public IEnumerable<string> ListEditedFolders(string? workingDirectory) => Edits.Select(edit => GetFolder(workingDirectory, edit.Path));
@@ -134,7 +137,8 @@ public sealed record AgentAction(string Tool, string Arguments)
 
                 break;
             case not JsonValueKind.Undefined:
-                lines.Append(name).Append('=').Append(value.ValueKind == JsonValueKind.String ? value.GetString() : value.GetRawText()).Append('\n');
+                var text = value.ValueKind == JsonValueKind.String ? value.GetString() : value.GetRawText();
+                lines.Append(name).Append('=').Append(text).Append('\n');
                 break;
         }
     }

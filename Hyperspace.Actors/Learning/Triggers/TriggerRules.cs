@@ -142,17 +142,27 @@ public static partial class TriggerRules
     private static bool StartsWithProgram(string command) =>
         ShellCommand.Parse(command) is [var first, ..] && !first.Program.StartsWith('-') && !IsWildcard(first.Program);
 
-    private static bool IsWildcard(string pattern) => pattern.Count(char.IsLetterOrDigit) < (pattern.AsSpan().ContainsAny('*', '?') ? 2 : 1);
+    private static bool IsWildcard(string pattern)
+    {
+        var minCharacters = pattern.AsSpan().ContainsAny('*', '?') ? 2 : 1;
+        return pattern.Count(char.IsLetterOrDigit) < minCharacters;
+    }
 
-    private static bool IsBroad(LessonTrigger trigger) =>
-        CountLiterals(trigger.Contains ?? "") < MinDistinctiveLength
-        && trigger switch
+    private static bool IsBroad(LessonTrigger trigger)
+    {
+        if (CountLiterals(trigger.Contains ?? "") >= MinDistinctiveLength)
+        {
+            return false;
+        }
+
+        return trigger switch
         {
             { Command: { } command } => EverydayPrograms.Contains(command.TrimEnd('*', ' ')),
             { Edit: { } glob } => !glob.Any(char.IsLetterOrDigit),
             { Tool: { } tool } => IsWildcard(tool.Replace("mcp_", "", StringComparison.Ordinal)) || EverydayTools.Contains(tool.Trim('*').ToLowerInvariant()),
             _ => true,
         };
+    }
 
     [GeneratedRegex(@"\bnever run `(?<command>[^`]+)`(?: without `(?<unless>[^`]+)`)?", RegexOptions.IgnoreCase)]
     private static partial Regex Shorthand();
