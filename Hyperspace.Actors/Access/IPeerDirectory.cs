@@ -100,8 +100,11 @@ public static class PeerDirectoryExtensions
         scope.Kind == ScopeKind.Peer ? directory : new ScopedDirectory(directory, scope);
 
     /// <summary>Returns the audience of a run, lesson or vote that names none. Public sharing never overrides the audience of a project.</summary>
-    public static Audience GetSharingAudience(this IPeerDirectory directory, ProjectScope scope, ShareMode share) =>
-        share == ShareMode.Public && scope.Kind is ScopeKind.Default or ScopeKind.Peer ? scope.Confine(Audience.Public) : directory.In(scope).DefaultAudience;
+    public static Audience GetSharingAudience(this IPeerDirectory directory, ProjectScope scope, ShareMode share)
+    {
+        var sharesPublicly = share == ShareMode.Public && scope.Kind is ScopeKind.Default or ScopeKind.Peer;
+        return sharesPublicly ? scope.Confine(Audience.Public) : directory.In(scope).DefaultAudience;
+    }
 
     /// <summary>Returns whether a peer belongs to an audience.</summary>
     public static bool IsInAudience(this IPeerDirectory directory, string peerId, Audience audience) =>
@@ -109,7 +112,8 @@ public static class PeerDirectoryExtensions
         {
             PeerRelation.Self => true,
             PeerRelation.Blocked => false,
-            _ => audience.IsPublic || directory.FindCircle(audience)?.Members.Contains(peerId) == true,
+            _ when audience.IsPublic => true,
+            _ => directory.FindCircle(audience) is { } circle && circle.Members.Contains(peerId),
         };
 
     /// <summary>Returns the circle of an audience, or null if the audience is not one of this peer's circles.</summary>
@@ -170,14 +174,16 @@ public static class PeerDirectoryExtensions
 
         public string GetPerson(string peerId, Audience audience) => all.GetPerson(peerId, audience);
 
-        public PeerRelation GetRelation(string peerId) =>
-            all.GetRelation(peerId) switch
+        public PeerRelation GetRelation(string peerId)
+        {
+            var relation = all.GetRelation(peerId);
+            if (relation != PeerRelation.Member || scope.IsUnrestricted || all.IsInAudience(peerId, scope.Audience))
             {
-                PeerRelation.Member when !scope.IsUnrestricted && !all.IsInAudience(peerId, scope.Audience) => TrustedPeers.Contains(peerId)
-                    ? PeerRelation.Trusted
-                    : PeerRelation.Stranger,
-                var relation => relation,
-            };
+                return relation;
+            }
+
+            return TrustedPeers.Contains(peerId) ? PeerRelation.Trusted : PeerRelation.Stranger;
+        }
 
         public string? GetDisplayName(string peerId)
         {

@@ -54,8 +54,8 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
         var repository = GitRepository.Find(path);
         var scope = bindings.Count == 0 ? null : Find(path, 0);
         scope ??= FindByListing(repository);
-        scope ??= bindings.Count == 0 || repository is not null || (Directory.Exists(path) && !MayBeRenamed(path)) ? fallback : Unbound;
-        string[] ids = repository is { Remote.Length: > 0 } ? [GetId(repository.Remote), GetId(repository.MainRoot)] : [GetId(repository?.MainRoot ?? path)];
+        scope ??= MayUseFallback(path, repository) ? fallback : Unbound;
+        var ids = GetIds(path, repository);
         scope = scope with
         {
             Audience = scope.Kind == ScopeKind.Unbound ? Audience.PrivateTo(ids[0]) : scope.Audience,
@@ -100,14 +100,26 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
     /// <param name="folder">The folder.</param>
     /// <param name="scope">The scope.</param>
     /// <param name="allowsUnbound">Whether an unbound folder counts as inside the scope, because the user has granted it to the request.</param>
-    public bool HasOtherProject(string folder, ProjectScope scope, bool allowsUnbound) =>
-        bindings
-            .Select(binding => binding.Folder)
-            .Where(bound => FilePaths.IsInside(ProjectFolders.Normalize(folder) ?? folder, bound))
-            .Concat(bindings.Count == 0 ? [] : FindNested(folder).Select(nested => nested.Root))
-            .Append(folder)
-            .Select(Resolve)
-            .Any(other => (other.Kind == ScopeKind.Bound || (other.Kind == ScopeKind.Unbound && !allowsUnbound)) && !scope.CanCall(other.Audience));
+    public bool HasOtherProject(string folder, ProjectScope scope, bool allowsUnbound)
+    {
+        var boundInside = bindings.Select(binding => binding.Folder).Where(bound => FilePaths.IsInside(ProjectFolders.Normalize(folder) ?? folder, bound));
+        var nested = bindings.Count == 0 ? [] : FindNested(folder).Select(repository => repository.Root);
+        var scopes = boundInside.Concat(nested).Append(folder).Select(Resolve);
+        return scopes.Any(other => IsRestricted(other) && !scope.CanCall(other.Audience));
+
+        bool IsRestricted(ProjectScope other) => other.Kind == ScopeKind.Bound || (other.Kind == ScopeKind.Unbound && !allowsUnbound);
+    }
+
+    private bool MayUseFallback(string path, GitRepository? repository) =>
+        bindings.Count == 0 || repository is not null || (Directory.Exists(path) && !MayBeRenamed(path));
+
+    private string[] GetIds(string path, GitRepository? repository) =>
+        repository switch
+        {
+            null => [GetId(path)],
+            { Remote.Length: > 0 } => [GetId(repository.Remote), GetId(repository.MainRoot)],
+            _ => [GetId(repository.MainRoot)],
+        };
 
     private static IEnumerable<GitRepository> FindNested(string folder)
     {
@@ -128,8 +140,16 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
         return found.OfType<GitRepository>().Take(MaxRepositories);
     }
 
-    private static IEnumerable<GitRepository> FindRepositories(string folder) =>
-        GitRepository.Find(folder) is var outer && outer?.Root == folder ? [outer] : FindNested(folder).Prepend(outer).OfType<GitRepository>();
+    private static IEnumerable<GitRepository> FindRepositories(string folder)
+    {
+        var outer = GitRepository.Find(folder);
+        if (outer?.Root == folder)
+        {
+            return [outer];
+        }
+
+        return FindNested(folder).Prepend(outer).OfType<GitRepository>();
+    }
 
     private static RepositoryIdentity Describe(GitRepository repository) => new(repository.MainRoot, repository.Remote, repository.RootCommit);
 
@@ -168,20 +188,34 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
     }
 
     // The new remote may be a personal one. A choice for a parent folder covers any remote.
-    private bool IsRepointed(GitRepository repository, Audience audience) =>
-        Known.FindAll(known => GetCatalog().IsSameProject(repository, known)) is [_, ..] same
-        && !same.Exists(known => GetCatalog().IsClone(repository, known))
-        && FindByPath(Path.GetDirectoryName(repository.MainRoot))?.Audience != audience;
+    private bool IsRepointed(GitRepository repository, Audience audience)
+    {
+        var same = Known.FindAll(known => GetCatalog().IsSameProject(repository, known));
+        if (same.Count == 0 || same.Exists(known => GetCatalog().IsClone(repository, known)))
+        {
+            return false;
+        }
 
-    private bool IsReplaced(GitRepository repository, string path) =>
-        bindings
-            .Where(binding => FilePaths.IsInside(binding.Folder, repository.Map(path, repository.MainRoot)))
-            .MaxBy(binding => binding.Folder.Length)
-            ?.Repositories.Any(old => old.Path == repository.MainRoot && !GetCatalog().IsSameProject(repository, old)) == true;
+        return FindByPath(Path.GetDirectoryName(repository.MainRoot))?.Audience != audience;
+    }
+
+    private bool IsReplaced(GitRepository repository, string path)
+    {
+        var enclosing = bindings.Where(binding => FilePaths.IsInside(binding.Folder, repository.Map(path, repository.MainRoot)));
+        if (enclosing.MaxBy(binding => binding.Folder.Length) is not { } nearest)
+        {
+            return false;
+        }
+
+        return nearest.Repositories.Any(old => old.Path == repository.MainRoot && !GetCatalog().IsSameProject(repository, old));
+    }
 
     // After a change of both its folder and its remote, a private repository looks like a fork.
-    private bool MayBeMovedFromPrivate(GitRepository repository) =>
-        Known.Exists(known => ProjectCatalog.Resembles(repository, known) && !Directory.Exists(known.Path) && FindByPath(known.Path)?.IsPrivateProject == true);
+    private bool MayBeMovedFromPrivate(GitRepository repository)
+    {
+        var missing = Known.Where(known => ProjectCatalog.Resembles(repository, known) && !Directory.Exists(known.Path));
+        return missing.Any(known => FindByPath(known.Path) is { IsPrivateProject: true });
+    }
 
     // The user's choice to keep the whole peer private takes precedence over a teammate's listing.
     private ProjectScope? FindByListing(GitRepository? repository)
@@ -239,8 +273,8 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
         // A choice for the repository itself takes precedence over a choice for a parent folder.
         var chosen = Combine(roots.Select(FindInside));
         var source = Path.IsPathFullyQualified(repository.Remote) ? repository.Map(path, repository.Remote) : null;
-        var scope = (chosen is { IsPrivateProject: true } ? chosen : own ?? chosen)
-            ?? Combine(roots.Select(Path.GetDirectoryName).Append(source).Select(outer => Find(outer, nesting + 1)));
+        var scope = chosen is { IsPrivateProject: true } ? chosen : own ?? chosen;
+        scope ??= Combine(roots.Select(Path.GetDirectoryName).Append(source).Select(outer => Find(outer, nesting + 1)));
 
         if (own is not null || scope is not { Audience.IsPrivate: false })
         {
@@ -249,9 +283,12 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
 
         // Without a remote, only the first commit links this repository to a missing one. That can keep text private, but cannot let it out.
         var isGuess = repository.Remote.Length == 0 && roots.Except([repository.Root, repository.MainRoot]).Any();
-        return (isGuess && scope.Audience != FindByPath(repository.MainRoot)?.Audience) || (chosen is null && MayBeMovedFromPrivate(repository))
-            ? Unbound
-            : scope;
+        if (isGuess && scope.Audience != FindByPath(repository.MainRoot)?.Audience)
+        {
+            return Unbound;
+        }
+
+        return chosen is null && MayBeMovedFromPrivate(repository) ? Unbound : scope;
     }
 
     // Returns the scope of the nearest bound parent, looking no higher than the given root.
@@ -259,13 +296,15 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
     {
         for (; path?.Length >= root.Length; path = Path.GetDirectoryName(path))
         {
-            if (bindings.Where(b => b.Folder.Equals(path, StringComparison.OrdinalIgnoreCase)).MaxBy(b => b.Folder == path) is { } binding)
+            var matches = bindings.Where(b => b.Folder.Equals(path, StringComparison.OrdinalIgnoreCase));
+            if (matches.MaxBy(b => b.Folder == path) is { } binding)
             {
                 // Linux can mount a file system that ignores case, as WSL does.
                 var id = GetId(binding.Folder);
                 if (IgnoresCase || binding.Folder == path)
                 {
-                    return new ProjectScope(binding.Audience.IsPrivate ? Audience.PrivateTo(id) : binding.Audience) { ProjectIds = [id], IsListed = true };
+                    var audience = binding.Audience.IsPrivate ? Audience.PrivateTo(id) : binding.Audience;
+                    return new ProjectScope(audience) { ProjectIds = [id], IsListed = true };
                 }
 
                 return Unbound;
@@ -275,7 +314,10 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
         return null;
     }
 
-    private string GetId(string location) =>
-        ProjectScope.ProjectPrefix
-        + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(IgnoresCase ? location.ToLowerInvariant() : location)), 0, 12);
+    private string GetId(string location)
+    {
+        var canonical = IgnoresCase ? location.ToLowerInvariant() : location;
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(canonical));
+        return ProjectScope.ProjectPrefix + Convert.ToHexStringLower(hash, 0, 12);
+    }
 }

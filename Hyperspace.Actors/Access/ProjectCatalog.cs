@@ -45,7 +45,12 @@ public sealed record ProjectCatalog(IReadOnlyList<RepositoryListing> Listings, I
     /// <summary>Returns whether a checkout is a clone of a recorded repository, or was one before its remote or its folder changed.</summary>
     public bool IsSameProject(GitRepository repository, RepositoryIdentity known)
     {
-        if (IsClone(repository, known) || IsInPlace(repository, known) || GetHistory(repository).Any(earlier => earlier.Address == known.Remote))
+        if (IsClone(repository, known) || IsInPlace(repository, known))
+        {
+            return true;
+        }
+
+        if (GetHistory(repository).Any(earlier => earlier.Address == known.Remote))
         {
             return true;
         }
@@ -76,8 +81,14 @@ public sealed record ProjectCatalog(IReadOnlyList<RepositoryListing> Listings, I
 
         // A copy of a template that is listed as a separate project drops the template's name.
         var earlier = GetHistory(repository).Where(known => own is null || !listed.Exists(other => other.Address == known.Address));
-        var names = listed.Where(entry => entry.Project == project).Concat(earlier).Select(entry => entry.Name).Append(project).Append(repository.Name);
-        return new(own?.Project ?? formerName ?? repository.Name, [.. names.OfType<string>().Distinct()], isListed, isListed ? null : project);
+        var entries = listed.Where(entry => entry.Project == project).Concat(earlier);
+        var names = entries.Select(entry => entry.Name).Append(project).Append(repository.Name);
+        return new ProjectIdentity(
+            Name: own?.Project ?? formerName ?? repository.Name,
+            Aliases: [.. names.OfType<string>().Distinct()],
+            IsListed: isListed,
+            Related: isListed ? null : project
+        );
     }
 
     private static RepositoryIdentity ToIdentity(RepositoryEntry entry) => new("", entry.Address, entry.RootCommit);

@@ -6,14 +6,19 @@ namespace Hyperspace.Actors.Circles.Membership;
 internal sealed class ChangeReport(string circle, Roster before, Roster after, CircleNames names, DateTimeOffset now)
 {
     /// <summary>Returns one sentence for each effect, given the IDs of the connected peers.</summary>
-    public List<string> Describe(RoleChange change, IEnumerable<string> connected) =>
+    public List<string> Describe(RoleChange change, IEnumerable<string> connected)
+    {
+        var offlineWriters = change.Peers.Except([.. connected, .. change.Compromised]).Where(StopsWriting);
+        var revoked = before.GetOpenTickets(now).Where(ticket => after.FindRevocation(ticket) is not null);
+        return
         [
             .. change.Peers.Select(DescribeRole),
             .. change.Compromised.Select(id => $"Withdrew everything that {names.GetName(id)} wrote."),
-            .. change.Peers.Except([.. connected, .. change.Compromised]).Where(StopsWriting).Select(DescribeUnsent),
+            .. offlineWriters.Select(DescribeUnsent),
             .. change.Role == CircleRole.None ? DescribeRemaining(change) : [],
-            .. before.GetOpenTickets(now).Where(ticket => after.FindRevocation(ticket) is not null).OrderBy(ticket => ticket.Index).Select(DescribeRevoked),
+            .. revoked.OrderBy(ticket => ticket.Index).Select(DescribeRevoked),
         ];
+    }
 
     private static string FormatDuration(long seconds) =>
         seconds switch
@@ -38,7 +43,8 @@ internal sealed class ChangeReport(string circle, Roster before, Roster after, C
             return isChanged ? $"Removed {names.GetName(id)}." : $"{names.GetName(id)} was no longer a member.";
         }
 
-        return $"{names.GetName(id)} {(isChanged ? "now has" : "already had")} the role '{role.ToString().ToLowerInvariant()}'.";
+        var verb = isChanged ? "now has" : "already had";
+        return $"{names.GetName(id)} {verb} the role '{role.ToString().ToLowerInvariant()}'.";
     }
 
     private IEnumerable<string> DescribeRemaining(RoleChange change)
@@ -47,7 +53,8 @@ internal sealed class ChangeReport(string circle, Roster before, Roster after, C
         var name = names.GetName(removed.PeerId)!.Split('#')[0];
         foreach (var member in after.Members.Where(member => member.Person == removed.Person || names.IsCalled(member.PeerId, name)))
         {
-            yield return $"{names.GetName(member.PeerId)}, which has the same {(member.Person == removed.Person ? "owner" : "name")}, is still a member.";
+            var shared = member.Person == removed.Person ? "owner" : "name";
+            yield return $"{names.GetName(member.PeerId)}, which has the same {shared}, is still a member.";
         }
 
         yield return change.IsRetirement

@@ -55,7 +55,11 @@ internal sealed class ConflictRules
         while (_undecided.Count > 0)
         {
             var count = _undecided.Count;
-            _entries.FindAll(_undecided.Contains).ForEach(Decide);
+            foreach (var entry in _entries.FindAll(_undecided.Contains))
+            {
+                Decide(entry);
+            }
+
             if (_undecided.Count == count)
             {
                 // A recovered admin that removes a thief prevails over the thief's concurrent replacement of the recovery key.
@@ -77,7 +81,8 @@ internal sealed class ConflictRules
     private IEnumerable<KeyValuePair<LogEntry, LogEntry>> FindVoidPromotions()
     {
         var admissions = _entries.Where(entry => entry.IsAdmission).ToLookup(entry => (entry.Subject, entry.Epoch));
-        foreach (var promotion in _entries.Where(e => e is { Change: not null, IsAdmission: false, IsDemotion: false, IsRemoval: false } && IsValid(e)))
+        var promotions = _entries.Where(entry => entry is { Change: not null, IsAdmission: false, IsDemotion: false, IsRemoval: false });
+        foreach (var promotion in promotions.Where(IsValid))
         {
             var known = admissions[(promotion.Subject, promotion.Epoch)].Where(promotion.Follows).ToList();
             if (known.Count > 0 && known.TrueForAll(_void.ContainsKey) && OutranksPromotion(_void[known[^1]], known[^1]))
@@ -88,8 +93,15 @@ internal sealed class ConflictRules
     }
 
     // Only an admin's entry or ticket does, or a member could unseat an admin with a backdated entry. Stored logs have no proofs, and keep their members.
-    private static bool OutranksPromotion(LogEntry cause, LogEntry admission) =>
-        admission.Change is { Proof.IsEmpty: false } && (cause.NeedsAdmin || (cause.Ticket is { NeedsAdmin: true } && cause.Ticket == admission.Ticket));
+    private static bool OutranksPromotion(LogEntry cause, LogEntry admission)
+    {
+        if (admission.Change is not { Proof.IsEmpty: false })
+        {
+            return false;
+        }
+
+        return cause.NeedsAdmin || (cause.Ticket is { NeedsAdmin: true } && cause.Ticket == admission.Ticket);
+    }
 
     // The entries from which an entry's author has its authority.
     private static ImmutableList<LogEntry> GetGrants(LogEntry entry) => entry.IsRecovery ? [entry.Before.RecoveryGrant!] : entry.Actor!.Grants;
@@ -98,10 +110,23 @@ internal sealed class ConflictRules
         entry.IsRecovery ? _entries.Where(other => other.Content.HasRecovery && other.IsConcurrentWith(entry)) : GetDemotions(entry);
 
     // The demotions of an entry's author that neither acknowledge the entry nor precede the author's appointment.
-    private IEnumerable<LogEntry> GetDemotions(LogEntry entry) =>
-        _demotions[entry.Author].Where(d => d.Epoch >= entry.Actor?.Epoch && !d.Includes(entry) && !entry.Actor.Grants.TrueForAll(grant => grant.Follows(d)));
+    private IEnumerable<LogEntry> GetDemotions(LogEntry entry)
+    {
+        if (entry.Actor is not { } author)
+        {
+            return [];
+        }
 
-    private LogEntry? FindVoidGrant(LogEntry entry) => GetGrants(entry) is var grants && grants.TrueForAll(_void.ContainsKey) ? _void[grants[0]] : null;
+        return _demotions[entry.Author]
+            .Where(demotion => demotion.Epoch >= author.Epoch && !demotion.Includes(entry))
+            .Where(demotion => !author.Grants.TrueForAll(grant => grant.Follows(demotion)));
+    }
+
+    private LogEntry? FindVoidGrant(LogEntry entry)
+    {
+        var grants = GetGrants(entry);
+        return grants.TrueForAll(_void.ContainsKey) ? _void[grants[0]] : null;
+    }
 
     private bool DependsOnItself(LogEntry demotion)
     {
@@ -120,7 +145,13 @@ internal sealed class ConflictRules
                 causes = GetDemotions(entry);
             }
 
-            causes.Where(seen.Add).ToList().ForEach(waiting.Push);
+            foreach (var cause in causes)
+            {
+                if (seen.Add(cause))
+                {
+                    waiting.Push(cause);
+                }
+            }
         }
 
         return seen.Contains(demotion);
@@ -145,7 +176,8 @@ internal sealed class ConflictRules
     private void VoidPuppetDemotions(List<LogEntry> mutual)
     {
         var byPuppet = mutual.ToLookup(entry => entry.Actor!.Grants.TrueForAll(_void.ContainsKey));
-        foreach (var entry in byPuppet[true].Where(e => byPuppet[false].Any(other => other.Subject == e.Subject && other.Role < CircleRole.Member)))
+        var repeated = byPuppet[true].Where(entry => byPuppet[false].Any(other => other.Subject == entry.Subject && other.Role < CircleRole.Member));
+        foreach (var entry in repeated)
         {
             _void[entry] = _void[entry.Actor!.Grants[0]];
             mutual.Remove(entry);
@@ -174,11 +206,13 @@ internal sealed class ConflictRules
     }
 
     // When an admin retires a device, the admins' tickets that it honored stay valid.
-    private LogEntry? FindLostSeat(LogEntry entry) =>
-        GetDemotions(entry)
-            .FirstOrDefault(d => d.IsRemoval && IsValid(d) && !(d is { IsRetirement: true, NeedsAdmin: true } && entry.Ticket?.NeedsAdmin == true))
-        ?? FindVoidGrant(entry)
-        ?? FindVoidSeat(entry);
+    private LogEntry? FindLostSeat(LogEntry entry)
+    {
+        var removal = GetDemotions(entry).FirstOrDefault(demotion => demotion.IsRemoval && IsValid(demotion) && !SparesTicket(demotion));
+        return removal ?? FindVoidGrant(entry) ?? FindVoidSeat(entry);
+
+        bool SparesTicket(LogEntry demotion) => demotion is { IsRetirement: true, NeedsAdmin: true } && entry.Ticket is { NeedsAdmin: true };
+    }
 
     // A valid demotion hides its subject's void admission from the grants, but gives no seat.
     private LogEntry? FindVoidSeat(LogEntry entry)
@@ -194,13 +228,28 @@ internal sealed class ConflictRules
         var terms = ticket.Content.Ticket;
         var isRelated = terms.IsReusable || (!use.Change!.Proof.IsEmpty && (revocation.Follows(ticket) || terms.Person == revocation.Target?.Person));
         var isBarred = (isRelated || use.NeedsSeat) && revocation.Bars(use.Subject, ticket);
-        return !revocation.Follows(use) && (isBarred || (isRelated ? revocation.Revokes(ticket) : revocation.Withdraws(ticket)));
+        if (revocation.Follows(use))
+        {
+            return false;
+        }
+
+        if (isBarred)
+        {
+            return true;
+        }
+
+        return isRelated ? revocation.Revokes(ticket) : revocation.Withdraws(ticket);
     }
 
     // The first use of a single-use ticket wins. An admission without a proof yields to any other use, so stored logs keep their members.
     private LogEntry? FindRival(LogEntry use, IEnumerable<LogEntry> uses)
     {
+        if (use.Ticket!.Content.Ticket.IsReusable)
+        {
+            return null;
+        }
+
         var rivals = use.Change!.Proof.IsEmpty ? uses : uses.TakeWhile(other => other != use).Where(IsValid);
-        return use.Ticket!.Content.Ticket.IsReusable ? null : rivals.FirstOrDefault(other => other.Subject != use.Subject && other.IsConcurrentWith(use));
+        return rivals.FirstOrDefault(other => other.Subject != use.Subject && other.IsConcurrentWith(use));
     }
 }

@@ -43,7 +43,7 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
     {
         lock (_gate)
         {
-            var previous = _state.Find(circleId) is { } circle && circle.Log.Roster.Find(peerId) is { } member ? GetProfile(circle, member) : null;
+            var previous = FindProfile(circleId, peerId);
             _profiles = _profiles.SetItem((circleId, peerId), profile);
             if (previous is not null && previous.DisplayName != profile.DisplayName)
             {
@@ -104,7 +104,8 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
     public IEnumerable<AdmittedPeer> GetMembers(LocalCircle circle)
     {
         var present = _guests.Keys.Where(guest => guest.CircleId == circle.Id).Select(guest => guest.PeerId).Append(self);
-        return circle.Log.Roster.Members.Concat(present.Select(id => FindMember(circle, id)).OfType<AdmittedPeer>().Where(peer => peer.IsGuest));
+        var guests = present.Select(id => FindMember(circle, id)).OfType<AdmittedPeer>().Where(peer => peer.IsGuest);
+        return circle.Log.Roster.Members.Concat(guests);
     }
 
     /// <summary>Returns a member's latest profile, or its profile at the time it joined.</summary>
@@ -124,14 +125,10 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
         var state = State;
         var names = GetNames(circle);
         var folders = state.Defaults.Where(setting => setting.Value.Audience.CircleId == circle.Id).Select(setting => setting.Key).Order().ToList();
-        List<CircleMemberView> members =
-        [
-            .. from member in state.IsActive(circle) ? GetMembers(circle) : []
-            let name = names.GetName(member.PeerId) ?? member.Name
-            let expiresAt = member.IsGuest ? Tickets.ToTime(member.Admission.ExpiresS) : (DateTimeOffset?)null
-            select new CircleMemberView(member.PeerId, name, member.Role, names.GetName(member.Person) ?? name, GetProfile(circle, member).Version, expiresAt),
-        ];
-        var isDefault = (folders.Remove("") || state.ImplicitDefault == circle.Id) && members.Count > 0;
+        var admitted = state.IsActive(circle) ? GetMembers(circle) : [];
+        var members = admitted.Select(member => ToMemberView(circle, member, names)).ToList();
+        var isChosenDefault = folders.Remove("");
+        var isDefault = (isChosenDefault || state.ImplicitDefault == circle.Id) && members.Count > 0;
         return new CircleView(circle.Id, circle.Name, members, isDefault, circle.SharesResults, folders)
         {
             IsReviewed = circle.Log.Roster.IsReviewed,
@@ -147,6 +144,24 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
         var state = _state;
         List<string> GetPeers(PeerRelation relation) => [.. state.Relations.Where(peer => peer.Value == relation).Select(peer => peer.Key).Order()];
         return new CircleList([.. state.Circles.Where(c => !c.HasLeft).Select(toView)], GetPeers(PeerRelation.Trusted), GetPeers(PeerRelation.Blocked));
+    }
+
+    private CircleMemberView ToMemberView(LocalCircle circle, AdmittedPeer member, CircleNames names)
+    {
+        var name = names.GetName(member.PeerId) ?? member.Name;
+        DateTimeOffset? expiresAt = member.IsGuest ? Tickets.ToTime(member.Admission.ExpiresS) : null;
+        var person = names.GetName(member.Person) ?? name;
+        return new CircleMemberView(member.PeerId, name, member.Role, person, GetProfile(circle, member).Version, expiresAt);
+    }
+
+    private MemberProfile? FindProfile(string circleId, string peerId)
+    {
+        if (_state.Find(circleId) is not { } circle || circle.Log.Roster.Find(peerId) is not { } member)
+        {
+            return null;
+        }
+
+        return GetProfile(circle, member);
     }
 
     private AdmittedPeer? FindMember(LocalCircle circle, string peerId) => circle.FindMember(peerId, GetPass(circle, peerId), time.GetUtcNow());

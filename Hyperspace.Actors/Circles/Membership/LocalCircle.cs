@@ -54,7 +54,9 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
     public int CountKnownTo(string peerId, DateTimeOffset? syncedAt)
     {
         var latest = Log.Entries.FindLast(entry => entry.Author == peerId || (entry.IsAdmission && entry.Subject == peerId))!;
-        return Math.Max(Log.Entries.TakeWhile(latest.Includes).Count(), Arrivals.TakeWhile(arrival => arrival.At < syncedAt).LastOrDefault().Count);
+        var knownAtLatest = Log.Entries.TakeWhile(latest.Includes).Count();
+        var knownAtSync = Arrivals.TakeWhile(arrival => arrival.At < syncedAt).LastOrDefault().Count;
+        return Math.Max(knownAtLatest, knownAtSync);
     }
 
     /// <summary>Returns a peer that is a member now, according to the log or to the guest pass that it has presented. Otherwise, returns null.</summary>
@@ -92,9 +94,11 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
             return Log.GetMissing(summary);
         }
 
-        var revocation = Log.Roster.Find(peerId)?.IsMemberAt(now) == true ? Log.Roster.FindGuestRevocation(peerId) : null;
+        var isAdmitted = Log.Roster.Find(peerId) is { } member && member.IsMemberAt(now);
+        var revocation = isAdmitted ? Log.Roster.FindGuestRevocation(peerId) : null;
         LogEntry?[] ends = [ReadPass(peerId, pass, now).End, revocation, Log.Roster.FindEnd(peerId), Log.Merge(rejected).Roster.FindEnd(peerId)];
-        return ends.Where(entry => entry?.Index < Log.Count).MaxBy(entry => entry!.Depth) is { } end ? Log.GetMissing(summary, end) : null;
+        var end = ends.OfType<LogEntry>().Where(entry => entry.Index < Log.Count).MaxBy(entry => entry.Depth);
+        return end is null ? null : Log.GetMissing(summary, end);
     }
 
     /// <summary>Returns the sentence that explains to this peer's user why it is not a member.</summary>
@@ -116,8 +120,7 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
     {
         var roster = Log.Roster;
         var checkpoint = GetCheckpoint(now);
-        bool IsDisputable(string id) =>
-            roster.FindEnd(id) is { } end && end.Index >= checkpoint && (end.Subject != id || end is { IsDeparture: false, Target.Role: CircleRole.Admin });
+
         var admitted = Log.Entries.Where(entry => entry is { IsAdmission: true, Change.ExpiresS: 0 }).Reverse().DistinctBy(entry => entry.Subject);
         var former = admitted.Where(entry => IsDisputable(entry.Subject)).Select(entry => entry.After.Peers[entry.Subject]).Take(CircleLimits.MaxMembers);
         if (Log.FindMember(self) is { IsGuest: false })
@@ -131,6 +134,16 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
         }
 
         return [];
+
+        bool IsDisputable(string id)
+        {
+            if (roster.FindEnd(id) is not { } end || end.Index < checkpoint)
+            {
+                return false;
+            }
+
+            return end.Subject != id || end is { IsDeparture: false, Target.Role: CircleRole.Admin };
+        }
     }
 
     // A pass lasts while its ticket is not revoked and, unless it carries the holder's proof, while its signer is an admin.

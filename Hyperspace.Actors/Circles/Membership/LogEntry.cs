@@ -20,7 +20,13 @@ internal sealed class LogEntry
         Index = index;
         Parents = parents;
         Author = envelope.Author.ToString();
-        var bits = parents.Aggregate(BigInteger.Zero, (all, p) => all | (((p._others + 1) << p._prefix) - 1) | (BigInteger.One << p.Index));
+        var bits = BigInteger.Zero;
+        foreach (var parent in parents)
+        {
+            var ancestors = ((parent._others + 1) << parent._prefix) - 1;
+            bits |= ancestors | (BigInteger.One << parent.Index);
+        }
+
         _prefix = (int)BigInteger.TrailingZeroCount(bits + 1);
         _others = bits >> _prefix;
         Depth = parents.Select(parent => parent.Depth + 1).DefaultIfEmpty().Max();
@@ -107,8 +113,16 @@ internal sealed class LogEntry
     public bool Includes(LogEntry other) => other == this || Follows(other);
 
     /// <summary>Returns whether this entry revokes a ticket by naming the ticket or by demoting its issuer.</summary>
-    public bool Withdraws(LogEntry ticket) =>
-        Names(ticket) || (IsDemotion && Subject == ticket.Author && !ticket.Follows(this) && !(IsRetirement && Follows(ticket)));
+    public bool Withdraws(LogEntry ticket)
+    {
+        if (Names(ticket))
+        {
+            return true;
+        }
+
+        var demotesIssuer = IsDemotion && Subject == ticket.Author && !ticket.Follows(this);
+        return demotesIssuer && !(IsRetirement && Follows(ticket));
+    }
 
     /// <summary>Returns whether this entry revokes a ticket. A removed person may hold any ticket, so the removal revokes all of them.</summary>
     public bool Revokes(LogEntry ticket) => Withdraws(ticket) || (!IsRetirement && Bars(Subject, ticket));
@@ -153,13 +167,21 @@ internal sealed class LogEntry
     // A member could otherwise revoke any ticket, by backdating a ticket of its own with the same key.
     private bool Names(LogEntry ticket) => Content.Revoke == ticket.Content.Ticket.Key && (NeedsAdmin || Before.Tickets[Content.Revoke] == ticket);
 
-    private bool IsValidAdmission() => IsAdmission && Subject != Before.Recovery && Libp2p.PeerId.TryParse(Subject, out var peer) && peer.ToString() == Subject;
+    private bool IsValidAdmission()
+    {
+        if (!IsAdmission || Subject == Before.Recovery)
+        {
+            return false;
+        }
+
+        return Libp2p.PeerId.TryParse(Subject, out var peer) && peer.ToString() == Subject;
+    }
 
     private bool MayAdmit() =>
         IsValidAdmission()
         && Ticket is { } ticket
         && Role is CircleRole.Reader or CircleRole.Member
-        && Target?.HasSeat != true
+        && Target is not { HasSeat: true }
         && (NeedsAdmin || AdmissionRules.MayMemberSign(Before, ticket, Change!));
 
     private bool MayChangeRole()
@@ -169,7 +191,7 @@ internal sealed class LogEntry
             return IsDeparture || (NeedsAdmin && Target is not null);
         }
 
-        return NeedsAdmin && Subject != Author && Target?.HasSeat == true;
+        return NeedsAdmin && Subject != Author && Target is { HasSeat: true };
     }
 
     private bool MayIssueTicket() =>

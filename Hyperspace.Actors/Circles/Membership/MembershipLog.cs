@@ -33,8 +33,9 @@ internal sealed class MembershipLog
         _byId = (log?._byId ?? []).Add(entry.Id, entry);
         _heads = (log?._heads ?? []).RemoveAll(entry.Follows).Add(entry);
         _recoveries = (log?._recoveries ?? []).AddRange(entry.IsRecovery ? [entry] : []);
-        _headsByAuthor = log?._headsByAuthor ?? [];
-        _headsByAuthor = _headsByAuthor.SetItem(entry.Author, _headsByAuthor.GetValueOrDefault(entry.Author, []).RemoveAll(entry.Follows).Add(entry));
+        var headsByAuthor = log?._headsByAuthor ?? [];
+        var authorsHeads = headsByAuthor.GetValueOrDefault(entry.Author, []).RemoveAll(entry.Follows).Add(entry);
+        _headsByAuthor = headsByAuthor.SetItem(entry.Author, authorsHeads);
     }
 
     /// <summary>The circle's ID, which is the envelope ID of its first entry.</summary>
@@ -66,12 +67,21 @@ internal sealed class MembershipLog
         ];
 
     /// <summary>Reads a whole log, parents first. Returns null if the first entry does not create a circle.</summary>
-    public static MembershipLog? Read(IReadOnlyList<SignedEnvelope> entries) =>
-        entries is [var first, ..]
-        && Parse(first) is { Parents: [], Create: { Key.Length: KeyBytes, Founder: { Role: (uint)CircleRole.Admin, ExpiresS: 0, Profile: not null } } } entry
-        && entry.Create.Founder.PeerId == first.Author.ToString()
-            ? new MembershipLog(null, new LogEntry(first, entry, 0, [])).Merge(entries)
-            : null;
+    public static MembershipLog? Read(IReadOnlyList<SignedEnvelope> entries)
+    {
+        if (entries is not [var first, ..] || Parse(first) is not { Parents: [], Create.Key.Length: KeyBytes } entry)
+        {
+            return null;
+        }
+
+        var founder = entry.Create.Founder;
+        if (founder is not { Role: (uint)CircleRole.Admin, ExpiresS: 0, Profile: not null } || founder.PeerId != first.Author.ToString())
+        {
+            return null;
+        }
+
+        return new MembershipLog(null, new LogEntry(first, entry, index: 0, parents: [])).Merge(entries);
+    }
 
     /// <summary>Parses the content of an entry or a guest pass. Returns null if it is malformed.</summary>
     public static CircleEntry? Parse(SignedEnvelope envelope) =>
@@ -95,8 +105,11 @@ internal sealed class MembershipLog
     }
 
     /// <summary>Returns the IDs of the heads and of ever sparser earlier entries, from which another peer can tell which entries this log lacks.</summary>
-    public IEnumerable<ByteString> Summarize() =>
-        _heads.TakeLast(MaxSummaryIds / 2).Union(Enumerable.Range(0, int.Log2(Count) + 1).Select(n => _entries[^(1 << n)])).Select(entry => ToBytes(entry.Id));
+    public IEnumerable<ByteString> Summarize()
+    {
+        var samples = Enumerable.Range(0, int.Log2(Count) + 1).Select(exponent => _entries[^(1 << exponent)]);
+        return _heads.TakeLast(MaxSummaryIds / 2).Union(samples).Select(entry => ToBytes(entry.Id));
+    }
 
     /// <summary>Returns the entries that another peer lacks and may read.</summary>
     /// <param name="summary">The summary of the peer's log.</param>
@@ -105,13 +118,29 @@ internal sealed class MembershipLog
     {
         var known = summary.Take(MaxSummaryIds).Select(Find).OfType<LogEntry>().ToList();
         var visible = end is null ? _heads : Roster.Barriers.RemoveAll(barrier => barrier.Follows(end)).Reverse();
-        return _heads.TrueForAll(known.Contains)
-            ? []
-            : _entries.Where(entry => !known.Exists(k => k.Includes(entry)) && visible.Exists(v => v.Includes(entry))).Select(entry => entry.Envelope);
+        if (_heads.TrueForAll(known.Contains))
+        {
+            return [];
+        }
+
+        var unknown = _entries.Where(entry => !known.Exists(head => head.Includes(entry)));
+        return unknown.Where(entry => visible.Exists(head => head.Includes(entry))).Select(entry => entry.Envelope);
     }
 
     /// <summary>Adds the entries that are new and authorized. Parents must come before their children.</summary>
-    public MembershipLog Merge(IEnumerable<SignedEnvelope> entries) => entries.Aggregate(this, (log, envelope) => log.Append(envelope, Parse(envelope)) ?? log);
+    public MembershipLog Merge(IEnumerable<SignedEnvelope> entries)
+    {
+        var log = this;
+        foreach (var envelope in entries)
+        {
+            if (log.Append(envelope, Parse(envelope)) is { } extended)
+            {
+                log = extended;
+            }
+        }
+
+        return log;
+    }
 
     /// <summary>Adds entries from another peer, except floods and changes to final entries. Returns this log if nothing is added.</summary>
     /// <param name="sender">The other peer's ID.</param>
@@ -188,9 +217,16 @@ internal sealed class MembershipLog
             .ToDictionary();
 
     // A full log must not protect the member that filled it. Such batches are bounded, because each lowers a role or supplies the key that this requires.
-    private bool LosesAccessIn(MembershipLog next) =>
-        next.Roster.Members.Sum(member => (int)member.Role) - Roster.Members.Sum(member => (int)member.Role) is var change
-        && (change < 0 || (change == 0 && Roster.Key is null && next.Roster.Key is not null));
+    private bool LosesAccessIn(MembershipLog next)
+    {
+        var change = next.Roster.Members.Sum(member => (int)member.Role) - Roster.Members.Sum(member => (int)member.Role);
+        if (change != 0)
+        {
+            return change < 0;
+        }
+
+        return Roster.Key is null && next.Roster.Key is not null;
+    }
 
     // An honest peer's entries follow each other, except after it is restored from a backup.
     private bool IsHostileBranch(LogEntry entry, bool isFromFormerAuthor)
@@ -199,17 +235,30 @@ internal sealed class MembershipLog
         var ignored = heads == 1 ? [] : _entries.FindAll(other => other.Author == entry.Author && !entry.Includes(other));
 
         // Merging resets the number of heads, so only admins are judged by it. An admin that backdates its own exit would void its remover's appointment.
-        return (entry.Actor?.Role == CircleRole.Admin ? heads - 1 : ignored.Count) >= CircleLimits.MaxConcurrentEntries
-            || ((entry.IsDeparture || isFromFormerAuthor) && ignored.Exists(other => other.NeedsAdmin || other.NeedsSeat));
+        var concurrent = entry.Actor?.Role == CircleRole.Admin ? heads - 1 : ignored.Count;
+        if (concurrent >= CircleLimits.MaxConcurrentEntries)
+        {
+            return true;
+        }
+
+        return (entry.IsDeparture || isFromFormerAuthor) && ignored.Exists(other => other.NeedsAdmin || other.NeedsSeat);
     }
 
     // Dates prove nothing: a former admin can sign a "concurrent" removal years later, which would void everything that its subject has done since.
     private bool IsTooLate(LogEntry entry, int checkpoint)
     {
-        var concurrent = entry.IsDemotion ? _entries.RemoveAll(entry.Follows) : [];
+        if (!entry.IsDemotion)
+        {
+            return false;
+        }
+
+        var concurrent = _entries.RemoveAll(entry.Follows);
+        var final = concurrent.Where(other => other.Index < checkpoint);
+        return concurrent.Exists(IsChallenged) && final.Any(other => IsChallenged(other) || DemotesAdmin(other));
+
         bool IsChallenged(LogEntry other) => other.NeedsAdmin && other.Author == entry.Subject;
-        return concurrent.Exists(IsChallenged)
-            && concurrent.Exists(other => other.Index < checkpoint && (IsChallenged(other) || other is { IsDemotion: true, Target.Role: CircleRole.Admin }));
+
+        static bool DemotesAdmin(LogEntry other) => other is { IsDemotion: true, Target.Role: CircleRole.Admin };
     }
 
     // A member could otherwise displace the holder of a used ticket at any time, or void its own device along with the peers that this device admitted.
@@ -254,8 +303,15 @@ internal sealed class MembershipLog
     }
 
     // A member adds its own devices, so they cannot vouch for each other.
-    private bool CanEndorse(string endorser, string author) =>
-        endorser != author && (Roster.Find(endorser) is not { Role: < CircleRole.Admin } member || member.Person != Roster.Find(author)?.Person);
+    private bool CanEndorse(string endorser, string author)
+    {
+        if (endorser == author)
+        {
+            return false;
+        }
+
+        return Roster.Find(endorser) is not { Role: < CircleRole.Admin } member || member.Person != Roster.Find(author)?.Person;
+    }
 
     private static List<string> GetParentIds(CircleEntry? entry) => [.. entry?.Parents.Select(id => Convert.ToHexStringLower(id.Span)) ?? []];
 

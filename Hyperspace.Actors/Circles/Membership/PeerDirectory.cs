@@ -58,10 +58,20 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
     public PeerRelation GetRelation(string peerId) => peerId == self ? PeerRelation.Self : _current.Relations.GetValueOrDefault(peerId);
 
     /// <inheritdoc/>
-    public string? GetDisplayName(string peerId) =>
-        peerId == self
-            ? displayName
-            : _current.Names.GetValueOrDefault(peerId) ?? Copy.Names.Values.Select(names => names.GetName(peerId)).FirstOrDefault(name => name is not null);
+    public string? GetDisplayName(string peerId)
+    {
+        if (peerId == self)
+        {
+            return displayName;
+        }
+
+        if (_current.Names.GetValueOrDefault(peerId) is { } known)
+        {
+            return known;
+        }
+
+        return Copy.Names.Values.Select(names => names.GetName(peerId)).FirstOrDefault(name => name is not null);
+    }
 
     /// <inheritdoc/>
     public string? GetDisplayName(string peerId, Audience audience) => Copy.Names.GetValueOrDefault(audience.Value)?.GetName(peerId);
@@ -120,9 +130,14 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
             {
                 foreach (var member in circle.Members)
                 {
-                    Relations[member.PeerId] = IsFullMember(circle, member)
-                        ? PeerRelation.Member
-                        : Relations.GetValueOrDefault(member.PeerId, PeerRelation.Reader);
+                    if (IsFullMember(circle, member))
+                    {
+                        Relations[member.PeerId] = PeerRelation.Member;
+                    }
+                    else
+                    {
+                        Relations.TryAdd(member.PeerId, PeerRelation.Reader);
+                    }
 
                     // The first circle wins, so that the admin of a later circle cannot rename a known peer.
                     Names.TryAdd(member.PeerId, member.DisplayName);

@@ -66,13 +66,22 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         _services = services;
         Receive<DirectoryChanged>(_ => OnDirectoryChanged());
         Receive<ConnectionChanged>(changed =>
-            _links.Keys.Where(link => link.Peer == changed.Peer).ToList().ForEach(link => OnConnectionChanged(link, changed))
-        );
+        {
+            foreach (var link in _links.Keys.Where(link => link.Peer == changed.Peer).ToList())
+            {
+                OnConnectionChanged(link, changed);
+            }
+        });
 
         // Only a failed sync is retried.
         Receive<CircuitOpened>(opened =>
-            _links.Keys.Where(link => link.Peer == opened.Peer && Timers.IsTimerActive(link)).ToList().ForEach(link => Sync(link, pullBack: false))
-        );
+        {
+            var failed = _links.Keys.Where(link => link.Peer == opened.Peer && Timers.IsTimerActive(link)).ToList();
+            foreach (var link in failed)
+            {
+                Sync(link, pullBack: false);
+            }
+        });
         Receive<SyncRequested>(requested => Sync(requested.Link, requested.PullBack));
         Receive<SyncCompleted>(OnSyncCompleted);
         Receive<SyncDue>(_ => SyncWithRandomMembers());
@@ -126,16 +135,39 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         }
 
         var state = State;
-        var network = _services.Network;
-        foreach (
-            var peer in network
-                .ConnectedPeers.Union(network.LimitedPeers)
-                .Where(peer => _services.Directory.GetRelation(peer.ToString()) == PeerRelation.Blocked)
-        )
+        DisconnectBlockedPeers();
+        UpdateLinks(state);
+        ScheduleJoins(InitialBackoff);
+        UpdateRendezvous();
+        if (state.Circles.Count > 0 && !Timers.IsTimerActive(nameof(SyncDue)))
         {
-            network.DisconnectAsync(peer).LogFailure(_log, "disconnect a peer");
+            Timers.StartPeriodicTimer(nameof(SyncDue), new SyncDue(), CheckInterval);
+            Timers.StartPeriodicTimer(nameof(PruneDue), new PruneDue(), PruneInterval);
         }
 
+        if (_prunedFor is null || !_prunedFor.SequenceEqual(state.Active.Select(circle => circle.Id)))
+        {
+            Prune();
+        }
+
+        PublishProfile();
+    }
+
+    private void DisconnectBlockedPeers()
+    {
+        var network = _services.Network;
+        foreach (var peer in network.ConnectedPeers.Union(network.LimitedPeers))
+        {
+            if (_services.Directory.GetRelation(peer.ToString()) == PeerRelation.Blocked)
+            {
+                network.DisconnectAsync(peer).LogFailure(_log, "disconnect a peer");
+            }
+        }
+    }
+
+    private void UpdateLinks(CirclesState state)
+    {
+        var network = _services.Network;
         var circles = state.Circles;
         var changed = circles.Where(circle => circle != _known.Find(old => old.Id == circle.Id)).Select(circle => circle.Id).ToHashSet();
         _known = circles;
@@ -158,26 +190,15 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             network.Protect(link.Peer, ProtectionTag + link.CircleId, false);
         }
 
-        foreach (var link in wanted.Where(link => _links.TryAdd(link, new LinkState()) || changed.Contains(link.CircleId)))
+        foreach (var link in wanted)
         {
-            network.Protect(link.Peer, ProtectionTag + link.CircleId, true);
-            Sync(link, pullBack: true);
+            var isNew = _links.TryAdd(link, new LinkState());
+            if (isNew || changed.Contains(link.CircleId))
+            {
+                network.Protect(link.Peer, ProtectionTag + link.CircleId, true);
+                Sync(link, pullBack: true);
+            }
         }
-
-        ScheduleJoins(InitialBackoff);
-        UpdateRendezvous();
-        if (circles.Count > 0 && !Timers.IsTimerActive(nameof(SyncDue)))
-        {
-            Timers.StartPeriodicTimer(nameof(SyncDue), new SyncDue(), CheckInterval);
-            Timers.StartPeriodicTimer(nameof(PruneDue), new PruneDue(), PruneInterval);
-        }
-
-        if (_prunedFor?.SequenceEqual(state.Active.Select(circle => circle.Id)) != true)
-        {
-            Prune();
-        }
-
-        PublishProfile();
     }
 
     // A connected peer that misses the announcement of its removal would otherwise consider itself a member until its hourly sync.
@@ -232,8 +253,10 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         foreach (var circle in _links.Keys.GroupBy(link => link.CircleId))
         {
             var links = circle.Where(link => connected.Contains(link.Peer)).ToList();
-            var checks = _checksSinceSync[circle.Key] = _checksSinceSync.GetValueOrDefault(circle.Key) + 1;
-            if (links.Count > 0 && checks * CheckInterval >= (links.Count == circle.Count() ? CircleLimits.SyncInterval : CircleLimits.PartialSyncInterval))
+            var checks = _checksSinceSync.GetValueOrDefault(circle.Key) + 1;
+            _checksSinceSync[circle.Key] = checks;
+            var interval = links.Count == circle.Count() ? CircleLimits.SyncInterval : CircleLimits.PartialSyncInterval;
+            if (links.Count > 0 && checks * CheckInterval >= interval)
             {
                 _checksSinceSync.Remove(circle.Key);
                 Sync(links[_services.Random.Next(links.Count)], pullBack: false);
@@ -295,10 +318,17 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
     }
 
     // The list of a removed author's records arrives with a sync. Only then does this peer know which of its copies the admin lacked.
-    private async Task<string?> PreserveAsync(LocalCircle circle) =>
-        State.GetRole(circle) >= CircleRole.Member && circle.Log.Roster.GetCutoffTimes() is { Count: > 0 } cutoffs
-            ? (await _services.Moderation.PreserveAsync(circle.Id, cutoffs).ConfigureAwait(false))?.Message
-            : null;
+    private async Task<string?> PreserveAsync(LocalCircle circle)
+    {
+        var canWrite = State.GetRole(circle) >= CircleRole.Member;
+        if (!canWrite || circle.Log.Roster.GetCutoffTimes() is not { Count: > 0 } cutoffs)
+        {
+            return null;
+        }
+
+        var refusal = await _services.Moderation.PreserveAsync(circle.Id, cutoffs).ConfigureAwait(false);
+        return refusal?.Message;
+    }
 
     private void OnSyncCompleted(SyncCompleted completed)
     {
@@ -343,19 +373,16 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             if (!profile.Equals(_publishedProfiles.GetValueOrDefault(circle.Id)))
             {
                 _publishedProfiles[circle.Id] = profile;
-                _services
-                    .Exchange.PublishAsync(
-                        _services.Exchange.Sign(EnvelopeTypes.MemberProfile, profile.ToByteArray(), Audience.ForCircle(circle.Id), MemberProfiles.Slot)
-                    )
-                    .LogFailure(_log, "publish the member profile");
+                var record = _services.Exchange.Sign(EnvelopeTypes.MemberProfile, profile.ToByteArray(), Audience.ForCircle(circle.Id), MemberProfiles.Slot);
+                _services.Exchange.PublishAsync(record).LogFailure(_log, "publish the member profile");
             }
         }
     }
 
     private void Prune()
     {
-        var active = _prunedFor = [.. State.Active.Select(circle => circle.Id)];
-        foreach (var id in _publishedProfiles.Keys.Except(active).ToList())
+        _prunedFor = [.. State.Active.Select(circle => circle.Id)];
+        foreach (var id in _publishedProfiles.Keys.Except(_prunedFor).ToList())
         {
             _publishedProfiles.Remove(id);
         }
@@ -411,11 +438,8 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
         private void Notify(PeerId peer, bool isConnected)
         {
-            if (
-                circles.State.Circles.Exists(circle =>
-                    circle.Log.Roster.Find(peer.ToString()) is not null || circles.GetPass(circle, peer.ToString()) is not null
-                )
-            )
+            var id = peer.ToString();
+            if (circles.State.Circles.Exists(circle => circle.Log.Roster.Find(id) is not null || circles.GetPass(circle, id) is not null))
             {
                 actor.Tell(new ConnectionChanged(peer, isConnected));
             }
