@@ -101,7 +101,7 @@ internal sealed class CirclePolicy
         }
 
         _held = [.. control.Where(r => authors is not null && lists.ContainsKey(r.Id)).SelectMany(r => ReadHeld(r, lists[r.Id]))];
-        var decisions = control.Where(r => authors?.Admins.Contains(r.Author.ToString()) == true && IsAccepted(r.Author.ToString(), r.Id)).ToList();
+        var decisions = control.Where(r => IsAdmin(r.Author.ToString()) && IsAccepted(r.Author.ToString(), r.Id)).ToList();
         var approvals = decisions.Select(r => lists.GetValueOrDefault(r.Id)).OfType<RecordList>().Where(list => list.Approves).ToList();
         _approved = [.. approvals.SelectMany(list => list.Records).Select(ToId)];
         _endorsed = [.. approvals.Where(list => !list.IsUnread).SelectMany(list => list.Records).Select(ToId)];
@@ -128,15 +128,20 @@ internal sealed class CirclePolicy
         _rulings.Where(slot => GetRuling(slot.Key) == false).SelectMany(slot => slot).SelectMany(r => r.Ruling.Authors);
 
     /// <summary>Returns the descriptions in a capability record, without the parts that change whenever it is renewed.</summary>
-    public static CapabilityRecord GetDescriptions(SignedEnvelope record) =>
-        record.TryParse(CapabilityRecord.Parser) is { } all
-            ? new()
-            {
-                Tools = { all.Tools },
-                Others = { all.Others },
-                Models = { all.Models },
-            }
-            : new();
+    public static CapabilityRecord GetDescriptions(SignedEnvelope record)
+    {
+        if (record.TryParse(CapabilityRecord.Parser) is not { } all)
+        {
+            return new CapabilityRecord();
+        }
+
+        return new CapabilityRecord
+        {
+            Tools = { all.Tools },
+            Others = { all.Others },
+            Models = { all.Models },
+        };
+    }
 
     /// <summary>Returns the ID by which approvals and takedowns name a record. A decision about tools lasts until their descriptions change.</summary>
     public static string GetReviewId(SignedEnvelope record) =>
@@ -212,7 +217,9 @@ internal sealed class CirclePolicy
             return null;
         }
 
-        return _rulings[slot].All(r => r.Ruling.Restores || _rulings[slot].Any(later => later.Ruling.Supersedes.Select(ToId).Contains(r.Id)));
+        return _rulings[slot].All(r => r.Ruling.Restores || IsSuperseded(r.Id));
+
+        bool IsSuperseded(string id) => _rulings[slot].Any(later => later.Ruling.Supersedes.Select(ToId).Contains(id));
     }
 
     /// <summary>Returns a ruling that supersedes all known rulings about a slot.</summary>
@@ -227,10 +234,12 @@ internal sealed class CirclePolicy
 
     private static string ToId(ByteString bytes) => Convert.ToHexStringLower(bytes.Span);
 
+    private bool IsAdmin(string author) => Authors is not null && Authors.Admins.Contains(author);
+
     private bool IsAccepted(string author, string id) => Authors!.Writers.Contains(author) || _accepted.Contains((author, id));
 
     // A record that only a member has preserved carries a member's authority.
-    private bool IsByAdmin(string id, string author) => Authors?.Admins.Contains(author) == true && (IsAccepted(author, id) || !_held.Contains((author, id)));
+    private bool IsByAdmin(string id, string author) => IsAdmin(author) && (IsAccepted(author, id) || !_held.Contains((author, id)));
 
     private IEnumerable<(string Author, string Id)> ReadHeld(SignedEnvelope record, RecordList list) =>
         Authors!.Former.Any(former => former.Author == list.HeldFor) && IsAccepted(record.Author.ToString(), record.Id)
@@ -247,7 +256,13 @@ internal sealed class CirclePolicy
             if (lists.TryGetValue(id, out var list))
             {
                 _accepted.UnionWith(list.Records.Select(record => (author, ToId(record))));
-                list.Lists.Select(ToId).Where(seen.Add).ToList().ForEach(waiting.Enqueue);
+                foreach (var child in list.Lists.Select(ToId))
+                {
+                    if (seen.Add(child))
+                    {
+                        waiting.Enqueue(child);
+                    }
+                }
             }
             else
             {

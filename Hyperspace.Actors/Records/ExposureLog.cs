@@ -50,7 +50,10 @@ public sealed class ExposureLog
             _sessions.Remove(known);
             _sessions.Add(known with { Hour = Hour, IsCalling = isCalling ?? known.IsCalling });
             _sessions.RemoveRange(0, Math.Max(0, _sessions.Count - MaxEntries));
-            Add(hasReadWeb ? [CreateEntry(session.Id, TextOrigin.Web)] : []);
+            if (hasReadWeb)
+            {
+                Add([CreateEntry(session.Id, TextOrigin.Web)]);
+            }
 
             // Most sessions never leave their repository, and their hooks must not wait for the disk.
             if (checkouts.Any(checkout => checkout is not null && checkout != known.Checkout))
@@ -107,10 +110,15 @@ public sealed class ExposureLog
     }
 
     // All agents' shells have the same ID, so only a session or a folder tells them apart.
-    private bool IsOwn(Exposure entry, LocalReader reader) =>
-        entry.Reader == reader.Id
-        && reader.Id != LocalReader.ShellId
-        && (IsRun(entry) || IsClient(entry) || (IsRecent(entry.Hour) && reader.IsNear(entry.Folder)));
+    private bool IsOwn(Exposure entry, LocalReader reader)
+    {
+        if (entry.Reader != reader.Id || reader.Id == LocalReader.ShellId)
+        {
+            return false;
+        }
+
+        return IsRun(entry) || IsClient(entry) || (IsRecent(entry.Hour) && reader.IsNear(entry.Folder));
+    }
 
     // Without hooks, only the folder links an agent's shell to its MCP run.
     private bool MayBeSameAgent(Exposure entry, LocalReader reader)
@@ -120,9 +128,14 @@ public sealed class ExposureLog
             return false;
         }
 
+        if (entry.Reader == LocalReader.ShellId)
+        {
+            return true;
+        }
+
         // A restarted MCP server has a new run ID, but the same folder.
         var mayBeRestart = reader.Folder.Length > 0 && reader.Folder == entry.Folder;
-        return entry.Reader == LocalReader.ShellId || (IsRun(entry) && (mayBeRestart || reader.Id is LocalReader.ShellId or LocalReader.ScriptId));
+        return IsRun(entry) && (mayBeRestart || reader.Id is LocalReader.ShellId or LocalReader.ScriptId);
     }
 
     private bool IsRecent(long hour) => hour >= Hour - UnnamedHours;
@@ -165,7 +178,8 @@ public sealed class ExposureLog
 
         // Each group has its own limit, so that many short-lived clients or sessions cannot erase an agent's reading.
         var newestFirst = Entries.Concat(added).Reverse().DistinctBy(entry => (entry.Reader, entry.Origin, entry.Folder, entry.HasSession));
-        var kept = newestFirst.GroupBy(entry => (IsClient(entry), IsCheckout(entry))).SelectMany(group => group.Take(MaxEntries)).Reverse().ToList();
+        var groups = newestFirst.GroupBy(entry => (IsClient(entry), IsCheckout(entry)));
+        var kept = groups.SelectMany(group => group.Take(MaxEntries)).Reverse().ToList();
         Entries.Clear();
         Entries.AddRange(kept);
         SaveAsync(new Exposures { Items = { Entries } }).LogFailure(_log, "save that an agent has read outside text");

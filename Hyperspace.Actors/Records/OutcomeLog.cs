@@ -66,9 +66,8 @@ public sealed partial class OutcomeLog : IDisposable
         var sum = 0.0;
         var count = 0.0;
         var today = Today.DayNumber;
-        foreach (
-            var reporter in Find(kind, subject).Where(history => history.Reporter == Self || history.Reporter != owner).GroupBy(history => history.Reporter)
-        )
+        var counted = Find(kind, subject).Where(history => history.Reporter == Self || history.Reporter != owner);
+        foreach (var reporter in counted.GroupBy(history => history.Reporter))
         {
             var scores = reporter.SelectMany(history => history.Latest.Index()).Where(one => one.Item.Score is not null).ToList();
             var weights = scores.ConvertAll(one =>
@@ -109,7 +108,11 @@ public sealed partial class OutcomeLog : IDisposable
         {
             lock (_gate)
             {
-                outcomes.ToList().ForEach(Count);
+                foreach (var outcome in outcomes.ToList())
+                {
+                    Count(outcome);
+                }
+
                 written = then();
             }
 
@@ -148,7 +151,7 @@ public sealed partial class OutcomeLog : IDisposable
         var empty = new OutcomeHistory(Self, audience, new OutcomeCounts { Kind = (int)kind, Subject = subject });
 
         // The view may still be loading.
-        var known = FindSame(empty) ?? _records.FindBySlot(empty.Slot).Select(OutcomeHistory.Read).FirstOrDefault(stored => IsSame(empty, stored)) ?? empty;
+        var known = FindSame(empty) ?? FindStored(empty) ?? empty;
         var next = change(known);
         if (next == known)
         {
@@ -160,7 +163,8 @@ public sealed partial class OutcomeLog : IDisposable
             _timer.Change(SaveDelay, Timeout.InfiniteTimeSpan);
         }
 
-        Put(_unsaved[(empty.Slot, audience)] = next);
+        _unsaved[(empty.Slot, audience)] = next;
+        Put(next);
         return true;
     }
 
@@ -171,7 +175,8 @@ public sealed partial class OutcomeLog : IDisposable
         var lifetime = TimeSpan.FromDays(RecordLimits.OutcomeDays);
         _unsaved.Clear();
         var signed = unsaved.Select(history => _records.Sign(EnvelopeTypes.Outcomes, history.Wire.ToByteArray(), history.Audience, history.Slot, lifetime));
-        var replies = await Task.WhenAll(signed.GroupBy(record => record.Audience).Select(same => _records.PublishAsync([.. same]))).ConfigureAwait(false);
+        var batches = signed.GroupBy(record => record.Audience);
+        var replies = await Task.WhenAll(batches.Select(batch => _records.PublishAsync([.. batch]))).ConfigureAwait(false);
         return replies.Select(reply => reply.Refusal).FirstOrDefault(refusal => refusal is not null);
     }
 
@@ -179,25 +184,57 @@ public sealed partial class OutcomeLog : IDisposable
     {
         lock (_gate)
         {
-            var removed = changes.Removed.SelectMany(id => _recordsByReporter.Values.Select(known => known.Remove(id, out var old) ? old : null)).ToList();
+            var removed = RemoveRecords(changes.Removed);
             foreach (var record in changes.Added)
             {
                 if (OutcomeHistory.Read(record) is { } history)
                 {
-                    var known = _recordsByReporter[history.Reporter] = _recordsByReporter.GetValueOrDefault(history.Reporter) ?? [];
-                    Put(known[record.Id] = history);
-                    removed.Add(known.Count > RecordLimits.MaxOutcomeSubjects && known.Remove(known.GetAt(0).Key, out var oldest) ? oldest : null);
+                    AddRecord(record.Id, history, removed);
                 }
             }
 
             // Removed last, so that a reader never misses a history that is being replaced.
-            foreach (var history in removed.OfType<OutcomeHistory>().ToList())
+            foreach (var history in removed)
             {
                 Change(history, all => all.Remove(history));
             }
         }
 
         return Task.CompletedTask;
+    }
+
+    private List<OutcomeHistory> RemoveRecords(IEnumerable<string> ids)
+    {
+        var removed = new List<OutcomeHistory>();
+        foreach (var id in ids)
+        {
+            foreach (var known in _recordsByReporter.Values)
+            {
+                if (known.Remove(id, out var history))
+                {
+                    removed.Add(history);
+                }
+            }
+        }
+
+        return removed;
+    }
+
+    private void AddRecord(string id, OutcomeHistory history, List<OutcomeHistory> evicted)
+    {
+        if (!_recordsByReporter.TryGetValue(history.Reporter, out var known))
+        {
+            known = [];
+            _recordsByReporter[history.Reporter] = known;
+        }
+
+        known[id] = history;
+        Put(history);
+        if (known.Count > RecordLimits.MaxOutcomeSubjects)
+        {
+            evicted.Add(known.GetAt(0).Value);
+            known.RemoveAt(0);
+        }
     }
 
     private void Put(OutcomeHistory history)
@@ -211,7 +248,9 @@ public sealed partial class OutcomeLog : IDisposable
     private void Change(OutcomeHistory history, Func<ImmutableList<OutcomeHistory>, ImmutableList<OutcomeHistory>> change)
     {
         var key = (history.Kind, history.Subject);
-        if ((_subjects[key] = change(_subjects.GetValueOrDefault(key, []))).IsEmpty)
+        var histories = change(_subjects.GetValueOrDefault(key, []));
+        _subjects[key] = histories;
+        if (histories.IsEmpty)
         {
             _subjects.TryRemove(key, out _);
         }
@@ -220,6 +259,9 @@ public sealed partial class OutcomeLog : IDisposable
     }
 
     private OutcomeHistory? FindSame(OutcomeHistory history) => Find(history.Kind, history.Subject).FirstOrDefault(other => IsSame(history, other));
+
+    private OutcomeHistory? FindStored(OutcomeHistory history) =>
+        _records.FindBySlot(history.Slot).Select(OutcomeHistory.Read).FirstOrDefault(stored => IsSame(history, stored));
 
     private static bool IsSame(OutcomeHistory one, OutcomeHistory? other) => one.Reporter == other?.Reporter && one.Audience == other.Audience;
 

@@ -102,7 +102,11 @@ internal sealed class PublicExchange : IDisposable
         _network.Directory.Changed -= Prune;
         foreach (var route in _routes.Values)
         {
-            route.Observations.ForEach(observation => observation.Dispose());
+            foreach (var observation in route.Observations)
+            {
+                observation.Dispose();
+            }
+
             route.Writer.Dispose();
             route.Reader?.Dispose();
         }
@@ -116,14 +120,16 @@ internal sealed class PublicExchange : IDisposable
         var topics = kind.Follows is null ? null : new TopicFollower(kind, _network, Receive, _stopping.Token);
 
         // In a small network, every peer stores every record, so new records take effect without a read.
-        return new Route(
-            kind,
-            writer,
-            reader,
-            topics,
-            inbox,
-            reader is null && !kind.DeliversAllSubjects ? [] : [.. kind.Types.Select(type => _network.Index.Observe(type.EnvelopeType, Receive))]
-        );
+        var observations = new List<IDisposable>();
+        if (reader is not null || kind.DeliversAllSubjects)
+        {
+            foreach (var type in kind.Types)
+            {
+                observations.Add(_network.Index.Observe(type.EnvelopeType, Receive));
+            }
+        }
+
+        return new Route(kind, writer, reader, topics, inbox, observations);
 
         void Receive(SignedEnvelope record) => inbox.Writer.TryWrite(record);
     }
@@ -146,7 +152,12 @@ internal sealed class PublicExchange : IDisposable
             {
                 var entry = route.Kind.Place(record, _network.Now) ?? throw new InvalidDataException($"Record {record.Id} is invalid, too large or too old.");
                 write?.Invoke(route, entry);
-                return toTopic && entry.Placement.Topic is { } topic ? _network.PubSub.PublishAsync(topic, record.Bytes, _stopping.Token) : Task.CompletedTask;
+                if (!toTopic || entry.Placement.Topic is not { } topic)
+                {
+                    return Task.CompletedTask;
+                }
+
+                return _network.PubSub.PublishAsync(topic, record.Bytes, _stopping.Token);
             });
         }
     }
@@ -154,7 +165,7 @@ internal sealed class PublicExchange : IDisposable
     private async Task RunAsync(Route route, CancellationToken stopping)
     {
         var stored = route.Kind.Types.SelectMany(type => _store.FindOwnPublic(type.EnvelopeType, ExchangeLimits.MaxRepublishedRecords));
-        await _network.TryAsync("republish", route.Kind, () => Task.Run(() => route.Writer.AddBacklog(Place(stored)), stopping)).ConfigureAwait(false);
+        await _network.TryAsync("republish", route.Kind, () => Task.Run(Republish, stopping)).ConfigureAwait(false);
         while (await route.Inbox.WaitToReadAsync(stopping).ConfigureAwait(false))
         {
             var batch = new List<SignedEnvelope>();
@@ -163,9 +174,15 @@ internal sealed class PublicExchange : IDisposable
                 batch.Add(record);
             }
 
-            await _network
-                .TryAsync("store", route.Kind, () => DeliverAsync([.. Place(batch).Where(e => route.Wants(e.Placement.Subject)).Select(e => e.Envelope)]))
-                .ConfigureAwait(false);
+            await _network.TryAsync("store", route.Kind, () => DeliverWantedAsync(batch)).ConfigureAwait(false);
+        }
+
+        void Republish() => route.Writer.AddBacklog(Place(stored));
+
+        Task DeliverWantedAsync(List<SignedEnvelope> records)
+        {
+            var wanted = Place(records).Where(entry => route.Wants(entry.Placement.Subject));
+            return DeliverAsync([.. wanted.Select(entry => entry.Envelope)]);
         }
 
         List<IndexEntry> Place(IEnumerable<SignedEnvelope> records) =>
@@ -192,7 +209,15 @@ internal sealed class PublicExchange : IDisposable
         List<IDisposable> Observations
     )
     {
-        public bool Wants(string subject) => Kind.DeliversAllSubjects || Reader?.Contains(subject) == true || Topics?.Contains(subject) == true;
+        public bool Wants(string subject)
+        {
+            if (Kind.DeliversAllSubjects || (Reader is not null && Reader.Contains(subject)))
+            {
+                return true;
+            }
+
+            return Topics is not null && Topics.Contains(subject);
+        }
     }
 }
 

@@ -89,8 +89,11 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     /// <summary>
     /// Stores the records that this peer has just signed: all of them, or none if one is rejected. Records other than history are flushed to disk.
     /// </summary>
-    public RecordCommit Write(IReadOnlyList<SignedEnvelope> records) =>
-        Read(_ => Commit(commit => Put(records, commit, isOwnWrite: true), isAtomic: true, isSynced: records.Any(r => !RecordTable.IsHistory(r.Type))));
+    public RecordCommit Write(IReadOnlyList<SignedEnvelope> records)
+    {
+        var isSynced = records.Any(record => !RecordTable.IsHistory(record.Type));
+        return Read(_ => Commit(commit => Put(records, commit, isOwnWrite: true), isAtomic: true, isSynced));
+    }
 
     /// <summary>Stores verified records from a member. A record is skipped if its slot holds a later version.</summary>
     public RecordCommit Import(IReadOnlyList<SignedEnvelope> records) => Read(_ => Commit(commit => Put(records, commit, isOwnWrite: false)));
@@ -102,11 +105,13 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     public void Discard(IReadOnlyList<string> ids) =>
         Read(file =>
             Commit(commit =>
-                ids.SelectMany(id => file.Headers("WHERE id = $0", Convert.FromHexString(id)))
-                    .Where(header => header.Audience.CircleId is null)
-                    .ToList()
-                    .ForEach(header => Delete(header, commit))
-            )
+            {
+                var headers = ids.SelectMany(id => file.Headers("WHERE id = $0", Convert.FromHexString(id))).ToList();
+                foreach (var header in headers.Where(header => header.Audience.CircleId is null))
+                {
+                    Delete(header, commit);
+                }
+            })
         );
 
     /// <summary>Deletes the records that have expired.</summary>
@@ -115,7 +120,10 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
             Commit(commit =>
             {
                 const string Expired = $"WHERE expires_ms <= $0 AND (expires_ms <= $1 OR author <> $2 OR type <> '{EnvelopeTypes.Memory}')";
-                file.Headers(Expired, NowMs, NowMs - (long)RecordLimits.ExpiredNoteLifetime.TotalMilliseconds, self).ForEach(header => Delete(header, commit));
+                foreach (var header in file.Headers(Expired, NowMs, NowMs - (long)RecordLimits.ExpiredNoteLifetime.TotalMilliseconds, self))
+                {
+                    Delete(header, commit);
+                }
 
                 // This peer's clock may be wrong, so text that the members still hold must be able to return.
                 commit.Revised.UnionWith(commit.Deleted.Where(header => CirclePolicy.TextTypes.Contains(header.Type)).Select(header => header.CircleId));
@@ -178,7 +186,7 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
             ApplyNewCircles();
             var rows = File.Rows($"{RecordTable.OfTypes(types)} AND position > $0 AND {IsVisible} ORDER BY position LIMIT $1", position, limit);
             var records = ToRecords(rows);
-            position = rows.Count == limit ? rows[^1].Header.Position : Math.Max(position, File.Scalar("SELECT max(position) FROM records") as long? ?? 0);
+            position = rows.Count == limit ? rows[^1].Header.Position : Math.Max(position, GetLastPosition());
             return records;
         }
     }
@@ -201,6 +209,8 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         }
     }
 
+    private long GetLastPosition() => File.Scalar("SELECT max(position) FROM records") as long? ?? 0;
+
     private List<SignedEnvelope> Select(string clause, params object[] values) => Read(file => ToRecords(file.Rows(clause, values)));
 
     private List<SignedEnvelope> ToRecords(List<(RecordHeader Header, SignedEnvelope? Record)> rows)
@@ -217,7 +227,16 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
             });
         }
 
-        return [.. rows.Where(row => row.Record is { } record && !HasExpired(record)).Select(row => row.Record! with { Audience = row.Header.Audience })];
+        var records = new List<SignedEnvelope>();
+        foreach (var (header, record) in rows)
+        {
+            if (record is not null && !HasExpired(record))
+            {
+                records.Add(record with { Audience = header.Audience });
+            }
+        }
+
+        return records;
     }
 
     private bool HasExpired(SignedEnvelope record) => record.ExpiresMs != 0 && record.ExpiresMs <= (ulong)NowMs;
@@ -284,7 +303,8 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         if (!_policies.TryGetValue(circleId, out var policy))
         {
             var control = File.Rows($"{RecordTable.OfTypes(CirclePolicy.ControlTypes)} AND circle = $0", circleId).Select(row => row.Record);
-            _policies[circleId] = policy = new CirclePolicy(self, _circles?.GetValueOrDefault(circleId), [.. control.OfType<SignedEnvelope>()]);
+            policy = new CirclePolicy(self, _circles?.GetValueOrDefault(circleId), [.. control.OfType<SignedEnvelope>()]);
+            _policies[circleId] = policy;
         }
 
         return policy;
@@ -324,16 +344,10 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     {
         foreach (var record in records.Where(record => !HasExpired(record)))
         {
-            var header = new RecordHeader(record.Id, record.Type, record.Author.ToString(), record.SlotOrId, RecordStatus.Erased)
-            {
-                CircleId = record.Audience.CircleId ?? "",
-                Time = record.Time,
-                ReviewId = CirclePolicy.GetReviewId(record),
-            };
-            header = header with { Status = header.CircleId.Length == 0 ? RecordStatus.Accepted : PolicyOf(header.CircleId).Decide(header) };
+            var header = CreateHeader(record);
 
             // A deletion is kept for a circle that excludes this peer now, and reaches the circle if the peer returns.
-            var isClosed = header.Status == RecordStatus.Private || _circles?.GetValueOrDefault(header.CircleId)?.IsFrozen == true;
+            var isClosed = header.Status == RecordStatus.Private || _circles?.GetValueOrDefault(header.CircleId) is { IsFrozen: true };
             var isExcluded = header.Status > RecordStatus.Pending || (isOwnWrite && isClosed && record.Type != EnvelopeTypes.Tombstone);
             if (isExcluded || !HasQuota(header, record, isOwnWrite))
             {
@@ -354,7 +368,7 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         }
 
         // A list can arrive together with the lists and records that it names.
-        if (!isOwnWrite && commit.Rejected.Exists(row => row.Status == RecordStatus.Withheld && PolicyOf(row.CircleId).Decide(row) <= RecordStatus.Pending))
+        if (!isOwnWrite && commit.Rejected.Exists(IsNoLongerWithheld))
         {
             commit.Rejected.Clear();
             Put([.. records.ExceptBy(commit.Added.Select(row => row.Id), record => record.Id)], commit, isOwnWrite);
@@ -366,14 +380,35 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         }
     }
 
+    private RecordHeader CreateHeader(SignedEnvelope record)
+    {
+        var header = new RecordHeader(record.Id, record.Type, record.Author.ToString(), record.SlotOrId, RecordStatus.Erased)
+        {
+            CircleId = record.Audience.CircleId ?? "",
+            Time = record.Time,
+            ReviewId = CirclePolicy.GetReviewId(record),
+        };
+        var status = header.CircleId.Length == 0 ? RecordStatus.Accepted : PolicyOf(header.CircleId).Decide(header);
+        return header with { Status = status };
+    }
+
+    private bool IsNoLongerWithheld(RecordHeader header) =>
+        header.Status == RecordStatus.Withheld && PolicyOf(header.CircleId).Decide(header) <= RecordStatus.Pending;
+
     // Members allow twice the quota, because they can receive new records before the deletions that made room. Admins can use the reserve too.
     private bool HasQuota(RecordHeader header, SignedEnvelope record, bool isOwnWrite)
     {
+        if (RecordTable.IsHistory(record.Type))
+        {
+            return true;
+        }
+
         const string Used = "SELECT bytes FROM usage WHERE (audience, is_history, author) = ($0, 0, $1)";
         var usesReserve =
             !isOwnWrite || record.Type is EnvelopeTypes.Tombstone or EnvelopeTypes.MemoryForget || CirclePolicy.ControlTypes.Contains(record.Type);
-        return RecordTable.IsHistory(record.Type)
-            || (File.Scalar(Used, record.Audience.Value, header.Author) as long? ?? 0) + record.Bytes.Length <= MaxAuthorBytes * (usesReserve ? 2 : 1);
+        var quota = usesReserve ? 2 * MaxAuthorBytes : MaxAuthorBytes;
+        var usedBytes = File.Scalar(Used, record.Audience.Value, header.Author) as long? ?? 0;
+        return usedBytes + record.Bytes.Length <= quota;
     }
 
     private void Place(RecordHeader header, SignedEnvelope record, RecordCommit commit, bool isOwnWrite)
@@ -401,19 +436,28 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         }
 
         long? expiresMs = record.ExpiresMs is 0 or > long.MaxValue ? null : (long)record.ExpiresMs;
-        File.Insert(
-            header,
-            record,
-            isWithheld ? Math.Min(expiresMs ?? long.MaxValue, NowMs + (long)RecordLimits.WithheldLifetime.TotalMilliseconds) : expiresMs
-        );
+        if (isWithheld)
+        {
+            expiresMs = Math.Min(expiresMs ?? long.MaxValue, NowMs + (long)RecordLimits.WithheldLifetime.TotalMilliseconds);
+        }
+
+        File.Insert(header, record, expiresMs);
         commit.Added.Add(header);
     }
 
     // A record that names another record's ID as its slot was written after that record, whatever the clocks showed.
-    private static bool IsLater(RecordHeader one, RecordHeader other) =>
-        (one.Slot != one.Id, one.Time).CompareTo((other.Slot != other.Id, other.Time)) is var order and not 0
-            ? order > 0
-            : string.CompareOrdinal(one.Id, other.Id) > 0;
+    private static bool IsLater(RecordHeader one, RecordHeader other)
+    {
+        var namesSlot = one.Slot != one.Id;
+        var otherNamesSlot = other.Slot != other.Id;
+        if (namesSlot != otherNamesSlot)
+        {
+            return namesSlot;
+        }
+
+        var order = one.Time.CompareTo(other.Time);
+        return order == 0 ? string.CompareOrdinal(one.Id, other.Id) > 0 : order > 0;
+    }
 
     // Evicts a tenth of one author's history at a time, because finding its oldest records reads the whole table.
     private void Evict(Audience audience, RecordCommit commit)
@@ -435,7 +479,10 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     {
         File.Execute("DELETE FROM records WHERE position = $0", header.Position);
         commit.Deleted.Add(header);
-        commit.DeletesText |=
-            erasesText && (CirclePolicy.TextTypes.Contains(header.Type) || _circles?.ContainsKey(header.CircleId) == false && header.Author != self);
+        if (erasesText)
+        {
+            var isOutsideCircles = _circles is not null && !_circles.ContainsKey(header.CircleId);
+            commit.DeletesText |= CirclePolicy.TextTypes.Contains(header.Type) || (isOutsideCircles && header.Author != self);
+        }
     }
 }

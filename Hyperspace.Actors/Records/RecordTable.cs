@@ -103,23 +103,25 @@ internal static class RecordTable
         {
             foreach (var row in SqlitePageScanner.ReadRows(damaged))
             {
-                if (
-                    row is [null, _, _, _, _, long status, string audience, string circle, _, _, var expiresMs, .., byte[] bytes]
-                    && SignedEnvelope.OpenAnyAudience(bytes, null, out _) is { } record
-                    && ids.Add(record.Id)
-                )
+                if (row is not [null, _, _, _, _, long status, string audience, string circle, _, _, var expiresMs, .., byte[] bytes])
                 {
-                    var header = new RecordHeader(record.Id, record.Type, record.Author.ToString(), record.SlotOrId, (RecordStatus)status);
-                    file.Insert(
-                        header with
-                        {
-                            Audience = Audience.FromWire(audience) ?? Audience.Private,
-                            CircleId = circle,
-                            Time = record.Time,
-                        },
-                        record,
-                        expiresMs as long?
-                    );
+                    continue;
+                }
+
+                if (SignedEnvelope.OpenAnyAudience(bytes, null, out _) is not { } record)
+                {
+                    continue;
+                }
+
+                if (ids.Add(record.Id))
+                {
+                    var header = new RecordHeader(record.Id, record.Type, record.Author.ToString(), record.SlotOrId, (RecordStatus)status)
+                    {
+                        Audience = Audience.FromWire(audience) ?? Audience.Private,
+                        CircleId = circle,
+                        Time = record.Time,
+                    };
+                    file.Insert(header, record, expiresMs as long?);
                 }
             }
 
@@ -144,15 +146,17 @@ internal static class RecordTable
         return (header, SignedEnvelope.OpenStored(row.GetFieldValue<byte[]>(11), header.Id));
     }
 
-    private static RecordHeader ToHeader(SqliteDataReader row) => ToHeader(row, Convert.ToHexStringLower(row.GetFieldValue<byte[]>(0)));
-
-    private static RecordHeader ToHeader(SqliteDataReader row, string id) =>
-        new(id, row.GetString(1), row.GetString(2), row.GetString(3), (RecordStatus)row.GetInt32(4))
+    private static RecordHeader ToHeader(SqliteDataReader row)
+    {
+        var id = Convert.ToHexStringLower(row.GetFieldValue<byte[]>(0));
+        var capabilities = row[10] is byte[] bytes ? SignedEnvelope.OpenStored(bytes, id) : null;
+        return new RecordHeader(id, Type: row.GetString(1), Author: row.GetString(2), Slot: row.GetString(3), (RecordStatus)row.GetInt32(4))
         {
-            ReviewId = row[10] is byte[] bytes && SignedEnvelope.OpenStored(bytes, id) is { } record ? CirclePolicy.GetReviewId(record) : id,
+            ReviewId = capabilities is null ? id : CirclePolicy.GetReviewId(capabilities),
             Position = row.GetInt64(5),
             Audience = new Audience(row.GetString(6)),
             CircleId = row.GetString(7),
             Time = new HybridTime((ulong)row.GetInt64(8), (uint)row.GetInt64(9)),
         };
+    }
 }
