@@ -42,9 +42,12 @@ internal sealed class MeshModelClient(string model, Func<IInference> getInferenc
             {
                 case ChatEvent.Text text:
                     length += text.Value.Length;
-                    yield return length <= ModelHttp.MaxResponseBytes
-                        ? new ChatResponseUpdate(ChatRole.Assistant, text.Value)
-                        : throw new ModelResponseException("the response is too large");
+                    if (length > ModelHttp.MaxResponseBytes)
+                    {
+                        throw new ModelResponseException("the response is too large");
+                    }
+
+                    yield return new ChatResponseUpdate(ChatRole.Assistant, text.Value);
                     break;
                 case ChatEvent.Failed failed:
                     throw ToException(failed.Error, routing);
@@ -68,9 +71,12 @@ internal sealed class MeshModelClient(string model, Func<IInference> getInferenc
             }
             : new() { Scope = ProjectScope.Unrestricted };
         var result = await getInference().EmbedAsync(new EmbeddingRequest(model, [.. values]), routing, cancellationToken).ConfigureAwait(false);
-        return result is EmbeddingResult.Completed completed
-            ? [.. completed.Vectors.Select(vector => new Embedding<float>(vector))]
-            : throw ToException(((EmbeddingResult.Failed)result).Error, routing);
+        if (result is not EmbeddingResult.Completed completed)
+        {
+            throw ToException(((EmbeddingResult.Failed)result).Error, routing);
+        }
+
+        return [.. completed.Vectors.Select(vector => new Embedding<float>(vector))];
     }
 
     /// <inheritdoc/>
@@ -89,7 +95,12 @@ internal sealed class MeshModelClient(string model, Func<IInference> getInferenc
             ["max_tokens"] = options?.MaxOutputTokens,
             ["response_format"] = options?.ResponseFormat is ChatResponseFormatJson ? new JsonObject { ["type"] = "json_object" } : null,
         };
-        return ChatRequest.TryCreate(json, out var request, out var error) ? request : throw new ModelResponseException(error.Message);
+        if (!ChatRequest.TryCreate(json, out var request, out var error))
+        {
+            throw new ModelResponseException(error.Message);
+        }
+
+        return request;
     }
 
     // The reason is logged. A seller writes the error's message and code, and they may quote the prompt.

@@ -105,18 +105,7 @@ internal sealed class TaskBudget(TaskServices services)
         var begun = state.Begun;
         var settlement = await GetFinalCostAsync(begun, onDelayed, stopping).ConfigureAwait(false);
         var spent = settlement.Spent;
-        var step = new TraceStep(
-            0,
-            StepKinds.Task,
-            begun.Id.Value,
-            begun.At,
-            services.Time.GetUtcNow() - begun.At,
-            spent,
-            state.Ended!.Status == WorkStatus.Completed,
-            state.Ended.Error?.ToErrorText(),
-            begun.Request.Input,
-            state.GetOutput()
-        );
+        var step = CreateStep(state, spent);
         if (CreateCommitCommand(begun, spent, step) is { } commit)
         {
             // A task whose funding failed may have no reservation.
@@ -156,8 +145,26 @@ internal sealed class TaskBudget(TaskServices services)
             session.AwaitsRefunds
         );
 
-    private async Task<Refusal?> ReserveAsync(TaskEvents.Begun begun) =>
-        CreateReserveCommand(begun) is { } reserve ? (await services.AskSessionAsync<Reserved>(reserve).ConfigureAwait(false)).Refusal : null;
+    private TraceStep CreateStep(TaskState state, Amount spent)
+    {
+        var begun = state.Begun;
+        var ended = state.Ended!;
+        var duration = services.Time.GetUtcNow() - begun.At;
+        var succeeded = ended.Status == WorkStatus.Completed;
+        var error = ended.Error?.ToErrorText();
+        return new TraceStep(0, StepKinds.Task, begun.Id.Value, begun.At, duration, spent, succeeded, error, begun.Request.Input, state.GetOutput());
+    }
+
+    private async Task<Refusal?> ReserveAsync(TaskEvents.Begun begun)
+    {
+        if (CreateReserveCommand(begun) is not { } reserve)
+        {
+            return null;
+        }
+
+        var reply = await services.AskSessionAsync<Reserved>(reserve).ConfigureAwait(false);
+        return reply.Refusal;
+    }
 
     private async Task<TaskSettlement> GetFinalCostAsync(TaskEvents.Begun task, Action<Amount?> onDelayed, CancellationToken stopping)
     {
@@ -174,10 +181,13 @@ internal sealed class TaskBudget(TaskServices services)
             return new TaskSettlement(Amount.Zero(task.Budget.Currency), false);
         }
 
-        var settled = IsSettled(ended)
-            ? ended
-            : await PollUntilAsync(new SessionCommands.Get(session) { Scope = ProjectScope.Unrestricted }, IsSettled, onDelayed, stopping)
-                .ConfigureAwait(false);
+        if (IsSettled(ended))
+        {
+            return ToSettlement(ended.Value);
+        }
+
+        var query = new SessionCommands.Get(session) { Scope = ProjectScope.Unrestricted };
+        var settled = await PollUntilAsync(query, IsSettled, onDelayed, stopping).ConfigureAwait(false);
         return ToSettlement(settled.Value!);
 
         static bool IsSettled(Reply<SessionView> reply) => reply.Value is { Budget.Reserved.IsZero: true };
@@ -190,9 +200,11 @@ internal sealed class TaskBudget(TaskServices services)
         CancellationToken stopping
     )
     {
-        for (var wait = InitialPollInterval; ; wait = wait * 2 < MaxPollInterval ? wait * 2 : MaxPollInterval)
+        var wait = InitialPollInterval;
+        while (true)
         {
-            if (await services.AskSessionAsync<SessionView>(request).ConfigureAwait(false) is var reply && isDone(reply))
+            var reply = await services.AskSessionAsync<SessionView>(request).ConfigureAwait(false);
+            if (isDone(reply))
             {
                 return reply;
             }
@@ -204,6 +216,7 @@ internal sealed class TaskBudget(TaskServices services)
             }
 
             await Task.Delay(wait, services.Time, stopping).ConfigureAwait(false);
+            wait = wait * 2 < MaxPollInterval ? wait * 2 : MaxPollInterval;
         }
     }
 

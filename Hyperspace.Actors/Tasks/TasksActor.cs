@@ -14,48 +14,18 @@ namespace Hyperspace.Actors.Tasks;
 internal sealed class TasksActor : HandlerActor, IWithTimers
 {
     private const int MaxIdLength = 64;
-    private readonly ModelPlanner? _planner;
     private static readonly TimeSpan ResumeInterval = TimeSpan.FromMinutes(1);
 
     // Allows time for cluster sharding to initialize.
     private static readonly TimeSpan ResumeDelay = TimeSpan.FromSeconds(3);
 
+    private readonly ModelPlanner? _planner;
+
     public TasksActor(IActorRef tasks, IActorRef list, ModelPlanner? planner)
     {
         _planner = planner;
-        Receive<ITaskMessage>(message =>
-        {
-            if (message.TaskId.Value is { Length: >= 1 and <= MaxIdLength } id && id.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-'))
-            {
-                tasks.Forward(message);
-            }
-            else
-            {
-                Sender.Tell(
-                    new Refusal(
-                        ErrorCodes.InvalidParams,
-                        $"Invalid task id: expected 1 to {MaxIdLength} characters from A-Z a-z 0-9 _ -. Use the id returned by recursive.run."
-                    )
-                );
-            }
-        });
-        Receive<TaskCommands.Plan>(plan =>
-        {
-            if (planner is null)
-            {
-                Sender.Tell(NoPlanner);
-                return;
-            }
-
-            planner
-                .PlanAsync(plan.Input, plan.Audience, plan.Audience.CircleId is null ? plan.Scope : new(plan.Audience) { TokenId = plan.Scope.TokenId })
-                .PipeTo(
-                    Sender,
-                    Self,
-                    success: reply => reply.ToMessage(),
-                    failure: e => new Refusal(ErrorCodes.Internal, $"Planning failed with an internal error: {e.Message}")
-                );
-        });
+        Receive<ITaskMessage>(message => Route(message, tasks));
+        Receive<TaskCommands.Plan>(OnPlan);
         Receive<TaskCommands.List>(list.Forward);
         Receive<TaskListMessages.ResumeAll>(list.Tell);
     }
@@ -73,4 +43,37 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
         Timers.StartPeriodicTimer(nameof(TaskListMessages.ResumeAll), new TaskListMessages.ResumeAll(), ResumeDelay, ResumeInterval);
 
     protected override void PostStop() => _planner?.Dispose();
+
+    private static bool IsValidId(string? id) => id is { Length: >= 1 and <= MaxIdLength } && id.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-');
+
+    private void Route(ITaskMessage message, IActorRef tasks)
+    {
+        if (IsValidId(message.TaskId.Value))
+        {
+            tasks.Forward(message);
+            return;
+        }
+
+        var problem = $"Invalid task id: expected 1 to {MaxIdLength} characters from A-Z a-z 0-9 _ -. Use the id returned by recursive.run.";
+        Sender.Tell(new Refusal(ErrorCodes.InvalidParams, problem));
+    }
+
+    private void OnPlan(TaskCommands.Plan plan)
+    {
+        if (_planner is null)
+        {
+            Sender.Tell(NoPlanner);
+            return;
+        }
+
+        var scope = plan.Audience.CircleId is null ? plan.Scope : new(plan.Audience) { TokenId = plan.Scope.TokenId };
+        _planner
+            .PlanAsync(plan.Input, plan.Audience, scope)
+            .PipeTo(
+                Sender,
+                Self,
+                success: reply => reply.ToMessage(),
+                failure: e => new Refusal(ErrorCodes.Internal, $"Planning failed with an internal error: {e.Message}")
+            );
+    }
 }

@@ -24,18 +24,7 @@ internal sealed class ToolsActor : HandlerActor
         _services = services;
         Receive<ToolCommands.Invoke>(invoke => Start(invoke));
         Receive<InvokeWithProgress>(observed => Start(observed.Invoke, onProgress: observed.OnProgress));
-        Receive<ToolCommands.Stream>(s =>
-            Start(
-                new(s.ToolId, s.Params, s.SessionId, s.Timeout)
-                {
-                    CallId = s.CallId,
-                    MaxPrice = s.MaxPrice,
-                    Scope = s.Scope,
-                    Traceparent = s.Traceparent,
-                },
-                new(s, Sender)
-            )
-        );
+        Receive<ToolCommands.Stream>(StartStream);
         Receive<ToolCommands.Abort>(Abort);
         Receive<Ended>(OnEnded);
         Receive<ToolCommands.Discover>(discovery.Forward);
@@ -56,14 +45,26 @@ internal sealed class ToolsActor : HandlerActor
 
     private void Abort(ToolCommands.Abort abort)
     {
-        foreach (
-            var call in _calls.Keys.Where(call =>
-                call.Command is { CancelsEarlierCall: false } c && (c.SessionId, c.IdempotencyKey ?? c.CallId) == (abort.SessionId, abort.Key)
-            )
-        )
+        var matching = _calls.Keys.Where(call => IsTargetOf(abort, call.Command));
+        foreach (var call in matching)
         {
             call.Abort();
         }
+    }
+
+    private static bool IsTargetOf(ToolCommands.Abort abort, ToolCommands.Invoke invoke) =>
+        invoke is { CancelsEarlierCall: false } && invoke.SessionId == abort.SessionId && (invoke.IdempotencyKey ?? invoke.CallId) == abort.Key;
+
+    private void StartStream(ToolCommands.Stream stream)
+    {
+        var invoke = new ToolCommands.Invoke(stream.ToolId, stream.Params, stream.SessionId, stream.Timeout)
+        {
+            CallId = stream.CallId,
+            MaxPrice = stream.MaxPrice,
+            Scope = stream.Scope,
+            Traceparent = stream.Traceparent,
+        };
+        Start(invoke, new TokenRecipient(stream, Sender));
     }
 
     private void Start(ToolCommands.Invoke invoke, TokenRecipient? reader = null, Action<ToolProgress>? onProgress = null)
@@ -83,7 +84,8 @@ internal sealed class ToolsActor : HandlerActor
             return;
         }
 
-        var caller = _calls[call] = Sender;
+        var caller = Sender;
+        _calls[call] = caller;
         call.OnProgress = onProgress;
         Task.Run(() => call.RunAsync(reply => caller.Tell(reply.ToMessage(), ActorRefs.NoSender)))
             .PipeTo(Self, caller, success: () => new Ended(call, null), failure: e => new Ended(call, e));

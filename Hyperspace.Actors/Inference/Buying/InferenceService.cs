@@ -44,7 +44,12 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
         var model = request.Model;
         var vectors = new List<float[]>();
         var error = job.Validate();
-        await foreach (var evt in (error is null ? RunAsync(job, options, cancellationToken) : AsyncEnumerable.Empty<ChatEvent>()).ConfigureAwait(false))
+        if (error is not null)
+        {
+            return new EmbeddingResult.Failed(error);
+        }
+
+        await foreach (var evt in RunAsync(job, options, cancellationToken).ConfigureAwait(false))
         {
             switch (evt)
             {
@@ -127,9 +132,8 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
             _router.AddLoad(seller, 1);
             try
             {
-                await foreach (
-                    var evt in (seller.Record is null ? call.RunOwnAsync(host, cancellationToken) : call.BuyAsync(cancellationToken)).ConfigureAwait(false)
-                )
+                var events = seller.Record is null ? call.RunOwnAsync(host, cancellationToken) : call.BuyAsync(cancellationToken);
+                await foreach (var evt in events.ConfigureAwait(false))
                 {
                     if (evt is ChatEvent.Failed { Error: var error })
                     {
@@ -180,7 +184,12 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
     private void WarnIfUnpriced(ModelSeller seller, InferenceOptions options, ILoggingAdapter log)
     {
         var hasBudget = options.SessionId is not null || options.TokenId is not null;
-        if (hasBudget && seller is { Relation: SellerRelation.Own, BudgetPrice.IsZero: true } && _unpricedModels.TryAdd(seller.Offer.Name, true))
+        if (!hasBudget || seller is not { Relation: SellerRelation.Own, BudgetPrice.IsZero: true })
+        {
+            return;
+        }
+
+        if (_unpricedModels.TryAdd(seller.Offer.Name, true))
         {
             log.Warning(
                 "Model '{0}' has no price, so money budgets do not limit it. Sell it with a price, or begin sessions with maxTokens.",

@@ -79,7 +79,8 @@ public sealed class ModelSales
             return new ModelError(404, "model_not_found", $"The model '{chat.Model}' is not sold here. Choose a model from GET /v1/models.");
         }
 
-        if ((chat.Needs & ~model.Offer.Features) is not ModelFeatures.None and var missing)
+        var missing = chat.Needs & ~model.Offer.Features;
+        if (missing != ModelFeatures.None)
         {
             return ModelError.Invalid($"The model '{chat.Model}' does not support these features of the request: {missing}. Choose another model.");
         }
@@ -112,8 +113,11 @@ public sealed class ModelSales
     {
         var time = seller.Peer.Time;
         var started = seller.Peer.Time.GetTimestamp();
-        return (usage, e) =>
-            seller.Report(offer.LedgerName, job.GetText(), payment, time.GetElapsedTime(started), e is null ? null : $"{e.Code} (status {e.Status})", usage);
+        return (usage, error) =>
+        {
+            var failure = error is null ? null : $"{error.Code} (status {error.Status})";
+            seller.Report(offer.LedgerName, job.GetText(), payment, time.GetElapsedTime(started), failure, usage);
+        };
     }
 
     private static bool IsForSale(ModelOffer offer) => offer is { Audience.IsPublic: true, Price.IsZero: false } && offer.Features.HasFlag(ModelFeatures.Chat);
@@ -144,10 +148,15 @@ public sealed class ModelSales
     private async Task<SaleResponse?> SellInSessionAsync(HttpShop shop, Checkout checkout, Quote? quote, string product, Amount max)
     {
         // A client that reads payment events is asked for more in the stream. Any other client must cover the maximum now.
-        var readsEvents = quote?.Order.ReadsPaymentEvents == true;
+        var readsEvents = quote is { Order.ReadsPaymentEvents: true };
         var (stream, response) = await checkout.OpenSessionAsync(product, null, readsEvents ? Amount.MicroUsdc(0) : max).ConfigureAwait(false);
         using var running = stream;
-        return response ?? await RespondAsync(shop.Seller, quote!, stream!, () => Encode(checkout.CreateReceipt(stream!.Channel, null))).ConfigureAwait(false);
+        if (response is not null)
+        {
+            return response;
+        }
+
+        return await RespondAsync(shop.Seller, quote!, stream!, () => Encode(checkout.CreateReceipt(stream!.Channel, null))).ConfigureAwait(false);
 
         ChatEvent.Payment Encode(MppReceipt receipt) =>
             readsEvents ? new(StreamEvents.Receipt(receipt)) : ChatEvent.Payment.FromHeader(MppReceipt.Header, receipt.ToHeader());
@@ -170,9 +179,12 @@ public sealed class ModelSales
                 refusal = Reused;
             }
 
-            return refusal is not null
-                ? await checkout.RefuseAsync(refusal, permit.ToProblem(refusal)).ConfigureAwait(false)
-                : await RespondAsync(shop.Seller, quote!, permit, CreateReceipt).ConfigureAwait(false);
+            if (refusal is not null)
+            {
+                return await checkout.RefuseAsync(refusal, permit.ToProblem(refusal)).ConfigureAwait(false);
+            }
+
+            return await RespondAsync(shop.Seller, quote!, permit, CreateReceipt).ConfigureAwait(false);
         }
         finally
         {
@@ -205,10 +217,11 @@ public sealed class ModelSales
             var prompt = payment.RaiseAsync(meter.GetRequired(default, 1), meter.GetRequired(default, ModelRequestLimits.BatchTokens), stop.Token);
             var output = _host.RunAsync(quote.Model, quote.Job, payment.Payer.Value, stop.Token);
             await using var events = meter.RunAsync(prompt.Concat(output), stop.Token).GetAsyncEnumerator(stop.Token);
-            ChatEvent next;
-            while ((next = await ReadAsync(events, stop).ConfigureAwait(false)) is not (ChatEvent.Finished or ChatEvent.Failed))
+            var next = await ReadAsync(events, stop).ConfigureAwait(false);
+            while (next is not (ChatEvent.Finished or ChatEvent.Failed))
             {
                 yield return next is PaymentDue due ? new ChatEvent.Payment(Checkout.Format(due, (PaidStream)payment)) : next;
+                next = await ReadAsync(events, stop).ConfigureAwait(false);
             }
 
             // The receipt precedes the final event, because clients stop reading there.
@@ -241,9 +254,14 @@ public sealed class ModelSales
 
         public Amount MaxCost => GetCost(Job.GetMaxUsage(Model.Offer));
 
-        public Amount GetCost(TokenUsage usage) =>
-            Model.Offer.Price.GetCost(
-                Job.Clamp(Model.Offer.ContextTokens is > 0 and var max && usage.Input > max ? usage with { Input = max } : usage, Model.Offer)
-            );
+        public Amount GetCost(TokenUsage usage)
+        {
+            if (Model.Offer.ContextTokens is > 0 and var max && usage.Input > max)
+            {
+                usage = usage with { Input = max };
+            }
+
+            return Model.Offer.Price.GetCost(Job.Clamp(usage, Model.Offer));
+        }
     }
 }

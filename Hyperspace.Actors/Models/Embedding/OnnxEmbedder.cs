@@ -42,11 +42,17 @@ internal sealed partial class OnnxEmbedder(OnnxModel model, TimeProvider time) :
             await _turn.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             try
             {
-                embeddings.Add(new(_isDisposed ? throw new OperationCanceledException() : Embed(text)));
+                if (_isDisposed)
+                {
+                    throw new OperationCanceledException();
+                }
+
+                embeddings.Add(new Embedding<float>(Embed(text)));
             }
             catch (Exception e) when (e is OnnxRuntimeException or IOException or UnauthorizedAccessException or ArgumentException or InvalidOperationException)
             {
-                throw new ModelResponseException($"failed to {(IsLoaded ? "run" : "load")} the model in {model.Folder}: {e.Message.ReplaceLineEndings(" ")}");
+                var action = IsLoaded ? "run" : "load";
+                throw new ModelResponseException($"failed to {action} the model in {model.Folder}: {e.Message.ReplaceLineEndings(" ")}");
             }
             finally
             {
@@ -69,7 +75,8 @@ internal sealed partial class OnnxEmbedder(OnnxModel model, TimeProvider time) :
 
     private float[] Embed(string text)
     {
-        var (tokenizer, session, idle) = _loaded ??= Load();
+        _loaded ??= Load();
+        var (tokenizer, session, idle) = _loaded.Value;
         idle.Change(IdleTimeout, Timeout.InfiniteTimeSpan);
 
         // The tokenizer would delete line breaks and tabs, and so join words.

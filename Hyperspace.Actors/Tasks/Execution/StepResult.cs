@@ -31,50 +31,51 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
     /// <param name="reply">The tool's result or the refusal.</param>
     /// <param name="schema">The JSON Schema that the output must match, or null to accept any output.</param>
     /// <param name="zero">A zero amount in the task's currency.</param>
-    public static StepResult From(Reply<InvocationResult> reply, string? schema, Amount zero) =>
-        reply.Value switch
+    public static StepResult From(Reply<InvocationResult> reply, string? schema, Amount zero)
+    {
+        if (reply.Value is not { } result)
         {
-            null => From(reply.Refusal!, zero) with { IsUndeliverable = reply.Refusal!.Code is ErrorCodes.AlreadyServed },
-            { Ok: true } result => FromSuccess(result, schema, NormalizeCost(zero, result.Cost)),
+            var refusal = reply.Refusal!;
+            return From(refusal, zero) with { IsUndeliverable = refusal.Code is ErrorCodes.AlreadyServed };
+        }
 
-            // Another worker would spend its time on an equally large output.
-            { Error: { } error } result when ErrorText.HasCode(error, ErrorCodes.TooLarge) => new StepResult(
-                StepOutcome.Fatal,
-                null,
-                ErrorText.Parse(error),
-                NormalizeCost(zero, result.Cost)
-            )
-            {
-                IsUndeliverable = !result.Cost.IsZero,
-            },
-            var result => new StepResult(
-                result.IsLost ? null : StepOutcome.Failed,
-                null,
-                ErrorText.Parse(result.Error ?? ErrorCodes.ToolFailed),
-                NormalizeCost(zero, result.Cost)
-            ),
-        };
+        var cost = NormalizeCost(zero, result.Cost);
+        if (result.Ok)
+        {
+            return FromSuccess(result, schema, cost);
+        }
+
+        // Another worker would spend its time on an equally large output.
+        if (result.Error is { } error && ErrorText.HasCode(error, ErrorCodes.TooLarge))
+        {
+            return new StepResult(StepOutcome.Fatal, Output: null, ErrorText.Parse(error), cost) { IsUndeliverable = !result.Cost.IsZero };
+        }
+
+        StepOutcome? end = result.IsLost ? null : StepOutcome.Failed;
+        return new StepResult(end, Output: null, ErrorText.Parse(result.Error ?? ErrorCodes.ToolFailed), cost);
+    }
 
     /// <summary>Converts the reply of a subtask into a step result.</summary>
     /// <param name="reply">The view of the ended subtask or the refusal.</param>
     /// <param name="schema">The JSON Schema that the output must match, or null to accept any output.</param>
     /// <param name="zero">A zero amount in the task's currency.</param>
-    public static StepResult From(Reply<TaskView> reply, string? schema, Amount zero) =>
-        reply.Value switch
+    public static StepResult From(Reply<TaskView> reply, string? schema, Amount zero)
+    {
+        if (reply.Value is not { } task)
         {
-            null => From(reply.Refusal!, zero),
-            { Status: WorkStatus.Completed } done => new StepResult(StepOutcome.Done, done.Output ?? "null", null, done.Spent)
-            {
-                Text = done.Text,
-                Blocks = done.Blocks,
-            }.Validate(schema),
-            var task => new StepResult(
-                task.Steps.Any(step => step.IsDenied) ? StepOutcome.Denied : StepOutcome.Failed,
-                null,
-                task.Error is { } error ? ErrorText.Parse(error) : new Refusal(ErrorCodes.ToolFailed, "The subtask was canceled."),
-                task.Spent
-            ),
-        };
+            return From(reply.Refusal!, zero);
+        }
+
+        if (task.Status == WorkStatus.Completed)
+        {
+            var done = new StepResult(StepOutcome.Done, task.Output ?? "null", Error: null, task.Spent) { Text = task.Text, Blocks = task.Blocks };
+            return done.Validate(schema);
+        }
+
+        var end = task.Steps.Any(step => step.IsDenied) ? StepOutcome.Denied : StepOutcome.Failed;
+        var refusal = task.Error is { } error ? ErrorText.Parse(error) : new Refusal(ErrorCodes.ToolFailed, "The subtask was canceled.");
+        return new StepResult(end, Output: null, refusal, task.Spent);
+    }
 
     private static StepResult From(Refusal refusal, Amount zero) => new(StepRetryPolicy.ClassifyError(refusal.Code), null, refusal, zero);
 
@@ -97,20 +98,28 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
             return done with { End = StepOutcome.Fatal, Error = error, Text = text };
         }
 
-        var note = result.TruncationNote is { } omitted && !result.Content.Contains(omitted, StringComparison.Ordinal) ? $"[{omitted}]" : null;
-        return (done with { Text = note is null ? text : $"{text}\n{note}".TrimStart() }).Validate(schema);
+        if (result.TruncationNote is { } omitted && !result.Content.Contains(omitted, StringComparison.Ordinal))
+        {
+            text = $"{text}\n[{omitted}]".TrimStart();
+        }
+
+        return (done with { Text = text }).Validate(schema);
     }
 
     // Many tools repeat their structured result as text.
     private static bool IsRedundant(string text, string structured)
     {
-        return text.Length == 0
-            || text == structured
-            || (
-                text.AsSpan().TrimStart() is ['{' or '[', ..]
-                && UntrustedJson.Sanitize(text) is { } json
-                && StrictJson.ParseNode(json).ToText() == StrictJson.ParseNode(structured).ToText()
-            );
+        if (text.Length == 0 || text == structured)
+        {
+            return true;
+        }
+
+        if (text.AsSpan().TrimStart() is not ['{' or '[', ..] || UntrustedJson.Sanitize(text) is not { } json)
+        {
+            return false;
+        }
+
+        return StrictJson.ParseNode(json).ToText() == StrictJson.ParseNode(structured).ToText();
     }
 
     private StepResult Validate(string? schema)
@@ -122,18 +131,14 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
 
         using var document = StrictJson.Parse(Output!);
         var errors = compiled.Validate(document.RootElement);
-        return errors.Count == 0
-            ? this
-            : new StepResult(
-                StepOutcome.Failed,
-                null,
-                new Refusal(
-                    ErrorCodes.ToolFailed,
-                    "The worker's output does not match the step's output schema: "
-                        + $"{string.Join("; ", errors).Replace("(the parameters)", "the output", StringComparison.Ordinal)}."
-                ),
-                Cost
-            );
+        if (errors.Count == 0)
+        {
+            return this;
+        }
+
+        var details = string.Join("; ", errors).Replace("(the parameters)", "the output", StringComparison.Ordinal);
+        var refusal = new Refusal(ErrorCodes.ToolFailed, $"The worker's output does not match the step's output schema: {details}.");
+        return new StepResult(StepOutcome.Failed, Output: null, refusal, Cost);
     }
 
     private static Amount NormalizeCost(Amount zero, Amount cost) => cost.IsZero ? zero : cost;

@@ -138,23 +138,23 @@ internal sealed record TaskState
         }
 
         var (plan, refusal) = PlanReader.Read(request.Plan, currency, request.Lineage.Path.Count);
-        return plan is not null && plan.Steps.Length >= request.Lineage.MaxTasks
-            ? (
-                null,
-                new Refusal(
-                    ErrorCodes.TooLarge,
-                    $"The plan has {plan.Steps.Length} steps. Running them would exceed the maximum of {TaskLineage.MaxTreeTasks} subtasks in total, "
-                        + $"across all nesting levels."
-                )
-            )
-            : (plan, refusal);
+        if (plan is null || plan.Steps.Length < request.Lineage.MaxTasks)
+        {
+            return (plan, refusal);
+        }
+
+        var message =
+            $"The plan has {plan.Steps.Length} steps. Running them would exceed the maximum of {TaskLineage.MaxTreeTasks} subtasks in total, "
+            + "across all nesting levels.";
+        return (null, new Refusal(ErrorCodes.TooLarge, message));
     }
 
     /// <summary>Returns the state after applying an event.</summary>
     public static TaskState Apply(TaskState? state, ITaskEvent evt)
     {
         var next = ApplyToSteps(state, evt);
-        ImmutableList<TaskQuestion> questions = next.Ended is not null || next.HasFailedStep ? [] : [.. next.Steps.SelectMany(step => step.GetQuestions())];
+        var isOver = next.Ended is not null || next.HasFailedStep;
+        ImmutableList<TaskQuestion> questions = isOver ? [] : [.. next.Steps.SelectMany(step => step.GetQuestions())];
         if (questions.SequenceEqual(next.Questions))
         {
             return next;
@@ -211,12 +211,18 @@ internal sealed record TaskState
     /// <summary>
     /// Returns the steps that can start now. Once any step has failed, the result is empty, because money spent on further steps would be wasted.
     /// </summary>
-    public IEnumerable<StepState> GetReadySteps() =>
-        Ended is not null || HasFailedStep
-            ? []
-            : Steps
-                .Where(step => step.Status == WorkStatus.Waiting && step.Step.After.All(id => GetStep(id).Status == WorkStatus.Completed))
-                .Take(TaskLimits.MaxConcurrentSteps - Steps.Count(step => step.Status is WorkStatus.Working or WorkStatus.InputRequired));
+    public IEnumerable<StepState> GetReadySteps()
+    {
+        if (Ended is not null || HasFailedStep)
+        {
+            return [];
+        }
+
+        var activeCount = Steps.Count(step => step.Status is WorkStatus.Working or WorkStatus.InputRequired);
+        var waiting = Steps.Where(step => step.Status == WorkStatus.Waiting);
+        var ready = waiting.Where(step => step.Step.After.All(id => GetStep(id).Status == WorkStatus.Completed));
+        return ready.Take(TaskLimits.MaxConcurrentSteps - activeCount);
+    }
 
     /// <summary>Returns the steps that are running.</summary>
     public IEnumerable<StepState> GetRunningSteps() => Steps.Where(step => step.Status == WorkStatus.Working);
@@ -262,13 +268,14 @@ internal sealed record TaskState
     /// <summary>Returns the steps that make up the task's output: the final steps of a completed task, or otherwise all completed steps.</summary>
     public List<StepState> GetOutputSteps()
     {
+        var completed = Steps.Where(step => step.Status == WorkStatus.Completed);
+        if (Ended?.Status != WorkStatus.Completed)
+        {
+            return [.. completed];
+        }
+
         var plan = new StepPlan([.. Steps.Select(step => step.Step)]);
-        return
-        [
-            .. Steps.Where(step =>
-                step.Status == WorkStatus.Completed && (Ended?.Status != WorkStatus.Completed || plan.FinalSteps.Any(last => last.Id == step.Step.Id))
-            ),
-        ];
+        return [.. completed.Where(step => plan.FinalSteps.Any(last => last.Id == step.Step.Id))];
     }
 
     /// <summary>The final cost if the task is settled, or otherwise the sum of the step costs known so far.</summary>
@@ -282,7 +289,21 @@ internal sealed record TaskState
             throw new InvalidOperationException($"A persisted plan could not be parsed: {refusal!.Message}");
         }
 
-        return [.. plan.Steps.Select(step => new StepState(step, WorkStatus.Waiting, 0, 0, null, null, null, null, Amount.Zero(begun.Budget.Currency)))];
+        var zero = Amount.Zero(begun.Budget.Currency);
+        return
+        [
+            .. plan.Steps.Select(step => new StepState(
+                step,
+                WorkStatus.Waiting,
+                Attempt: 0,
+                Failures: 0,
+                Worker: null,
+                Input: null,
+                Output: null,
+                Error: null,
+                zero
+            )),
+        ];
     }
 
     // A busy worker can decline for days, so the history keeps only each worker's latest refusal.
@@ -346,8 +367,18 @@ internal sealed record TaskState
     private DateTimeOffset GetDeadline(TimeSpan paused) =>
         Begun.At + Begun.Request.Timeout + (paused < TaskLimits.MaxTimeoutPause ? paused : TaskLimits.MaxTimeoutPause);
 
-    private Refusal? GetTaskError(StepState failed) =>
-        Begun.Request.Plan is not null && failed.Error is { } error ? error with { Message = $"{error.Message} (step '{failed.Step.Id}')" } : failed.Error;
+    private Refusal? GetTaskError(StepState failed)
+    {
+        if (Begun.Request.Plan is null || failed.Error is not { } error)
+        {
+            return failed.Error;
+        }
+
+        return error with
+        {
+            Message = $"{error.Message} (step '{failed.Step.Id}')",
+        };
+    }
 
     private TaskState UpdateStep(string stepId, Func<StepState, StepState> change)
     {

@@ -22,22 +22,31 @@ internal sealed record AgentCardReadResult(ToolCommands.AnnounceAgent Command, s
     /// <summary>Returns the warnings to show to the user who registered the agent under the given name, or null if there are no warnings.</summary>
     public string? GetRegistrationNote(string name)
     {
-        string?[] notes =
-        [
-            Profile!.UnusableReason is { } why
-                ? $"The agent is discoverable but not callable. Announce it again with a card that has "
-                    + $"\"supportedInterfaces\":[{{\"url\":\"https://…\",\"protocolBinding\":\"JSONRPC\",\"protocolVersion\":\"1.0\"}}], or serve its "
+        var profile = Profile!;
+        var notes = new List<string>();
+        if (profile.UnusableReason is { } why)
+        {
+            notes.Add(
+                "The agent is discoverable but not callable. Announce it again with a card that has "
+                    + "\"supportedInterfaces\":[{\"url\":\"https://…\",\"protocolBinding\":\"JSONRPC\",\"protocolVersion\":\"1.0\"}], or serve its "
                     + $"tasks with recursive.serve. Reason: {why}"
-                : null,
-            name != Profile.Name
-                ? $"The agent was registered as '{name}' because this peer already has a tool named '{Profile.Name}'. "
-                    + $"To remove the agent or the existing tool, use tool.unregister."
-                : null,
-            Profile is { UnusableReason: null, RequiresCredentials: true } && Command.Headers.Count == 0
-                ? "The agent's card requires credentials. If calls fail, announce the agent again with headers such as {\"Authorization\":\"Bearer …\"}."
-                : null,
-        ];
-        return string.Join(' ', notes.OfType<string>()) is { Length: > 0 } note ? note : null;
+            );
+        }
+
+        if (name != profile.Name)
+        {
+            notes.Add(
+                $"The agent was registered as '{name}' because this peer already has a tool named '{profile.Name}'. "
+                    + "To remove the agent or the existing tool, use tool.unregister."
+            );
+        }
+
+        if (profile is { UnusableReason: null, RequiresCredentials: true } && Command.Headers.Count == 0)
+        {
+            notes.Add("The agent's card requires credentials. If calls fail, announce the agent again with headers such as {\"Authorization\":\"Bearer …\"}.");
+        }
+
+        return notes.Count > 0 ? string.Join(' ', notes) : null;
     }
 }
 
@@ -66,29 +75,34 @@ internal sealed class AgentCardReader(A2aHttpClients http)
                 );
             }
 
-            var (inlineProfile, refusal) =
-                Encoding.UTF8.GetByteCount(command.Card) <= ToolLimits.MaxCardBytes
-                    ? AgentProfile.Parse(command.Card)
-                    : (null, new Refusal(ErrorCodes.TooLarge, $"The agent card exceeds {ToolLimits.MaxCardBytes} bytes."));
+            if (Encoding.UTF8.GetByteCount(command.Card) > ToolLimits.MaxCardBytes)
+            {
+                return Refused($"The agent card exceeds {ToolLimits.MaxCardBytes} bytes.", ErrorCodes.TooLarge) with { Json = command.Card };
+            }
+
+            var (inlineProfile, refusal) = AgentProfile.Parse(command.Card);
             return new AgentCardReadResult(command, command.Card, inlineProfile, false, refusal);
         }
 
         using var timeout = new CancellationTokenSource(FetchTimeout, RealTime.Clock);
         var (json, isUntrusted, reason) = await FetchAsync(url, command.Headers, timeout.Token).ConfigureAwait(false);
-        return json is null
-            ? Refused($"No agent card was found: {reason}. Pass the card's JSON or its exact URL.")
-            : AgentProfile.Parse(json, url).Profile switch
-            {
-                { Interface: { } i } when isUntrusted && IsPrivate(new Uri(i.Url)) => Refused(
-                    $"The card from {url.Host} points to {i.Url}, which is not a public address. Pass the card's JSON with the correct address."
-                ),
-                { Interface: { } i } when command.Headers.Count > 0 && !IsSameServer(url, new Uri(i.Url)) => Refused(
-                    $"The agent card from {url.Authority} points to a different server, {i.Url}. "
-                        + $"The headers that you passed would be sent to that server. If that is intended, pass the card's JSON together with the headers.",
-                    ErrorCodes.InvalidParams
-                ),
-                var profile => new AgentCardReadResult(command, json, profile, isUntrusted, null),
-            };
+        if (json is null)
+        {
+            return Refused($"No agent card was found: {reason}. Pass the card's JSON or its exact URL.");
+        }
+
+        return AgentProfile.Parse(json, url).Profile switch
+        {
+            { Interface: { } i } when isUntrusted && IsPrivate(new Uri(i.Url)) => Refused(
+                $"The card from {url.Host} points to {i.Url}, which is not a public address. Pass the card's JSON with the correct address."
+            ),
+            { Interface: { } i } when command.Headers.Count > 0 && !IsSameServer(url, new Uri(i.Url)) => Refused(
+                $"The agent card from {url.Authority} points to a different server, {i.Url}. "
+                    + $"The headers that you passed would be sent to that server. If that is intended, pass the card's JSON together with the headers.",
+                ErrorCodes.InvalidParams
+            ),
+            var profile => new AgentCardReadResult(command, json, profile, isUntrusted, null),
+        };
 
         AgentCardReadResult Refused(string message, string code = ErrorCodes.BridgeFailed) => new(command, "", null, false, new Refusal(code, message));
     }
@@ -128,7 +142,7 @@ internal sealed class AgentCardReader(A2aHttpClients http)
             }
             catch (Exception e) when (FailureReasons.IsHttpFailure(e) || e is OperationCanceledException)
             {
-                reasons.Add($"{at} {(e is OperationCanceledException ? "timed out" : $"could not be read ({e.Message})")}");
+                reasons.Add(e is OperationCanceledException ? $"{at} timed out" : $"{at} could not be read ({e.Message})");
                 break;
             }
         }

@@ -135,8 +135,12 @@ public static class ContentBlocks
     internal static string? GetText(ContentBlock block)
     {
         using var document = StrictJson.Parse(block.Json);
-        return document.RootElement.GetStringOrNull("text")
-            ?? (document.RootElement.TryGetProperty("resource", out var resource) ? resource.GetStringOrNull("text") : null);
+        if (document.RootElement.GetStringOrNull("text") is { } text)
+        {
+            return text;
+        }
+
+        return document.RootElement.TryGetProperty("resource", out var resource) ? resource.GetStringOrNull("text") : null;
     }
 
     /// <summary>Returns a description of a block for use in plain-text output. A link is never shortened, because part of a URL is useless.</summary>
@@ -145,23 +149,21 @@ public static class ContentBlocks
         using var document = StrictJson.Parse(block.Json);
         var root = document.RootElement;
         var inner = root.TryGetProperty("resource", out var resource) ? resource : root;
-        var name = string.Join(
-            ' ',
-            new[]
-            {
-                root.GetStringOrNull("type"),
-                root.GetStringOrNull("name"),
-                inner.GetStringOrNull("mimeType"),
-                inner.GetStringOrNull("uri"),
-            }.OfType<string>()
-        );
-        var isWhole = name.Length <= MaxDescriptionLength || root.GetStringOrNull("type") == "resource_link";
-        return (isWhole ? name : $"{Truncation.ToBytes(name, MaxDescriptionLength)}…") + (block.Data.IsEmpty ? "" : $", {block.Data.Length} bytes");
+        var type = root.GetStringOrNull("type");
+        string?[] parts = [type, root.GetStringOrNull("name"), inner.GetStringOrNull("mimeType"), inner.GetStringOrNull("uri")];
+        var name = string.Join(' ', parts.OfType<string>());
+        if (name.Length > MaxDescriptionLength && type != "resource_link")
+        {
+            name = $"{Truncation.ToBytes(name, MaxDescriptionLength)}…";
+        }
+
+        return block.Data.IsEmpty ? name : $"{name}, {block.Data.Length} bytes";
     }
 
     private static void Copy(JsonProperty member, bool isBinary, Utf8JsonWriter writer, ref ByteString data)
     {
-        if (isBinary && member.Value.ValueKind == JsonValueKind.String && member.Value.TryGetBytesFromBase64(out var bytes) && bytes.Length > 0)
+        var mayBeBase64 = isBinary && member.Value.ValueKind == JsonValueKind.String;
+        if (mayBeBase64 && member.Value.TryGetBytesFromBase64(out var bytes) && bytes.Length > 0)
         {
             data = UnsafeByteOperations.UnsafeWrap(bytes);
         }

@@ -29,7 +29,8 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
         {
             lock (_gate)
             {
-                return _cache = _cache.Expire(time.GetUtcNow() - DiscoveryLimits.RecordLifetime);
+                _cache = _cache.Expire(time.GetUtcNow() - DiscoveryLimits.RecordLifetime);
+                return _cache;
             }
         }
     }
@@ -66,7 +67,7 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
             }
 
             _cache = _cache.AddOrUpdate(record, time.GetUtcNow());
-            if (known is null || record.Sequence > known.Sequence || (record.Sequence == known.Sequence && record.LiveUntil > known.LiveUntil))
+            if (known is null || IsNewer(record, known))
             {
                 ReportChange(record);
             }
@@ -84,11 +85,16 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
     {
         lock (_gate)
         {
-            foreach (var entry in _circles.Values.SelectMany(entries => entries).Where(entry => entry.Record is { } record && ids.Contains(record.Id)))
+            foreach (var entry in _circles.Values.SelectMany(entries => entries))
             {
-                var peer = entry.Record!.Peer;
-                _circles = _circles[peer].Remove(entry) is { IsEmpty: false } remaining ? _circles.SetItem(peer, remaining) : _circles.Remove(peer);
-                ReportChange(entry.Record);
+                if (entry.Record is not { } record || !ids.Contains(record.Id))
+                {
+                    continue;
+                }
+
+                var remaining = _circles[record.Peer].Remove(entry);
+                _circles = remaining.IsEmpty ? _circles.Remove(record.Peer) : _circles.SetItem(record.Peer, remaining);
+                ReportChange(record);
             }
         }
     }
@@ -98,8 +104,17 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
     {
         lock (_gate)
         {
-            _circles.Values.SelectMany(entries => entries.Select(entry => entry.Record).OfType<PeerCapabilities>().Take(1)).ToList().ForEach(ReportChange);
-            _cache.All.Select(known => known.Record).Where(record => directory.IsTrusted(record.Peer.ToString())).ToList().ForEach(ReportChange);
+            var onePerMember = _circles.Values.SelectMany(entries => entries.Select(entry => entry.Record).OfType<PeerCapabilities>().Take(1)).ToList();
+            foreach (var record in onePerMember)
+            {
+                ReportChange(record);
+            }
+
+            var trusted = _cache.All.Select(known => known.Record).Where(record => directory.IsTrusted(record.Peer.ToString())).ToList();
+            foreach (var record in trusted)
+            {
+                ReportChange(record);
+            }
         }
     }
 
@@ -148,6 +163,9 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
             return _cache.Find(peer);
         }
     }
+
+    private static bool IsNewer(PeerCapabilities record, PeerCapabilities known) =>
+        record.Sequence == known.Sequence ? record.LiveUntil > known.LiveUntil : record.Sequence > known.Sequence;
 
     // A member's tools are shown as trusted, so publishing them must not be a way around review.
     private bool IsListed(PeerCapabilities record) => record.LiveUntil > time.GetUtcNow() && !directory.NeedsReview(record.Peer.ToString());

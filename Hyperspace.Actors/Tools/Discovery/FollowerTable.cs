@@ -46,8 +46,15 @@ internal sealed class FollowerTable
                 _followers.Remove(expired.Key);
             }
 
-            var due = _followers.Where(f => f.Value.Sequence != sequence && (f.Value is { IsUser: true, HasFailed: false } || isConnected(f.Key))).ToList();
-            due.ForEach(follower => _followers[follower.Key] = follower.Value with { Sequence = sequence });
+            var due = _followers
+                .Where(follower => follower.Value.Sequence != sequence)
+                .Where(follower => follower.Value is { IsUser: true, HasFailed: false } || isConnected(follower.Key))
+                .ToList();
+            foreach (var (peer, follower) in due)
+            {
+                _followers[peer] = follower with { Sequence = sequence };
+            }
+
             return [.. due.Select(follower => follower.Key)];
         }
     }
@@ -59,7 +66,12 @@ internal sealed class FollowerTable
     {
         lock (_gate)
         {
-            if (_followers.Remove(peer, out var follower) && !follower.HasFailed)
+            if (!_followers.Remove(peer, out var follower))
+            {
+                return;
+            }
+
+            if (!follower.HasFailed)
             {
                 _followers[peer] = follower with { Sequence = 0, HasFailed = true };
             }

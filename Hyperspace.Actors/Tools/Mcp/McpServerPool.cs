@@ -75,8 +75,15 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
     public bool IsConnected(string key) => _servers.TryGetValue(key, out var server) && server.IsConnected;
 
     /// <summary>Checks a server's health by requesting its tool list. The request is sent even if the server is already connected.</summary>
-    public async Task<McpServerStatus> CheckAsync(string key, string name) =>
-        _servers.TryGetValue(key, out var server) ? await server.CheckAsync(name).ConfigureAwait(false) : new McpServerStatus(name);
+    public async Task<McpServerStatus> CheckAsync(string key, string name)
+    {
+        if (!_servers.TryGetValue(key, out var server))
+        {
+            return new McpServerStatus(name);
+        }
+
+        return await server.CheckAsync(name).ConfigureAwait(false);
+    }
 
     /// <summary>Returns whether the last attempt to connect to a server failed.</summary>
     public bool IsFailing(string key) => _servers.TryGetValue(key, out var server) && server.IsFailing;
@@ -88,7 +95,12 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
     public Refusal? StoreLogin(string url, string login)
     {
         var endpoint = Uri.TryCreate(url, UriKind.Absolute, out var parsed) ? parsed : null;
-        if ((McpLoginStore.ValidateUrl(endpoint) ?? Logins!.Put(endpoint!, login)) is { } refusal)
+        if (McpLoginStore.ValidateUrl(endpoint) is { } invalid)
+        {
+            return invalid;
+        }
+
+        if (Logins!.Put(endpoint!, login) is { } refusal)
         {
             return refusal;
         }
@@ -138,9 +150,10 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
         }
         catch (Exception e) when (IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
         {
-            var code =
-                McpServerHandshake.IsAuthenticationFailure(e) && !server.Spec.HasAuthorizationHeader ? ErrorCodes.LoginRequired : ErrorCodes.BridgeFailed;
-            return (null, new Refusal(code, $"Could not list the MCP server's tools: {server.Redact(McpServerHandshake.DescribeFailure(e, server.Login))}"));
+            var needsLogin = McpServerHandshake.IsAuthenticationFailure(e) && !server.Spec.HasAuthorizationHeader;
+            var code = needsLogin ? ErrorCodes.LoginRequired : ErrorCodes.BridgeFailed;
+            var reason = server.Redact(McpServerHandshake.DescribeFailure(e, server.Login));
+            return (null, new Refusal(code, $"Could not list the MCP server's tools: {reason}"));
         }
     }
 
@@ -156,7 +169,10 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_servers.Keys.ToList().ConvertAll(RemoveAsync)).ConfigureAwait(false);
-        await (_buyers?.DisposeAsync() ?? default).ConfigureAwait(false);
+        if (_buyers is { } buyers)
+        {
+            await buyers.DisposeAsync().ConfigureAwait(false);
+        }
     }
 
     /// <summary>
@@ -180,8 +196,14 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
     private McpLogin? FindLogin(McpServerSpec spec) => spec is { Endpoint: { } endpoint, HasAuthorizationHeader: false } ? Logins?.Find(endpoint) : null;
 
     // Only the owner's instance reports tools, because a buyer could change the list of its own instance.
-    private McpServer? CreateForBuyer(string key, McpBuyer buyer, Task previous) =>
-        Find(key) is { } owners
-            ? new McpServer(owners.Spec with { Buyer = buyer }, sandbox, owners.Login, time, previous, _ => { }, warn ?? (_ => { }), beginWork: null)
-            : null;
+    private McpServer? CreateForBuyer(string key, McpBuyer buyer, Task previous)
+    {
+        if (Find(key) is not { } owners)
+        {
+            return null;
+        }
+
+        var spec = owners.Spec with { Buyer = buyer };
+        return new McpServer(spec, sandbox, owners.Login, time, previous, _ => { }, warn ?? (_ => { }), beginWork: null);
+    }
 }

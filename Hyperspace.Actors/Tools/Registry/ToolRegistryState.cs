@@ -91,9 +91,14 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     public ToolDecision Decide(ToolCommands.RegisterCapability command)
     {
         var (capability, refusal) = ToolDefinitionValidation.Normalize(new DescribedCapability(command.Type, command.Name, command.Description, command.Tags));
-        if (capability is null || (refusal = Redactor.Validate("description", capability.Description)) is not null)
+        if (capability is null)
         {
             return ToolDecision.Refused(refusal!);
+        }
+
+        if (Redactor.Validate("description", capability.Description) is { } sensitive)
+        {
+            return ToolDecision.Refused(sensitive);
         }
 
         var known = Described.GetValueOrDefault(capability.Path);
@@ -128,9 +133,14 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     public ToolDecision Decide(ToolCommands.Register command)
     {
         var (definition, refusal) = ToolDefinitionValidation.Normalize(command.Definition);
-        if (definition is null || (refusal = Redactor.Validate("description", definition.Description)) is not null)
+        if (definition is null)
         {
             return ToolDecision.Refused(refusal!);
+        }
+
+        if (Redactor.Validate("description", definition.Description) is { } sensitive)
+        {
+            return ToolDecision.Refused(sensitive);
         }
 
         var known = Tools.GetValueOrDefault(definition.Name);
@@ -146,7 +156,12 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
 
         var audience = command.Audience.Resolve(known?.Definition.Audience);
         var tool = new RegisteredTool(definition with { Audience = audience }, command.Provider);
-        return known is not null && IsSame(known, tool) ? ToolDecision.Accepted(definition.Name) : ToolDecision.Accepted(definition.Name, new ToolAdded(tool));
+        if (known is not null && IsSame(known, tool))
+        {
+            return ToolDecision.Accepted(definition.Name);
+        }
+
+        return ToolDecision.Accepted(definition.Name, new ToolAdded(tool));
     }
 
     /// <summary>
@@ -179,7 +194,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     /// <summary>Removes a tool. Removing the last tool of an MCP server also removes the server.</summary>
     public ToolDecision Decide(ToolCommands.Unregister command)
     {
-        if ((Tools.GetValueOrDefault(command.Name) ?? Withdrawn.GetValueOrDefault(command.Name)) is not { } tool)
+        if (FindActiveOrWithdrawn(command.Name) is not { } tool)
         {
             return ToolNotFound(command.Name);
         }
@@ -199,11 +214,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
                 Withdrawn = Withdrawn.Remove(added.Tool.Definition.Name),
             },
             ToolRemoved removed => Remove(removed.Name),
-            ToolWithdrawn withdrawn when Tools.TryGetValue(withdrawn.Name, out var tool) => this with
-            {
-                Tools = Tools.Remove(withdrawn.Name),
-                Withdrawn = (Withdrawn.Count < ToolLimits.MaxTools ? Withdrawn : Withdrawn.Remove(Withdrawn.Keys.First())).SetItem(withdrawn.Name, tool),
-            },
+            ToolWithdrawn withdrawn when Tools.TryGetValue(withdrawn.Name, out var tool) => MoveToWithdrawn(withdrawn.Name, tool),
             ToolWithdrawn => this,
             McpServerAdded server => WithoutInactiveTools(server.Spec.Key) with { Servers = Servers.SetItem(server.Spec.Key, server) },
             McpServerRemoved server => WithoutInactiveTools(server.Key) with { Servers = Servers.Remove(server.Key) },
@@ -217,9 +228,17 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     private static ToolDecision ToolNotFound(string name) =>
         ToolDecision.Refused(ErrorCodes.ToolNotFound, $"This peer has no tool '{name}'. Use tool.list to see the registered tools.");
 
+    private RegisteredTool? FindActiveOrWithdrawn(string name) => Tools.GetValueOrDefault(name) ?? Withdrawn.GetValueOrDefault(name);
+
+    private ToolRegistryState MoveToWithdrawn(string name, RegisteredTool tool)
+    {
+        var kept = Withdrawn.Count < ToolLimits.MaxTools ? Withdrawn : Withdrawn.Remove(Withdrawn.Keys.First());
+        return this with { Tools = Tools.Remove(name), Withdrawn = kept.SetItem(name, tool) };
+    }
+
     private ToolRegistryState Remove(string name)
     {
-        var key = (Tools.GetValueOrDefault(name) ?? Withdrawn.GetValueOrDefault(name)) is { } tool ? GetServerKey(tool) : null;
+        var key = FindActiveOrWithdrawn(name) is { } tool ? GetServerKey(tool) : null;
         return this with
         {
             Tools = Tools.Remove(name),

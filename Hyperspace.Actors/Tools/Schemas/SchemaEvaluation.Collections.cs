@@ -22,9 +22,9 @@ internal sealed partial class SchemaEvaluation
 
                 break;
             case "required" when rule.ValueKind == JsonValueKind.Array:
-                foreach (var name in rule.EnumerateArray().Where(n => n.ValueKind == JsonValueKind.String && !value.TryGetProperty(n.GetString()!, out _)))
+                foreach (var name in GetMissingNames(rule, value))
                 {
-                    errors.Add(new SchemaError(GetChildPath(path, name.GetString()!), "is missing"));
+                    errors.Add(new SchemaError(GetChildPath(path, name), "is missing"));
                 }
 
                 break;
@@ -85,9 +85,9 @@ internal sealed partial class SchemaEvaluation
             return;
         }
 
-        foreach (var name in dependency.Value.EnumerateArray().Where(n => n.ValueKind == JsonValueKind.String && !value.TryGetProperty(n.GetString()!, out _)))
+        foreach (var name in GetMissingNames(dependency.Value, value))
         {
-            errors.Add(new SchemaError(GetChildPath(path, name.GetString()!), $"is required when '{dependency.Name}' is present"));
+            errors.Add(new SchemaError(GetChildPath(path, name), $"is required when '{dependency.Name}' is present"));
         }
     }
 
@@ -121,20 +121,22 @@ internal sealed partial class SchemaEvaluation
                 errors.Add(new SchemaError(path, "must not contain duplicate items"));
                 break;
             case "contains":
-                var results = value.EnumerateArray().Select(item => Evaluate(rule, item, path)).ToList();
-                var found = results.Count(f => f == SubschemaResult.Valid);
-                var minMatches = node.TryGetProperty("minContains", out var min) ? GetLimit(min) : 1;
-                if (
-                    found + results.Count(f => f == SubschemaResult.Indeterminate) < minMatches
-                    || (node.TryGetProperty("maxContains", out var max) && found > GetLimit(max))
-                )
-                {
-                    errors.Add(new SchemaError(path, $"has {found} items that match 'contains', which is outside the allowed range"));
-                }
-
+                CheckContains(node, rule, value, path, errors);
                 break;
             default:
                 break;
+        }
+    }
+
+    private void CheckContains(JsonElement node, JsonElement rule, JsonElement value, string path, List<SchemaError> errors)
+    {
+        var results = value.EnumerateArray().Select(item => Evaluate(rule, item, path)).ToList();
+        var found = results.Count(result => result == SubschemaResult.Valid);
+        var possible = found + results.Count(result => result == SubschemaResult.Indeterminate);
+        var minMatches = node.TryGetProperty("minContains", out var min) ? GetLimit(min) : 1;
+        if (possible < minMatches || (node.TryGetProperty("maxContains", out var max) && found > GetLimit(max)))
+        {
+            errors.Add(new SchemaError(path, $"has {found} items that match 'contains', which is outside the allowed range"));
         }
     }
 
@@ -156,13 +158,32 @@ internal sealed partial class SchemaEvaluation
         (node.TryGetProperty("properties", out var properties) && properties.TryGetProperty(name, out _))
         || (node.TryGetProperty("patternProperties", out var patterns) && patterns.EnumerateObject().Any(p => IsMatch(p.Name, name) != false));
 
+    private static IEnumerable<string> GetMissingNames(JsonElement names, JsonElement value) =>
+        names
+            .EnumerateArray()
+            .Where(name => name.ValueKind == JsonValueKind.String)
+            .Select(name => name.GetString()!)
+            .Where(name => !value.TryGetProperty(name, out _));
+
     private static bool HasDuplicates(JsonElement array)
     {
+        const int MaxPairwiseItems = 1024;
         var items = array.EnumerateArray().ToArray();
-        var seen = new Dictionary<string, int>(StringComparer.Ordinal);
-        return items.Length > 1024
-            ? items.Any(item => !seen.TryAdd(item.GetRawText(), 0))
-            : items.Where((item, i) => items.Skip(i + 1).Any(other => JsonElement.DeepEquals(item, other))).Any();
+        if (items.Length <= MaxPairwiseItems)
+        {
+            return items.Where((item, i) => items.Skip(i + 1).Any(other => JsonElement.DeepEquals(item, other))).Any();
+        }
+
+        var seen = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var item in items)
+        {
+            if (!seen.Add(item.GetRawText()))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private static string GetChildPath(string path, string name) =>

@@ -60,7 +60,8 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
             return;
         }
 
-        if (++_steps > MaxSteps || _depth >= JsonSchema.MaxDepth * 2)
+        _steps++;
+        if (_steps > MaxSteps || _depth >= JsonSchema.MaxDepth * 2)
         {
             errors.Add(new SchemaError(path, "is too deeply nested or too large to validate"));
             return;
@@ -133,29 +134,41 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
                 CheckAnyOf(rule, value, path, errors);
                 break;
             case "oneOf":
-                var results = rule.EnumerateArray().Select(part => Evaluate(part, value, path)).ToList();
-                var matches = results.Count(f => f == SubschemaResult.Valid);
-                if (matches > 1 || (matches == 0 && !results.Contains(SubschemaResult.Indeterminate)))
-                {
-                    errors.Add(new SchemaError(path, $"must match exactly one of {rule.GetArrayLength()} schemas, but matches {matches}"));
-                }
-
+                CheckOneOf(rule, value, path, errors);
                 break;
             case "not" when Evaluate(rule, value, path) == SubschemaResult.Valid:
                 errors.Add(new SchemaError(path, "must not match the schema in 'not'"));
                 break;
             case "if":
-                if (
-                    Evaluate(rule, value, path) is not SubschemaResult.Indeterminate and var condition
-                    && node.TryGetProperty(condition == SubschemaResult.Valid ? "then" : "else", out var branch)
-                )
-                {
-                    Check(branch, value, path, errors);
-                }
-
+                CheckConditional(node, rule, value, path, errors);
                 break;
             default:
                 break;
+        }
+    }
+
+    private void CheckOneOf(JsonElement rule, JsonElement value, string path, List<SchemaError> errors)
+    {
+        var results = rule.EnumerateArray().Select(part => Evaluate(part, value, path)).ToList();
+        var matches = results.Count(result => result == SubschemaResult.Valid);
+        if (matches > 1 || (matches == 0 && !results.Contains(SubschemaResult.Indeterminate)))
+        {
+            errors.Add(new SchemaError(path, $"must match exactly one of {rule.GetArrayLength()} schemas, but matches {matches}"));
+        }
+    }
+
+    private void CheckConditional(JsonElement node, JsonElement rule, JsonElement value, string path, List<SchemaError> errors)
+    {
+        var condition = Evaluate(rule, value, path);
+        if (condition == SubschemaResult.Indeterminate)
+        {
+            return;
+        }
+
+        var keyword = condition == SubschemaResult.Valid ? "then" : "else";
+        if (node.TryGetProperty(keyword, out var branch))
+        {
+            Check(branch, value, path, errors);
         }
     }
 
@@ -172,10 +185,14 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
                 return;
             }
 
-            closest = closest is null || branchErrors.Count < closest.Count ? branchErrors : closest;
+            if (closest is null || branchErrors.Count < closest.Count)
+            {
+                closest = branchErrors;
+            }
         }
 
-        errors.Add(new SchemaError(path, $"matches none of {rule.GetArrayLength()} alternatives{(closest is null ? "" : $" (closest: {closest[0]})")}"));
+        var hint = closest is null ? "" : $" (closest: {closest[0]})";
+        errors.Add(new SchemaError(path, $"matches none of {rule.GetArrayLength()} alternatives{hint}"));
     }
 
     private void CheckString(JsonProperty keyword, string value, string path, List<SchemaError> errors)
@@ -208,13 +225,13 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
             case "minimum" when Compare(value, rule) < 0:
                 errors.Add(new SchemaError(path, $"must be at least {rule}"));
                 break;
-            case "minimum" when Compare(value, rule) == 0 && node.TryGetProperty("exclusiveMinimum", out var flag) && flag.ValueKind == JsonValueKind.True:
+            case "minimum" when Compare(value, rule) == 0 && HasFlag(node, "exclusiveMinimum"):
                 errors.Add(new SchemaError(path, $"must be greater than {rule}"));
                 break;
             case "maximum" when Compare(value, rule) > 0:
                 errors.Add(new SchemaError(path, $"must be at most {rule}"));
                 break;
-            case "maximum" when Compare(value, rule) == 0 && node.TryGetProperty("exclusiveMaximum", out var flag) && flag.ValueKind == JsonValueKind.True:
+            case "maximum" when Compare(value, rule) == 0 && HasFlag(node, "exclusiveMaximum"):
                 errors.Add(new SchemaError(path, $"must be less than {rule}"));
                 break;
             case "exclusiveMinimum" when rule.ValueKind == JsonValueKind.Number && Compare(value, rule) <= 0:
@@ -230,6 +247,8 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
                 break;
         }
     }
+
+    private static bool HasFlag(JsonElement node, string name) => node.TryGetProperty(name, out var flag) && flag.ValueKind == JsonValueKind.True;
 
     private static bool IsOfType(JsonElement value, string? type) =>
         type switch
@@ -280,8 +299,16 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
         return a.TryGetDecimal(out var x) && b.TryGetDecimal(out var y) ? x.CompareTo(y) : a.GetDouble().CompareTo(b.GetDouble());
     }
 
-    private static bool IsInteger(JsonElement value) =>
-        value.TryGetDecimal(out var number) ? number == decimal.Truncate(number) : value.GetDouble() is var d && Math.Floor(d) == d;
+    private static bool IsInteger(JsonElement value)
+    {
+        if (value.TryGetDecimal(out var exact))
+        {
+            return exact == decimal.Truncate(exact);
+        }
+
+        var approximate = value.GetDouble();
+        return Math.Floor(approximate) == approximate;
+    }
 
     private static bool IsMultiple(JsonElement value, JsonElement rule) =>
         value.TryGetDecimal(out var x) && rule.TryGetDecimal(out var y) && y != 0

@@ -17,8 +17,23 @@ internal static class SupplementaryCharacters
         .ToDictionary(char.GetUnicodeCategory);
 
     /// <summary>Replaces each character above U+FFFF with a 16-bit character of the same category. Returns null if the string has no such character.</summary>
-    public static string? Substitute(string value) =>
-        value.AsSpan().ContainsAnyInRange('\uD800', '\uDFFF')
-            ? string.Concat(value.EnumerateRunes().Select(c => c.IsBmp ? (char)c.Value : Substitutes.GetValueOrDefault(Rune.GetUnicodeCategory(c), '\uFFFD')))
-            : null;
+    public static string? Substitute(string value)
+    {
+        if (!value.AsSpan().ContainsAnyInRange('\uD800', '\uDFFF'))
+        {
+            return null;
+        }
+
+        return string.Concat(value.EnumerateRunes().Select(ToBasicPlane));
+    }
+
+    private static char ToBasicPlane(Rune rune)
+    {
+        if (rune.IsBmp)
+        {
+            return (char)rune.Value;
+        }
+
+        return Substitutes.GetValueOrDefault(Rune.GetUnicodeCategory(rune), '\uFFFD');
+    }
 }
