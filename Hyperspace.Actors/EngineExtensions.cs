@@ -23,8 +23,15 @@ public static class EngineExtensions
     /// Returns the name of a peer's actor system. In a cluster, the name includes the leader's election term, so that a process from an earlier term cannot
     /// join.
     /// </summary>
-    public static string GetSystemName(PeerOptions options) =>
-        options is { Cluster: not null, Database.Term: var term } ? string.Create(CultureInfo.InvariantCulture, $"hyperspace-{term}") : "hyperspace";
+    public static string GetSystemName(PeerOptions options)
+    {
+        if (options is { Cluster: not null, Database.Term: var term })
+        {
+            return string.Create(CultureInfo.InvariantCulture, $"hyperspace-{term}");
+        }
+
+        return "hyperspace";
+    }
 
     /// <summary>
     /// Configures the two <see cref="Journals"/> and restricts serialization to known types. If <see cref="PeerOptions.Cluster"/> is set, also configures

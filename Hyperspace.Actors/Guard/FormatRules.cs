@@ -35,16 +35,41 @@ internal static partial class FormatRules
     /// <summary>Creates a rule from a pattern and an optional check of each match.</summary>
     public static RedactionRule Rule(string kind, Regex pattern, Func<Match, bool>? applies = null) => new(kind, pattern, (_, match) =>
         {
+            if (applies is not null && !applies(match))
+            {
+                return null;
+            }
+
             var value = match.Groups["value"] is { Success: true } group ? group : match;
-            return applies?.Invoke(match) == false ? null : value.Index..(value.Index + value.Length);
+            return value.Index..(value.Index + value.Length);
         });
 
-    private static bool HasLuhnChecksum(string number) =>
-        number.Where(char.IsAsciiDigit).Reverse().Select((digit, i) => (digit - '0') << (i % 2)).Sum(n => (n / 10) + (n % 10)) % 10 == 0;
+    private static bool HasLuhnChecksum(string number)
+    {
+        var sum = 0;
+        foreach (var (position, digit) in number.Where(char.IsAsciiDigit).Reverse().Index())
+        {
+            var weight = position % 2 == 0 ? 1 : 2;
+            var product = (digit - '0') * weight;
+            sum += (product / 10) + (product % 10);
+        }
+
+        return sum % 10 == 0;
+    }
 
     // ISO 13616.
-    private static bool HasIbanChecksum(string iban) =>
-        (iban[4..] + iban[..4]).Where(c => c != ' ').Aggregate(0, (n, c) => (char.IsAsciiDigit(c) ? (n * 10) + c - '0' : (n * 100) + c - 'A' + 10) % 97) == 1;
+    private static bool HasIbanChecksum(string iban)
+    {
+        var rearranged = iban[4..] + iban[..4];
+        var remainder = 0;
+        foreach (var symbol in rearranged.Where(c => c != ' '))
+        {
+            var extended = char.IsAsciiDigit(symbol) ? (remainder * 10) + symbol - '0' : (remainder * 100) + symbol - 'A' + 10;
+            remainder = extended % 97;
+        }
+
+        return remainder == 1;
+    }
 
     [GeneratedRegex(
         """

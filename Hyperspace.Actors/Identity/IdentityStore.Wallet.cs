@@ -19,7 +19,13 @@ public static partial class IdentityStore
     public static string? ReadKeystore(string dataDirectory)
     {
         var path = Path.Combine(dataDirectory, WalletFile);
-        return File.Exists(path) && Encoding.UTF8.GetString(Read(path)) is var text && Keystore.IsKeystore(text) ? text : null;
+        if (!File.Exists(path))
+        {
+            return null;
+        }
+
+        var text = Encoding.UTF8.GetString(Read(path));
+        return Keystore.IsKeystore(text) ? text : null;
     }
 
     /// <summary>Decrypts an encrypted wallet key.</summary>
@@ -64,8 +70,16 @@ public static partial class IdentityStore
     /// the binding is intact.
     /// </summary>
     /// <exception cref="IdentityStoreException">The directory has neither a valid binding nor a usable key.</exception>
-    public static byte[]? FindWalletAddress(string dataDirectory) =>
-        ReadBoundAddress(dataDirectory) ?? (File.Exists(Path.Combine(dataDirectory, WalletFile)) ? LoadWallet(dataDirectory, null).Address.ToArray() : null);
+    public static byte[]? FindWalletAddress(string dataDirectory)
+    {
+        if (ReadBoundAddress(dataDirectory) is { } bound)
+        {
+            return bound;
+        }
+
+        var hasKey = File.Exists(Path.Combine(dataDirectory, WalletFile));
+        return hasKey ? LoadWallet(dataDirectory, unlocked: null).Address.ToArray() : null;
+    }
 
     /// <summary>
     /// Stores a wallet key atomically. An existing key for a different address is backed up first, because that wallet may hold funds. The caller must
@@ -181,9 +195,15 @@ public static partial class IdentityStore
     private static byte[]? ReadBoundAddress(string dataDirectory)
     {
         var path = Path.Combine(dataDirectory, BindingFile);
+        if (!File.Exists(path))
+        {
+            return null;
+        }
+
         try
         {
-            return File.Exists(path) ? IdentityBindings.Verify(IdentityBinding.Parser.ParseFrom(Read(path)), out _)?.Address.ToArray() : null;
+            var binding = IdentityBinding.Parser.ParseFrom(Read(path));
+            return IdentityBindings.Verify(binding, out _)?.Address.ToArray();
         }
         catch (InvalidProtocolBufferException)
         {

@@ -90,9 +90,12 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
         var signed = GetSignedBytes(envelope);
         envelope.Signature = ByteString.CopyFrom(author.Sign(signed));
         var bytes = envelope.ToByteArray();
-        return bytes.Length <= MaxBytes
-            ? Create(ComputeId(signed), author.PeerId, envelope, bytes)
-            : throw new ArgumentException($"The envelope is {bytes.Length} bytes; the maximum is {MaxBytes}.", nameof(payload));
+        if (bytes.Length > MaxBytes)
+        {
+            throw new ArgumentException($"The envelope is {bytes.Length} bytes; the maximum is {MaxBytes}.", nameof(payload));
+        }
+
+        return Create(ComputeId(signed), author.PeerId, envelope, bytes);
     }
 
     /// <summary>
@@ -169,7 +172,12 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
         try
         {
             var envelope = Parser.ParseFrom(bytes.Span);
-            return ComputeId(GetSignedBytes(envelope)) == id ? Create(id, PublicKey.FromProtobuf(envelope.Author.Span).PeerId, envelope, bytes) : null;
+            if (ComputeId(GetSignedBytes(envelope)) != id)
+            {
+                return null;
+            }
+
+            return Create(id, PublicKey.FromProtobuf(envelope.Author.Span).PeerId, envelope, bytes);
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or FormatException)
         {

@@ -46,7 +46,8 @@ internal sealed class IndexLookup(PeerId self, int quorum, int hitsToFinish, int
     /// </param>
     public void AddKey(IndexKey key, IEnumerable<IndexContact> seeds, ulong nearDistance)
     {
-        var target = _targets[key] = new Target(key, nearDistance);
+        var target = new Target(key, nearDistance);
+        _targets[key] = target;
         AddCandidates(target, seeds);
     }
 
@@ -69,7 +70,9 @@ internal sealed class IndexLookup(PeerId self, int quorum, int hitsToFinish, int
                     continue;
                 }
 
-                (requests[candidate.Peer] = keys ?? []).Add(target.Key);
+                keys ??= [];
+                keys.Add(target.Key);
+                requests[candidate.Peer] = keys;
                 candidate.Status = Status.Pending;
                 target.Requests++;
             }
@@ -144,8 +147,14 @@ internal sealed class IndexLookup(PeerId self, int quorum, int hitsToFinish, int
             }
         }
 
-        while (candidates.Count > MaxCandidates && candidates.FindLastIndex(c => c.Status == Status.Unasked) is >= 0 and var farthest)
+        while (candidates.Count > MaxCandidates)
         {
+            var farthest = candidates.FindLastIndex(c => c.Status == Status.Unasked);
+            if (farthest < 0)
+            {
+                break;
+            }
+
             candidates.RemoveAt(farthest);
         }
     }

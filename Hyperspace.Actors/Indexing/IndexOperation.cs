@@ -99,15 +99,27 @@ internal sealed class GetOperation : IndexOperation
         request.MaxBytes = (uint)GetBudget(step);
 
         // Records that this peer stores or has already received are not needed again.
-        request.Known.Add(_known.Union(_entries.Where(entry => step.Keys.Contains(entry.Placement.Key)).Select(e => e.Id)).Take(IndexLimits.MaxKnownIds));
+        var held = _entries.Where(entry => step.Keys.Contains(entry.Placement.Key)).Select(entry => entry.Id);
+        request.Known.Add(_known.Union(held).Take(IndexLimits.MaxKnownIds));
         return request;
     }
 
     protected override IReadOnlyCollection<IndexKey> Collect(IndexStep step, IndexReply reply, DateTimeOffset now)
     {
         var budget = GetBudget(step);
-        foreach (var bytes in reply.Envelopes.TakeWhile(bytes => (budget -= bytes.Length) >= 0).Where(_received.Add))
+        foreach (var bytes in reply.Envelopes)
         {
+            budget -= bytes.Length;
+            if (budget < 0)
+            {
+                break;
+            }
+
+            if (!_received.Add(bytes))
+            {
+                continue;
+            }
+
             if (_node.Open(bytes, now) is not { IsTermList: false } entry)
             {
                 return [];
@@ -151,8 +163,15 @@ internal sealed class SearchOperation : IndexOperation
 
     protected override IReadOnlyCollection<IndexKey> Collect(IndexStep step, IndexReply reply, DateTimeOffset now)
     {
-        var postings = reply.Postings.Take(IndexLimits.MaxPostingsPerPrefix * step.Keys.Count).Where(posting => _terms.Contains(new((uint)(posting >> 32))));
-        _postings.UnionWith(postings.Select(posting => new TermPosting(new((uint)(posting >> 32)), new((uint)posting))));
+        foreach (var posting in reply.Postings.Take(IndexLimits.MaxPostingsPerPrefix * step.Keys.Count))
+        {
+            var term = new IndexKey((uint)(posting >> 32));
+            if (_terms.Contains(term))
+            {
+                _postings.Add(new TermPosting(term, new((uint)posting)));
+            }
+        }
+
         return [];
     }
 }

@@ -71,7 +71,11 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
             }
         }
 
-        Array.ForEach(Directory.GetFiles(directory, "*" + SuspectSuffix), File.Delete);
+        foreach (var mark in Directory.GetFiles(directory, "*" + SuspectSuffix))
+        {
+            File.Delete(mark);
+        }
+
         DeleteExpiredCopies();
         Expect(_ => ListExisting().Except(usesPostgres ? stores.GetNames(DataFileUses.Backup, DataFileKind.Journal) : []));
     }
@@ -151,10 +155,9 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
     {
         if (file.Kind == DataFileKind.Journal)
         {
+            var content = file.Name == SqliteJournals.PaymentsFile ? "the record of payments, debts and deposits" : "circles, tools, tokens and sessions";
             return "A journal cannot be rebuilt. Run 'hyperspace restore BACKUP' on this directory, which replaces only the unusable journals. "
-                + "To start without "
-                + (file.Name == SqliteJournals.PaymentsFile ? "the record of payments, debts and deposits" : "circles, tools, tokens and sessions")
-                + $", move {file.Name} out of the directory and delete its line in {DataState.FileName}.";
+                + $"To start without {content}, move {file.Name} out of the directory and delete its line in {DataState.FileName}.";
         }
 
         if (IsMirror(file) || !file.Uses.HasFlag(DataFileUses.Backup))
@@ -174,19 +177,19 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
         if (file.Salvage is { } salvage && (File.Exists(path) || File.Exists(path + "-wal")))
         {
             SqliteFile.Delete(salvaged);
-            recovered = $", with the {salvage(path, salvaged)} rows that could be read";
+            var rows = salvage(path, salvaged);
+            recovered = $", with the {rows} rows that could be read";
         }
 
-        DataNotices.Add(
-            directory,
+        var notice =
             $"{file.Name} was {condition} and has been created again{recovered}. Data that other peers hold returns by itself. "
-                + $"Private data may be lost. If you miss any, stop the peer and replace {file.Name} with its copy in a backup (a ZIP file)."
-                + (
-                    File.Exists(path)
-                        ? $" {file.Name}.*{SqliteFile.AsideSuffix} is kept for {SqliteFile.AsideLifetime.Days} days, or until text is erased."
-                        : ""
-                )
-        );
+            + $"Private data may be lost. If you miss any, stop the peer and replace {file.Name} with its copy in a backup (a ZIP file).";
+        if (File.Exists(path))
+        {
+            notice += $" {file.Name}.*{SqliteFile.AsideSuffix} is kept for {SqliteFile.AsideLifetime.Days} days, or until text is erased.";
+        }
+
+        DataNotices.Add(directory, notice);
         SqliteFile.MoveAside(path);
         if (File.Exists(salvaged))
         {
@@ -212,6 +215,10 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
     private void DeleteExpiredCopies()
     {
         var cutoff = RealTime.Clock.GetUtcNow() - SqliteFile.AsideLifetime;
-        Directory.GetFiles(directory, $"*{SqliteFile.AsideSuffix}*").Where(path => File.GetLastWriteTimeUtc(path) < cutoff).ToList().ForEach(File.Delete);
+        var copies = Directory.GetFiles(directory, $"*{SqliteFile.AsideSuffix}*");
+        foreach (var expired in copies.Where(path => File.GetLastWriteTimeUtc(path) < cutoff).ToList())
+        {
+            File.Delete(expired);
+        }
     }
 }

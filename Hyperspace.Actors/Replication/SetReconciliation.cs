@@ -57,7 +57,8 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
             return null;
         }
 
-        if (++_requestCount > MaxRequests)
+        _requestCount++;
+        if (_requestCount > MaxRequests)
         {
             Failure = $"the sync did not finish within {MaxRequests} requests";
             return null;
@@ -102,7 +103,10 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
             Process(_prefixes.Dequeue(), range);
         }
 
-        Failure ??= _prefixes.Count > MaxQueuedPrefixes ? "the peer's ids are split into too many ranges" : null;
+        if (_prefixes.Count > MaxQueuedPrefixes)
+        {
+            Failure ??= "the peer's ids are split into too many ranges";
+        }
     }
 
     /// <summary>Adds a summary of the stored ids for each requested id prefix to a sync reply. Stops when the reply reaches its size limit.</summary>
@@ -157,6 +161,23 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
 
     private static ByteString UnsafeWrap(byte[] bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
 
+    private void RequestMissingIds(byte[] prefix, IdRange range)
+    {
+        foreach (var id in range.Ids)
+        {
+            var isInRange = id.Length == IdSet.IdBytes && id.Span.StartsWith(prefix);
+            if (!isInRange || localIds.Contains(id.Span) || _requested.Count >= maxRequestedIds)
+            {
+                continue;
+            }
+
+            if (_requested.Add(Convert.ToHexStringLower(id.Span)))
+            {
+                _wanted.Enqueue(id.ToByteArray());
+            }
+        }
+    }
+
     private void Process(byte[] prefix, IdRange range)
     {
         if (localIds.HasSameRange(prefix, range.Count, range.Fingerprint))
@@ -164,19 +185,7 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
             return;
         }
 
-        foreach (var id in range.Ids)
-        {
-            if (
-                id.Length == IdSet.IdBytes
-                && id.Span.StartsWith(prefix)
-                && !localIds.Contains(id.Span)
-                && _requested.Count < maxRequestedIds
-                && _requested.Add(Convert.ToHexStringLower(id.Span))
-            )
-            {
-                _wanted.Enqueue(id.ToByteArray());
-            }
-        }
+        RequestMissingIds(prefix, range);
 
         if (prefix.Length >= IdSet.IdBytes)
         {

@@ -16,9 +16,11 @@ internal sealed record ReceiptHistory(ImmutableList<SignedReceipt> OldestFirst, 
     /// <summary>Adds a receipt, evicting the oldest receipt if the list is full.</summary>
     public ReceiptHistory Add(SignedReceipt receipt)
     {
-        var trimmed = OldestFirst.Count < ReputationLimits.MaxReceipts ? this : new(OldestFirst.RemoveAt(0), Requests.Remove(GetRequestKey(OldestFirst[0])));
+        var trimmed = OldestFirst.Count < ReputationLimits.MaxReceipts ? this : WithoutOldest();
         return new ReceiptHistory(trimmed.OldestFirst.Add(receipt), trimmed.Requests.Add(GetRequestKey(receipt)));
     }
+
+    private ReceiptHistory WithoutOldest() => new(OldestFirst.RemoveAt(0), Requests.Remove(GetRequestKey(OldestFirst[0])));
 
     private static (string, string) GetRequestKey(SignedReceipt receipt) => (receipt.Payee, receipt.Content.RequestId);
 }

@@ -31,12 +31,20 @@ internal sealed partial class ReputationActor
 
     private void OnRecordsChanged(RecordChanges changes)
     {
-        _state = changes.Removed.Count > 0 ? _state.WithoutRecords(changes.Removed.ToHashSet().Contains) : _state;
-        foreach (var rating in changes.Added.Where(record => !Ratings.IsAuthorCopy(record)).Select(Ratings.ReadVerified).OfType<VerifiedRating>())
+        if (changes.Removed.Count > 0)
+        {
+            _state = _state.WithoutRecords(changes.Removed.ToHashSet().Contains);
+        }
+
+        var added = changes.Added.Where(record => !Ratings.IsAuthorCopy(record)).Select(Ratings.ReadVerified).OfType<VerifiedRating>();
+        foreach (var rating in added)
         {
             if (rating.Rater == _state.Self)
             {
-                _published = rating.Envelope.Audience.IsPublic ? _published.Add(rating) : _published;
+                if (rating.Envelope.Audience.IsPublic)
+                {
+                    _published = _published.Add(rating);
+                }
             }
             else if (_state.Decide(rating, _time.GetUtcNow()) is { } accepted)
             {
@@ -54,7 +62,12 @@ internal sealed partial class ReputationActor
         List<SignedEnvelope> records = [Ratings.Seal(_identity, receipt, value, time, scope)];
         if (receipt.Audience.IsPublic)
         {
-            if (!_published.Allows(receipt.Payee, scope, _time.GetUtcNow()) || Ratings.Read(records[0].Bytes, _time.GetUtcNow(), out _) is not { } rating)
+            if (!_published.Allows(receipt.Payee, scope, _time.GetUtcNow()))
+            {
+                return false;
+            }
+
+            if (Ratings.Read(records[0].Bytes, _time.GetUtcNow(), out _) is not { } rating)
             {
                 return false;
             }
@@ -66,12 +79,16 @@ internal sealed partial class ReputationActor
             _published = _published.Add(rating);
         }
 
-        return !(await _exchange.Records.PublishAsync(records).ConfigureAwait(false)).IsRefused;
+        var reply = await _exchange.Records.PublishAsync(records).ConfigureAwait(false);
+        return !reply.IsRefused;
     }
 
-    private void OnGet(ReputationCommands.Get get) =>
-        Task.WhenAll(_storedRatings!.WaitAsync(), ReadAsync(Self, PeerId.TryParse(get.PeerId, out _) ? [get.PeerId] : [], isRequested: true))
-            .PipeTo(Self, Sender, () => new Explain(get.PeerId));
+    private void OnGet(ReputationCommands.Get get)
+    {
+        var stored = _storedRatings!.WaitAsync();
+        var fetched = ReadAsync(Self, PeerId.TryParse(get.PeerId, out _) ? [get.PeerId] : [], isRequested: true);
+        Task.WhenAll(stored, fetched).PipeTo(Self, Sender, () => new Explain(get.PeerId));
+    }
 
     private void OnGetTrustedAuthors()
     {

@@ -16,8 +16,21 @@ internal sealed record ReputationSnapshot(IReadOnlyDictionary<string, PeerEviden
     /// <summary>
     /// Restores the reputation state from the snapshot. <paramref name="empty"/> is an empty state that supplies the local peer id and the options.
     /// </summary>
-    public ReputationState Restore(ReputationState empty) =>
-        Receipts.Aggregate(Peers.Aggregate(empty, (state, p) => state.WithRestoredPeer(p.Key, p.Value)), (state, receipt) => state.WithReceipt(receipt));
+    public ReputationState Restore(ReputationState empty)
+    {
+        var state = empty;
+        foreach (var (peerId, evidence) in Peers)
+        {
+            state = state.WithRestoredPeer(peerId, evidence);
+        }
+
+        foreach (var receipt in Receipts)
+        {
+            state = state.WithReceipt(receipt);
+        }
+
+        return state;
+    }
 }
 
 /// <summary>The journal serialization of <see cref="IReputationEvent"/> records and of the reputation snapshot.</summary>
@@ -74,9 +87,12 @@ internal static class ReputationJournal
     {
         var message = Mapper.Write(record, new PeerV1 { PeerId = peerId });
         message.Replays.Add(record.Replays.Select(r => new SourceV1 { Source = r.Key, Tally = Mapper.Write(r.Value, new TallyV1()) }));
-        message.Raters.Add(
-            record.Ratings.Raters.Select(r => new RaterV1 { PeerId = r.Key, Entries = { r.Value.Values.Select(e => Mapper.Write(e, new RatingEntryV1())) } })
-        );
+        foreach (var rater in record.Ratings.Raters)
+        {
+            var entries = rater.Value.Values.Select(entry => Mapper.Write(entry, new RatingEntryV1()));
+            message.Raters.Add(new RaterV1 { PeerId = rater.Key, Entries = { entries } });
+        }
+
         return message;
     }
 

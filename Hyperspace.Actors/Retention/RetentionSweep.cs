@@ -27,10 +27,18 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
     /// Returns the size of all stores in bytes. If the size exceeds the disk limit, free space inside the journals is subtracted, because deleting more
     /// records would not reduce that space.
     /// </summary>
-    public async Task<long> GetUsedBytesAsync() =>
-        storage.Measure().Sum(store => store.Bytes) is var total && total <= storage.Options.Retention.MaxDiskBytes
-            ? total
-            : total - await _default.GetFreeBytesAsync().ConfigureAwait(false) - await _payments.GetFreeBytesAsync().ConfigureAwait(false);
+    public async Task<long> GetUsedBytesAsync()
+    {
+        var total = storage.Measure().Sum(store => store.Bytes);
+        if (total <= storage.Options.Retention.MaxDiskBytes)
+        {
+            return total;
+        }
+
+        var freeInDefault = await _default.GetFreeBytesAsync().ConfigureAwait(false);
+        var freeInPayments = await _payments.GetFreeBytesAsync().ConfigureAwait(false);
+        return total - freeInDefault - freeInPayments;
+    }
 
     /// <summary>Removes the old records and returns the first error, or null. An error in one store or entity does not stop the others.</summary>
     public async Task<string?> RunAsync(RetentionCutoffs cutoffs, CancellationToken cancellationToken)
@@ -175,15 +183,18 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
                     snapshot = rule.Apply!(old.PersistenceId[rule.Prefix.Length..], snapshot, evt);
                 }
 
-                recentItems += sequenceNr > old.LastOld ? trim?.Count(evt) ?? 0 : 0;
+                if (trim is not null && sequenceNr > old.LastOld)
+                {
+                    recentItems += trim.Value.Count(evt);
+                }
+
                 read = sequenceNr;
             }
         }
 
         included = Math.Max(included, read);
-        await tables
-            .SaveSnapshotAsync(old.PersistenceId, included, trim?.KeepNewest(snapshot!, recentItems) ?? snapshot!, time.GetUtcNow())
-            .ConfigureAwait(false);
+        var kept = trim?.KeepNewest(snapshot!, recentItems) ?? snapshot!;
+        await tables.SaveSnapshotAsync(old.PersistenceId, included, kept, time.GetUtcNow()).ConfigureAwait(false);
         return included;
     }
 }

@@ -35,10 +35,7 @@ internal static class MessageSummaries
         {
             return medium switch
             {
-                Medium.Request when name == RpcMethods.MemoryPut =>
-                [
-                    .. MemoryPutRequest.Parser.ParseFrom(message.Payload.Span).Envelopes.SelectMany(record => RecordSummaries.Describe(record.Memory, self)),
-                ],
+                Medium.Request when name == RpcMethods.MemoryPut => DescribeNotes(message.Payload, self),
                 Medium.Request => [DescribeRequest(name, message.Payload, isRecipientTrusted), .. DescribeOpening(name, message.Payload)],
                 Medium.Response => [DescribeResponse(name, message.Request, message.Payload)],
                 Medium.HttpRequest => [Summary.FromContent(SharedKinds.Fetch, $"{name} {Decode(message.Payload)}")],
@@ -51,6 +48,12 @@ internal static class MessageSummaries
         {
             return [DescribeOpaque(message)];
         }
+    }
+
+    private static List<Summary> DescribeNotes(ReadOnlyMemory<byte> payload, PeerId self)
+    {
+        var request = MemoryPutRequest.Parser.ParseFrom(payload.Span);
+        return [.. request.Envelopes.SelectMany(record => RecordSummaries.Describe(record.Memory, self))];
     }
 
     private static Summary DescribeOpaque(OutboundMessage message) =>
@@ -112,7 +115,8 @@ internal static class MessageSummaries
         var call = Split<ToolInvocation>(request, ToolInvocation.ParamsFieldNumber).Message;
         var result = Split<ToolInvocationFrame>(frame, ToolInvocationFrame.OutcomeFieldNumber).Field;
         var outcome = Split<ToolOutcome>(result, ToolOutcome.ContentFieldNumber).Message;
-        return Summary.FromNames(SharedKinds.Result, $"{call.Tool}: {(outcome.Ok ? "a result" : "an error")} of {frame.Length} bytes", call.RequestId);
+        var kind = outcome.Ok ? "a result" : "an error";
+        return Summary.FromNames(SharedKinds.Result, $"{call.Tool}: {kind} of {frame.Length} bytes", call.RequestId);
     }
 
     // Parameters and results can have megabytes, and most summaries need only their size.

@@ -33,9 +33,8 @@ internal static class RecordSummaries
             EnvelopeTypes.Trajectory => [DescribeRun(Trajectory.Parser.ParseFrom(payload), GetId())],
             EnvelopeTypes.Lesson => [DescribeLesson(LessonRecord.Parser.ParseFrom(payload), envelope.Slot)],
             EnvelopeTypes.LessonVote => [Summary.FromNames(SharedKinds.Vote, "Rating of a lesson", LessonVote.Parser.ParseFrom(payload).LessonId)],
-            EnvelopeTypes.Memory => MemoryItem.Parser.ParseFrom(payload).Open is { } note
-                ? [Summary.FromContent(SharedKinds.Note, note.Text, GetId())]
-                : [new(SharedKinds.Note, "Encrypted note, which the recipient cannot read")],
+            EnvelopeTypes.Memory when MemoryItem.Parser.ParseFrom(payload).Open is { } note => [Summary.FromContent(SharedKinds.Note, note.Text, GetId())],
+            EnvelopeTypes.Memory => [new(SharedKinds.Note, "Encrypted note, which the recipient cannot read")],
             EnvelopeTypes.Skill => [Summary.FromNames(SharedKinds.Record, $"Skill {SkillManifest.Parser.ParseFrom(payload).Name}", GetId())],
             EnvelopeTypes.SkillFile => [new(SharedKinds.Record, "Files of skills")],
             EnvelopeTypes.MemoryRing => [new(SharedKinds.Sync, "The peers that store this peer's public notes")],
@@ -89,7 +88,8 @@ internal static class RecordSummaries
         var signed = Envelope.Parser.ParseFrom(rating.Receipt);
         var receipt = ServiceReceipt.Parser.ParseFrom(signed.Payload);
         var tool = $"{PublicKey.FromProtobuf(signed.Author.Span).PeerId}/{receipt.Tool}";
-        var text = $"{(rating.Value < 0 ? "Negative" : "Positive")} rating of {tool}, with a receipt for {FormatAmount(receipt.AmountMicro, receipt.Currency)}";
+        var sign = rating.Value < 0 ? "Negative" : "Positive";
+        var text = $"{sign} rating of {tool}, with a receipt for {FormatAmount(receipt.AmountMicro, receipt.Currency)}";
         return Summary.FromNames(SharedKinds.Rating, text);
     }
 
@@ -108,8 +108,11 @@ internal static class RecordSummaries
                 if (WireFormat.GetTagWireType(tag) != WireFormat.WireType.LengthDelimited)
                 {
                     input.SkipLastField();
+                    continue;
                 }
-                else if (input.ReadBytes() is var field && IsText(field.Span))
+
+                var field = input.ReadBytes();
+                if (IsText(field.Span))
                 {
                     found.Add(field.ToStringUtf8());
                 }
@@ -128,6 +131,14 @@ internal static class RecordSummaries
         }
     }
 
-    private static bool IsText(ReadOnlySpan<byte> bytes) =>
-        bytes is [>= (byte)' ', ..] && Utf8.IsValid(bytes) && !bytes.ContainsAnyInRange((byte)0, (byte)8) && !bytes.ContainsAnyInRange((byte)14, (byte)31);
+    private static bool IsText(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes is not [>= (byte)' ', ..] || !Utf8.IsValid(bytes))
+        {
+            return false;
+        }
+
+        var hasControlCharacter = bytes.ContainsAnyInRange((byte)0, (byte)8) || bytes.ContainsAnyInRange((byte)14, (byte)31);
+        return !hasControlCharacter;
+    }
 }

@@ -85,7 +85,11 @@ internal sealed class MatrixModel(string self = "")
     }
 
     /// <summary>Merges an author's outcome counts for a capability. Returns false if the counts are not newer than the stored counts or do not fit.</summary>
-    public bool Merge(string author, string capability, OutcomeSums sums) => sums.CompareTo(Find(author, capability)) > 0 && TrySet(author, capability, sums);
+    public bool Merge(string author, string capability, OutcomeSums sums)
+    {
+        var isNewer = sums.CompareTo(Find(author, capability)) > 0;
+        return isNewer && TrySet(author, capability, sums);
+    }
 
     /// <summary>Applies a change that was made to another model.</summary>
     public void Apply(SumsChange change) => TrySet(change.Author, change.Capability, change.After);
@@ -171,11 +175,19 @@ internal sealed class MatrixModel(string self = "")
         Size += authorSums.Size;
         if (authorSums.Sums.Count > 0)
         {
-            _otherAuthorCount += _authors.TryAdd(author, authorSums) && !IsSelf(author) ? 1 : 0;
+            var isAdded = _authors.TryAdd(author, authorSums);
+            if (isAdded && !IsSelf(author))
+            {
+                _otherAuthorCount++;
+            }
         }
         else
         {
-            _otherAuthorCount -= _authors.Remove(author) && !IsSelf(author) ? 1 : 0;
+            var isRemoved = _authors.Remove(author);
+            if (isRemoved && !IsSelf(author))
+            {
+                _otherAuthorCount--;
+            }
         }
 
         Changed?.Invoke(new SumsChange(author, capability, before, after));

@@ -137,10 +137,18 @@ internal sealed class RecordMapper
         var converter = GetConverter(type, field.PropertyType, unit);
         var presence = message.GetProperty("Has" + field.Name);
         var empty = isNullable && presence is null ? field.GetValue(Activator.CreateInstance(message)) : null;
-        return new(
-            (value, target) => field.SetValue(target, converter.ToField(value)),
-            source => presence?.GetValue(source) is not false && field.GetValue(source) is { } value && !value.Equals(empty) ? converter.FromField(value) : null
-        );
+        return new Binding((value, target) => field.SetValue(target, converter.ToField(value)), ReadField);
+
+        object? ReadField(object source)
+        {
+            if (presence?.GetValue(source) is false)
+            {
+                return null;
+            }
+
+            var value = field.GetValue(source);
+            return value is null || value.Equals(empty) ? null : converter.FromField(value);
+        }
     }
 
     private Binding BindList(Type list, PropertyInfo field)
@@ -153,10 +161,22 @@ internal sealed class RecordMapper
             throw new MissingFieldException($"{field.Name} cannot hold a {list}. Use an ImmutableList or one of its interfaces, or call {nameof(Except)}.");
         }
 
-        return new(
-            (values, target) => Items(values).ForEach(value => ((IList)field.GetValue(target)!).Add(converter.ToField(value))),
-            source => create.Invoke(null, [Items(field.GetValue(source)!).ConvertAll(converter.FromField.Invoke)])
-        );
+        return new Binding(WriteItems, ReadItems);
+
+        void WriteItems(object values, object target)
+        {
+            var repeated = (IList)field.GetValue(target)!;
+            foreach (var value in Items(values))
+            {
+                repeated.Add(converter.ToField(value));
+            }
+        }
+
+        object? ReadItems(object source)
+        {
+            var values = Items(field.GetValue(source)!).ConvertAll(converter.FromField.Invoke);
+            return create.Invoke(null, [values]);
+        }
 
         static List<object> Items(object values) => [.. ((IEnumerable)values).Cast<object>()];
     }
