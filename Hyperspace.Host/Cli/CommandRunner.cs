@@ -40,14 +40,16 @@ internal static class CommandRunner
             return CommonOptions.ReportFailure(parsed, DescribeErrors(parsed), isJson);
         }
 
-        ApiClient.UseProject(parsed.GetValue(CommonOptions.Circle), parsed.CommandResult.Command.Name == "demo" ? CallerKind.Program : null);
+        var isDemo = parsed.CommandResult.Command.Name == "demo";
+        ApiClient.UseProject(parsed.GetValue(CommonOptions.Circle), isDemo ? CallerKind.Program : null);
         return await parsed.InvokeAsync(invocation, cancellationToken);
     }
 
     private static CommandException DescribeErrors(ParseResult parsed)
     {
         // The parser lists the allowed values on separate lines. Join them into one line.
-        var words = parsed.Errors.Select(e => e.Message).Distinct().SelectMany(m => m.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
+        var messages = parsed.Errors.Select(error => error.Message).Distinct();
+        var words = messages.SelectMany(message => message.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
         var problem = MisspelledOptions.GetSuggestion(parsed) ?? PasswordRedactor.Redact(string.Join(' ', words));
         return CommandException.Usage($"{problem} See '{parsed.CommandResult.Command.GetFullName()} --help'.");
     }

@@ -155,7 +155,7 @@ internal static class Backup
         foreach (var file in damaged)
         {
             var copy = Path.Combine(dataDirectory, file.Name + ".unfinished");
-            await ExtractAsync(zip.GetEntry(file.Name) ?? throw new InvalidDataException($"{file.Name} is missing."), copy, cancellationToken);
+            await ExtractAsync(RequireEntry(zip, file.Name), copy, cancellationToken);
             integrity.Restore(file, copy);
         }
 
@@ -179,17 +179,16 @@ internal static class Backup
 
     // Prevents path traversal: a folder's file is only ever extracted directly into that folder.
     private static bool IsAllowedEntry(string name) =>
-        Files.Any(declared =>
-            declared.Kind == DataFileKind.Folder
-                ? Path.GetFileName(name) is { Length: > 0 } file && name == $"{declared.Name}/{file}" && !name.Contains('\\')
-                : name == declared.Name
-        );
+        Files.Any(declared => declared.Kind == DataFileKind.Folder ? IsDirectChild(name, declared.Name) : name == declared.Name);
+
+    private static bool IsDirectChild(string name, string folder) =>
+        Path.GetFileName(name) is { Length: > 0 } file && name == $"{folder}/{file}" && !name.Contains('\\');
+
+    private static ZipArchiveEntry RequireEntry(ZipArchive zip, string name) => zip.GetEntry(name) ?? throw new InvalidDataException($"{name} is missing.");
 
     private static async Task<BackupManifest> ReadManifestAsync(ZipArchive zip, CancellationToken cancellationToken)
     {
-        await using var entry = await (zip.GetEntry(ManifestName) ?? throw new InvalidDataException($"{ManifestName} is missing.")).OpenAsync(
-            cancellationToken
-        );
+        await using var entry = await RequireEntry(zip, ManifestName).OpenAsync(cancellationToken);
         return await JsonSerializer.DeserializeAsync<BackupManifest>(entry, JsonSerializerOptions.Web, cancellationToken) switch
         {
             { Version: not DataVersion.Current } other => throw new CommandException(DataVersion.Validate(other.Version, "The backup")!),
@@ -210,11 +209,9 @@ internal static class Backup
     /// <summary>Deletes temporary snapshot folders that are more than a day old. Such folders remain when a backup process is killed.</summary>
     private static void DeleteAbandonedSnapshots(string dataDirectory)
     {
-        foreach (
-            var folder in new DirectoryInfo(dataDirectory)
-                .EnumerateDirectories(SnapshotFolderPrefix + "*")
-                .Where(folder => folder.CreationTimeUtc < RealTime.Clock.GetUtcNow().UtcDateTime.AddDays(-1))
-        )
+        var snapshots = new DirectoryInfo(dataDirectory).EnumerateDirectories(SnapshotFolderPrefix + "*");
+        var abandoned = snapshots.Where(folder => folder.CreationTimeUtc < RealTime.Clock.GetUtcNow().UtcDateTime.AddDays(-1));
+        foreach (var folder in abandoned)
         {
             folder.Delete(recursive: true);
         }

@@ -42,7 +42,13 @@ internal static class ConfigCommand
         var settings = new Settings(data);
         Print.Notices(settings.Warnings);
         var stored = wanted.Any(setting => setting.ReadShared is not null) ? await UpdateClusterAsync(data, [], cancellationToken) : null;
-        return [.. wanted.Select(s => s.ReadShared is not null && stored?.GetValueOrDefault(s.Name) is { } text ? new(text, "cluster") : settings[s])];
+        return [.. wanted.Select(GetValue)];
+
+        SettingValue GetValue(Setting setting)
+        {
+            var shared = setting.ReadShared is null ? null : stored?.GetValueOrDefault(setting.Name);
+            return shared is null ? settings[setting] : new SettingValue(shared, "cluster");
+        }
     }
 
     /// <summary>Saves a value, or removes it if <paramref name="text"/> is null. A setting that a cluster shares also changes in the database.</summary>
@@ -79,27 +85,41 @@ internal static class ConfigCommand
     {
         var name = CreateNameArgument(ArgumentArity.ZeroOrOne);
         return new Command("get", "Show the value for the next start. Without a name, validates and lists all settings with their sources.") { name }.Runs(
-            async cli =>
-            {
-                var wanted = cli.Get(name) is { } one ? [PeerSettings.Get(one)] : PeerSettings.All;
-                var values = await ReadAsync(cli.Data, wanted, cli.Token);
-                if (wanted is [var only])
-                {
-                    only.Apply(new PeerOptions { DataDirectory = cli.Data }, values[0]);
-                }
-                else
-                {
-                    new Settings(cli.Data).Read();
-                }
-
-                var rows = wanted.Zip(values, Describe).ToList();
-                await (rows is [var single] ? cli.PrintAsync(single, row => Print.Verbatim(Print.EscapeLine(row.Value))) : cli.PrintAsync(rows, PrintAll));
-            }
+            cli => GetAsync(cli, cli.Get(name))
         );
     }
 
-    private static void PrintAll(List<Row> rows) =>
-        Print.Rows(rows.ConvertAll(row => new Field(row.Name, (row.Value is "" ? "-" : row.Value) + (row.Source is "default" ? "" : $" (from {row.Source})"))));
+    private static async Task GetAsync(CommandContext cli, string? name)
+    {
+        var wanted = name is null ? PeerSettings.All : [PeerSettings.Get(name)];
+        var values = await ReadAsync(cli.Data, wanted, cli.Token);
+        if (wanted is [var only])
+        {
+            only.Apply(new PeerOptions { DataDirectory = cli.Data }, values[0]);
+        }
+        else
+        {
+            new Settings(cli.Data).Read();
+        }
+
+        var rows = wanted.Zip(values, Describe).ToList();
+        if (rows is [var single])
+        {
+            await cli.PrintAsync(single, row => Print.Verbatim(Print.EscapeLine(row.Value)));
+            return;
+        }
+
+        await cli.PrintAsync(rows, PrintAll);
+    }
+
+    private static void PrintAll(List<Row> rows) => Print.Rows(rows.ConvertAll(ToField));
+
+    private static Field ToField(Row row)
+    {
+        var value = row.Value is "" ? "-" : row.Value;
+        var source = row.Source is "default" ? "" : $" (from {row.Source})";
+        return new Field(row.Name, value + source);
+    }
 
     private static Command Set()
     {

@@ -19,14 +19,7 @@ internal static class InvokeCommands
             .Argument(r => r.Query)
             .Option(r => r.Capabilities, "--capability")
             .With(r => r.Limit, r => r.MinScore, r => r.MinReputation, r => r.MaxPrice)
-            .Runs(
-                async (cli, r) =>
-                {
-                    var (tools, reason, _) = (await cli.CallAsync(r with { Explain = true })).Record!;
-                    Print.Notices(cli.IsJson ? reason : null);
-                    await (reason is null ? cli.PrintAsync(tools, PrintTools) : cli.ReportAsync(tools, CliErrorTranslator.FormatError(cli.Parsed, reason)));
-                }
-            );
+            .Runs(DiscoverAsync);
 
     public static Command Invoke()
     {
@@ -38,22 +31,7 @@ internal static class InvokeCommands
             .Option(r => r.SessionId, help: "The session that pays for the call (default: a temporary session with --budget).")
             .Option(r => r.MaxPrice, help: "The maximum price (default: the price that you last paid for the tool or saw in 'hyperspace discover').")
             .With(r => r.IdempotencyKey, r => r.TimeoutMs)
-            .Runs(
-                async (cli, r) =>
-                {
-                    var max = Amount.TryParse(cli.Get(budget), Currency.Usdc, out var amount, out var error) ? amount : throw CommandException.Usage(error);
-                    var call = await cli.ResolveAsync(r with { Folder = LocalToolsOption.WorkingFolder });
-                    var result = await cli.Api.CallInSessionAsync(
-                        r.SessionId,
-                        max.ToDecimal(),
-                        id => InvokeAsync(cli, call with { SessionId = id }),
-                        cli.Token,
-                        r.IdempotencyKey
-                    );
-                    cli.ExitCode = result.Ok ? 0 : 1;
-                    await cli.PrintAsync(result, _ => PrintResult(cli.Parsed, result, cli.Get(folder)));
-                }
-            );
+            .Runs((cli, r) => InvokeInSessionAsync(cli, r, cli.Get(budget), cli.Get(folder)));
     }
 
     public static Command Fetch()
@@ -65,14 +43,7 @@ internal static class InvokeCommands
             .Option(r => r.MaxPrice, initial: DefaultBudget)
             .Option(r => r.SessionId, help: "The session that pays for the request (default: a temporary session with --max-price as its budget).")
             .With(r => r.Method, r => r.IdempotencyKey, r => r.TimeoutMs)
-            .Runs(
-                async (cli, r) =>
-                {
-                    var result = await cli.Api.CallInSessionAsync(r.SessionId, r.MaxPrice, id => cli.CallAsync(r with { SessionId = id }), cli.Token);
-                    cli.ExitCode = result.Status is >= 200 and < 400 ? 0 : 1;
-                    await cli.PrintAsync(result, _ => PrintResponse(result, cli.Get(folder)));
-                }
-            );
+            .Runs((cli, r) => FetchAsync(cli, r, cli.Get(folder)));
     }
 
     public static Command Session() =>
@@ -86,11 +57,52 @@ internal static class InvokeCommands
             new ApiCommand<StateEnd>("end", "End a session.").Shows(PrintSession),
         };
 
+    private static async Task DiscoverAsync(CommandContext cli, ToolDiscover request)
+    {
+        var response = await cli.CallAsync(request with { Explain = true });
+        var (tools, reason, _) = response.Record!;
+        Print.Notices(cli.IsJson ? reason : null);
+        if (reason is null)
+        {
+            await cli.PrintAsync(tools, PrintTools);
+            return;
+        }
+
+        await cli.ReportAsync(tools, CliErrorTranslator.FormatError(cli.Parsed, reason));
+    }
+
+    private static async Task FetchAsync(CommandContext cli, MicropaymentsFetch request, DirectoryInfo? folder)
+    {
+        var result = await cli.Api.CallInSessionAsync(request.SessionId, request.MaxPrice, id => cli.CallAsync(request with { SessionId = id }), cli.Token);
+        cli.ExitCode = result.Status is >= 200 and < 400 ? 0 : 1;
+        await cli.PrintAsync(result, _ => PrintResponse(result, folder));
+    }
+
+    private static async Task InvokeInSessionAsync(CommandContext cli, ToolInvoke request, string? budget, DirectoryInfo? folder)
+    {
+        if (!Amount.TryParse(budget, Currency.Usdc, out var max, out var error))
+        {
+            throw CommandException.Usage(error);
+        }
+
+        var call = await cli.ResolveAsync(request with { Folder = LocalToolsOption.WorkingFolder });
+        var result = await cli.Api.CallInSessionAsync(
+            request.SessionId,
+            max.ToDecimal(),
+            id => InvokeAsync(cli, call with { SessionId = id }),
+            cli.Token,
+            request.IdempotencyKey
+        );
+        cli.ExitCode = result.Ok ? 0 : 1;
+        await cli.PrintAsync(result, _ => PrintResult(cli.Parsed, result, folder));
+    }
+
     /// <summary>Calls a tool. After Ctrl-C, cancels the call and still returns its outcome, which shows whether it was charged.</summary>
     private static async Task<ToolResult> InvokeAsync(CommandContext cli, ToolInvoke call)
     {
         // A member's tool can be called by its name, without a search that shows its terms.
-        if ((await cli.CallAsync(new ToolList(IncludeCircles: true))).Any(tool => tool.Id == call.ToolId && tool is { NoRefunds: true, Trust: not "own" }))
+        var tools = await cli.CallAsync(new ToolList(IncludeCircles: true));
+        if (tools.Any(tool => tool.Id == call.ToolId && tool is { NoRefunds: true, Trust: not "own" }))
         {
             Print.Notices("The provider gives no refunds: a failed or canceled call is charged.");
         }

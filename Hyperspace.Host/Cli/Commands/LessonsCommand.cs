@@ -91,17 +91,17 @@ internal static class LessonsCommand
     private static Command Review(string decision, string description, string done) =>
         new ApiCommand<LessonsReview>(decision, description)
             .Argument(r => r.Ids)
-            .Runs(
-                (cli, r) =>
-                    cli.ShowAsync(r with { Decision = decision }, result =>
-                        $"{done} for the circle {string.Join(" and ", result.Circles)}.{(result.Waiting ? " Waiting for another member to come online." : "")}"
-                    )
-            );
+            .Runs((cli, r) => cli.ShowAsync(r with { Decision = decision }, result =>
+                    {
+                        var waiting = result.Waiting ? " Waiting for another member to come online." : "";
+                        return $"{done} for the circle {string.Join(" and ", result.Circles)}.{waiting}";
+                    }));
 
     private static async Task ListAsync(CommandContext cli, LessonsList request)
     {
         // A removal explains why a circle's lessons are missing.
-        Print.Notices((await cli.CallAsync(new CircleList())).Where(circle => circle.Role == "removed").SelectMany(circle => circle.Problems));
+        var circles = await cli.CallAsync(new CircleList());
+        Print.Notices(circles.Where(circle => circle.Role == "removed").SelectMany(circle => circle.Problems));
         await cli.ShowAsync(request, page => LessonFormatter.FormatPage(page, request.Offset));
     }
 
@@ -110,7 +110,8 @@ internal static class LessonsCommand
     private static async Task EditAsync(CommandContext cli, LessonsAdd request)
     {
         var old = await cli.CallAsync(new LessonsGet(request.Replaces!));
-        var correction = new LessonsAdd(request.Text, Replaces: old.Id, Audience: old.HeldFor is null ? old.Audience : null, Before: request.Before);
+        var audience = old.HeldFor is null ? old.Audience : null;
+        var correction = new LessonsAdd(request.Text, Replaces: old.Id, Audience: audience, Before: request.Before);
         var content = correction with { Audience = old.Audience, TaskType = old.TaskType, Tools = old.Tools, Before = request.Before ?? old.Before };
         await ShareAsync(cli, correction, content, FormatSaved);
     }
@@ -118,7 +119,8 @@ internal static class LessonsCommand
     private static async Task PublishAsync(CommandContext cli, LessonsPublish request)
     {
         var lesson = await cli.CallAsync(new LessonsGet(request.Id));
-        await ShareAsync(cli, request, new(lesson.Text, lesson.TaskType, Tools: lesson.Tools, Audience: request.Audience, Before: lesson.Before), sent =>
+        var content = new LessonsAdd(lesson.Text, lesson.TaskType, Tools: lesson.Tools, Audience: request.Audience, Before: lesson.Before);
+        await ShareAsync(cli, request, content, sent =>
             $"Published lesson {LessonFormatter.Shorten(sent.Id)} to {LessonFormatter.DescribeAudience(request.Audience)}.{DescribeDelivery(sent)}"
         );
     }
@@ -152,10 +154,12 @@ internal static class LessonsCommand
         await cli.ShowAsync(request, format);
     }
 
-    private static string PreviewTrigger(LessonTrigger trigger, string audience) =>
-        TriggerRules.Describe(
-            TriggerRules.Redact(LessonResults.FromApi(trigger), text => Redactor.Apply(text, audience == Public ? Audience.Public : Audience.Private))
-        );
+    private static string PreviewTrigger(LessonTrigger trigger, string audience)
+    {
+        var readers = audience == Public ? Audience.Public : Audience.Private;
+        var redacted = TriggerRules.Redact(LessonResults.FromApi(trigger), text => Redactor.Apply(text, readers));
+        return TriggerRules.Describe(redacted);
+    }
 
     private static string FormatDeleted(Retraction result) =>
         result.Audiences.Except(["private"]).ToList() is [_, ..] audiences

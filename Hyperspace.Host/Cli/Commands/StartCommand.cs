@@ -43,63 +43,65 @@ internal static class StartCommand
             autostart,
         };
         command.WithSettings(PeerSettings.All);
-        return command.Runs(async cli =>
-        {
-            BackgroundPeer.DetachFromTerminal();
-            SavedVariables.Load(cli.Data);
-            var settings = Settings.For(cli.Parsed, cli.Get(autostart));
-            var (peerOptions, port) = BackgroundPeer.ReadWithFreePorts(settings);
-            settings.SaveLimits();
-            var password = await GetWalletPasswordAsync(cli.Parsed, settings, cli.Token);
+        return command.Runs(cli => RunAsync(cli, cli.Get(autostart), cli.Get(detach), cli.Get(stopWithStdin)));
+    }
 
-            // Use stderr, because scripts parse stdout.
-            var notice = new NetworkNotice(peerOptions.DataDirectory).GetStartNotice(peerOptions, settings.IsSelected(PeerSettings.Network));
-            Print.Notices(settings.Warnings.Concat(notice));
-            if (cli.Get(detach))
+    private static async Task RunAsync(CommandContext cli, bool isAutomatic, bool detaches, bool stopsWithStdin)
+    {
+        BackgroundPeer.DetachFromTerminal();
+        SavedVariables.Load(cli.Data);
+        var settings = Settings.For(cli.Parsed, isAutomatic);
+        var (peerOptions, port) = BackgroundPeer.ReadWithFreePorts(settings);
+        settings.SaveLimits();
+        var password = await GetWalletPasswordAsync(cli.Parsed, settings, cli.Token);
+
+        // Use stderr, because scripts parse stdout.
+        var notice = new NetworkNotice(peerOptions.DataDirectory).GetStartNotice(peerOptions, settings.IsSelected(PeerSettings.Network));
+        Print.Notices(settings.Warnings.Concat(notice));
+        if (detaches)
+        {
+            WalletPassword.Inherited = password;
+            await DetachAsync(cli, settings, peerOptions, isAutomatic);
+            return;
+        }
+
+        if (password is not null)
+        {
+            peerOptions = IdentityStore.Unlock(peerOptions, password, RealTime.Clock);
+        }
+
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cli.Token);
+        if (stopsWithStdin)
+        {
+            StopWithStdin(stop);
+        }
+
+        for (var isFirst = true; ; isFirst = false)
+        {
+            await using var peer = await StartAsync(cli.Parsed, peerOptions, port, settings, isFirst, stop.Token);
+            if (peer is null)
             {
-                WalletPassword.Inherited = password;
-                await DetachAsync(cli, settings, peerOptions, cli.Get(autostart));
                 return;
             }
 
-            if (password is not null)
+            settings.SaveAll();
+            MarkNoticeShown(cli.Parsed, peerOptions);
+            await CircleCommand.JoinFromEnvironmentAsync(peerOptions.DataDirectory, stop.Token);
+            PrintReady(peer, cli.IsJson);
+            using var failures = new UnobservedTaskLogger(peer.Services.GetRequiredService<ILogger<UnobservedTaskLogger>>());
+            await peer.RunAsync(stop.Token);
+            if (!peer.HasLostLeadership)
             {
-                peerOptions = IdentityStore.Unlock(peerOptions, password, RealTime.Clock);
+                return;
             }
 
-            using var stop = CancellationTokenSource.CreateLinkedTokenSource(cli.Token);
-            if (cli.Get(stopWithStdin))
+            if (peerOptions.Database?.Cluster is null)
             {
-                StopWithStdin(stop);
+                throw new CommandException(
+                    "Another process is now running this peer. To enable failover between that process and this one, start both with --cluster NAME."
+                );
             }
-
-            for (var isFirst = true; ; isFirst = false)
-            {
-                await using var peer = await StartAsync(cli.Parsed, peerOptions, port, settings, isFirst, stop.Token);
-                if (peer is null)
-                {
-                    return;
-                }
-
-                settings.SaveAll();
-                MarkNoticeShown(cli.Parsed, peerOptions);
-                await CircleCommand.JoinFromEnvironmentAsync(peerOptions.DataDirectory, stop.Token);
-                PrintReady(peer, cli.IsJson);
-                using var failures = new UnobservedTaskLogger(peer.Services.GetRequiredService<ILogger<UnobservedTaskLogger>>());
-                await peer.RunAsync(stop.Token);
-                if (!peer.HasLostLeadership)
-                {
-                    return;
-                }
-
-                if (peerOptions.Database?.Cluster is null)
-                {
-                    throw new CommandException(
-                        "Another process is now running this peer. " + "To enable failover between that process and this one, start both with --cluster NAME."
-                    );
-                }
-            }
-        });
+        }
     }
 
     /// <summary>Starts the peer in a background process with the same arguments.</summary>
@@ -130,20 +132,26 @@ internal static class StartCommand
         // The background process joins too. Joining again waits for the lessons, and shows a failure here.
         await CircleCommand.JoinFromEnvironmentAsync(data, cli.Token);
         var info = await cli.Api.CallAsync(new NodeInfo(), cli.Token);
+        var dataOption = data == PeerLocation.DefaultDataDirectory ? "" : $" --data {data}";
         await cli.ReportAsync(
             info,
             $"Started {info.PeerId} in the background. "
-                + $"Stop it with 'hyperspace stop{(data == PeerLocation.DefaultDataDirectory ? "" : $" --data {data}")}'. "
+                + $"Stop it with 'hyperspace stop{dataOption}'. "
                 + $"Log file: {Path.Combine(data, BackgroundFiles.LogFileName)}"
         );
     }
 
     /// <summary>Returns the password of an encrypted wallet key, or null if the key is not encrypted.</summary>
-    public static async Task<string?> GetWalletPasswordAsync(ParseResult parsed, Settings settings, CancellationToken cancellationToken) =>
-        IdentityStore.IsWalletEncrypted(parsed.GetValue(CommonOptions.Data)!.FullName)
-            ? await WalletPassword.FindAsync(settings.PasswordFile, "Wallet password: ", cancellationToken)
-                ?? throw new CommandException(LockedWallet.PasswordRequired)
-            : null;
+    public static async Task<string?> GetWalletPasswordAsync(ParseResult parsed, Settings settings, CancellationToken cancellationToken)
+    {
+        if (!IdentityStore.IsWalletEncrypted(parsed.GetValue(CommonOptions.Data)!.FullName))
+        {
+            return null;
+        }
+
+        var password = await WalletPassword.FindAsync(settings.PasswordFile, "Wallet password: ", cancellationToken);
+        return password ?? throw new CommandException(LockedWallet.PasswordRequired);
+    }
 
     // Nobody reads the output of a peer that an MCP client or an SDK starts, so the next manual start repeats the notice.
     private static void MarkNoticeShown(ParseResult parsed, PeerOptions peerOptions)

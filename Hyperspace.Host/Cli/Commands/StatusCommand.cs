@@ -30,7 +30,9 @@ internal static class StatusCommand
         }
 
         var diagnosis = await cli.CallAsync(new NodeDiagnose());
-        var details = new Details(await cli.CallAsync(new NodeHealth()), await cli.CallAsync(new NodePeers()), today, diagnosis.Findings, diagnosis.Disk);
+        var health = await cli.CallAsync(new NodeHealth());
+        var peers = await cli.CallAsync(new NodePeers());
+        var details = new Details(health, peers, today, diagnosis.Findings, diagnosis.Disk);
         await cli.PrintAsync(cli.IsJson ? Merge(info, details) : null, _ => Print.Rows(Describe(info, details)));
     }
 
@@ -41,7 +43,7 @@ internal static class StatusCommand
     {
         var (health, peers, today, findings, disk) = details;
         var usage = today as DailyUsage;
-        var listed = peers.Where(peer => peer.Relation == "member").Concat(peers.Where(peer => peer.Relation != "member")).Take(MaxListedPeers);
+        var listed = peers.OrderByDescending(peer => peer.Relation == "member").Take(MaxListedPeers);
         return
         [
             new("name", info.DisplayName),
@@ -51,19 +53,13 @@ internal static class StatusCommand
             new("network", NetworkText.DescribeMode(info.Network)),
             new("reachable", NetworkText.DescribeReachability(info.Network)),
             new("health", health.Status),
-            .. health.Parts?.Keys.Select(name => new Field(name, health.Parts[name] is { Reason: not null } part ? $"{part.Status}: {part.Reason}" : null))
-                ?? [],
-            new(
-                findings.All(finding => finding.Severity == "warning") ? "warnings" : "problems",
-                findings.Count > 0 ? $"{findings.Count} (run 'hyperspace doctor' for details)" : null
-            ),
+            .. DescribeParts(health),
+            SummarizeFindings(findings),
             .. findings
                 .Where(finding => finding.Part is SharingFindings.Held or SharingFindings.Repositories)
                 .Select(finding => new Field(finding.Part, $"{finding.Problem} {finding.Remedy}")),
             new("connections", info.ConnectedPeers),
-            .. listed.Select(
-                (peer, i) => new Field($"peer {i + 1}", $"{PeerNames.FindOther(peer.PeerId) ?? peer.PeerId}: {NetworkText.DescribeConnection(peer)}")
-            ),
+            .. listed.Select(DescribePeer),
             new("more peers", peers.Count > MaxListedPeers ? $"{peers.Count - MaxListedPeers} (run 'hyperspace peers' to list all)" : null),
             new("wallet", info.WalletAddress),
             .. info.Listen.Select(address => new Field("listen", address)),
@@ -74,19 +70,41 @@ internal static class StatusCommand
             new("memory used", ByteSize.Format(info.MemoryBytes)),
             new("process", info.ProcessId),
             new("today", usage is null ? today : $"{usage.Spent} of {usage.DailyLimit} USDC spent"),
-            new(
-                "strangers",
-                usage is null
-                    ? null
-                    : $"{usage.StrangerCreditUsed} of {usage.StrangerCredit} USDC credit and "
-                        + $"{usage.StrangerCallsUsed} of {usage.StrangerCalls} free calls used today"
-            ),
+            new("strangers", usage is null ? null : DescribeStrangers(usage)),
             new("disk", disk is null ? null : StorageReport.Describe(disk)),
             new("retention", disk is null ? null : StorageReport.DescribeRetention(disk)),
             new("underway", info.Underway.Count > 0 ? LongRunningWork.Format(info.Underway) : null),
             .. NetworkText.DescribeTraffic(info.Traffic),
         ];
     }
+
+    private static IEnumerable<Field> DescribeParts(Health health)
+    {
+        if (health.Parts is null)
+        {
+            yield break;
+        }
+
+        foreach (var (name, part) in health.Parts)
+        {
+            yield return new Field(name, part is { Reason: not null } ? $"{part.Status}: {part.Reason}" : null);
+        }
+    }
+
+    private static Field SummarizeFindings(IReadOnlyList<Finding> findings)
+    {
+        var label = findings.All(finding => finding.Severity == "warning") ? "warnings" : "problems";
+        return new Field(label, findings.Count > 0 ? $"{findings.Count} (run 'hyperspace doctor' for details)" : null);
+    }
+
+    private static Field DescribePeer(ConnectedPeer peer, int index)
+    {
+        var name = PeerNames.FindOther(peer.PeerId) ?? peer.PeerId;
+        return new Field($"peer {index + 1}", $"{name}: {NetworkText.DescribeConnection(peer)}");
+    }
+
+    private static string DescribeStrangers(DailyUsage usage) =>
+        $"{usage.StrangerCreditUsed} of {usage.StrangerCredit} USDC credit and {usage.StrangerCallsUsed} of {usage.StrangerCalls} free calls used today";
 
     private sealed record Details(Health Health, IReadOnlyList<ConnectedPeer> Peers, object Today, IReadOnlyList<Finding> Findings, DiskUse? Disk);
 }

@@ -28,9 +28,7 @@ internal static class ToolsCommand
                 .Option(r => r.Capabilities, "--capability")
                 .With(r => r.Price, r => r.PerTokens, r => r.Audience)
                 .Runs(AddAsync),
-            new ApiCommand<ToolPrice>("price", "Change a tool's price.").Runs(
-                (cli, r) => cli.ShowAsync(r, offer => $"{offer.ToolId} now costs {r.Price}. Callers are never charged more than the price that they approved.")
-            ),
+            new ApiCommand<ToolPrice>("price", "Change a tool's price.").Runs(SetPriceAsync),
             new ApiCommand<ToolUnregister>("remove", "Stop offering a tool.").Shows(tool => $"Removed {tool.ToolId}."),
             new ApiCommand<ToolCalls>("calls", "List the calls that this peer served, with their callers and arguments.")
                 .With(r => r.Tool, r => r.Caller, r => r.Limit, r => r.Offset)
@@ -40,8 +38,11 @@ internal static class ToolsCommand
         }.Runs(ListAsync);
 
     /// <summary>Returns the line that confirms an offer.</summary>
-    public static string FormatOffer(string toolId, decimal? price, string audience) =>
-        $"Offered as {toolId} {(price > 0 ? $"for {price} USDC" : "free of charge")} (audience: {audience}).";
+    public static string FormatOffer(string toolId, decimal? price, string audience)
+    {
+        var terms = price > 0 ? $"for {price} USDC" : "free of charge";
+        return $"Offered as {toolId} {terms} (audience: {audience}).";
+    }
 
     /// <summary>Formats a tool's price for a listing.</summary>
     public static string FormatPrice(Tool tool)
@@ -65,6 +66,9 @@ internal static class ToolsCommand
                 .Text("DESCRIPTION", tool => tool.Description)
                 .Optional("TAGS", tool => tool.Capabilities)
         );
+
+    private static Task SetPriceAsync(CommandContext cli, ToolPrice request) =>
+        cli.ShowAsync(request, offer => $"{offer.ToolId} now costs {request.Price}. Callers are never charged more than the price that they approved.");
 
     private static async Task AddAsync(CommandContext cli, ToolRegister request)
     {

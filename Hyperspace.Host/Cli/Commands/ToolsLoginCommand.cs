@@ -53,8 +53,8 @@ internal static class ToolsLoginCommand
     /// <summary>Prints the link to a login page, and optionally opens it.</summary>
     public static void ShowLink(Uri link, bool open)
     {
-        var advice =
-            open && Browser.TryOpen(link.AbsoluteUri) ? "Log in with the page that opened in your browser" : "Open this link in a browser on this machine";
+        var isOpened = open && Browser.TryOpen(link.AbsoluteUri);
+        var advice = isOpened ? "Log in with the page that opened in your browser" : "Open this link in a browser on this machine";
         Terminal.Error.WriteLine($"{advice}:{Environment.NewLine}{link.AbsoluteUri}");
     }
 
@@ -121,11 +121,16 @@ internal static class ToolsLoginCommand
         context.Response.ContentType = "text/plain";
         await context.Response.WriteAsync(isExpected ? "You can close this page and return to the terminal." : "This link belongs to another login.");
         await context.Response.CompleteAsync();
-        if (isExpected && error is not null)
+        if (!isExpected)
+        {
+            return;
+        }
+
+        if (error is not null)
         {
             redirected.TrySetException(new IOException($"The authorization server returned '{error}'. {query["error_description"]}".TrimEnd()));
         }
-        else if (isExpected)
+        else
         {
             redirected.TrySetResult(
                 new AuthorizationResult

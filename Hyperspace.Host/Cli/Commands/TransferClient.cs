@@ -55,10 +55,11 @@ internal sealed class TransferClient
         try
         {
             transfer = await client.CallAsync(request, cancellationToken);
-            for (var waited = TimeSpan.Zero; waited < MaxWait && !IsComplete(transfer) && transfer.Status != "failed"; waited += PollInterval)
+            for (var waited = TimeSpan.Zero; waited < MaxWait && IsUnderway(transfer); waited += PollInterval)
             {
                 await Task.Delay(PollInterval, RealTime.Clock, cancellationToken);
-                transfer = (await client.CallAsync(new WalletTransfers(order.Id), cancellationToken))[0];
+                var matches = await client.CallAsync(new WalletTransfers(order.Id), cancellationToken);
+                transfer = matches[0];
             }
 
             return transfer;
@@ -89,8 +90,11 @@ internal sealed class TransferClient
             "failed" => $"Failed to send {subject}.",
             "pending" => $"The transfer of {subject} is pending, and the peer keeps trying. Do not send it again. See {ListCommand}.",
             "acknowledged" => $"{sent} The creditor has recorded the payment.",
-            _ => transfer.Creditor is null ? sent : $"{sent} The peer keeps reporting the payment until the creditor records it.",
+            _ when transfer.Creditor is null => sent,
+            _ => $"{sent} The peer keeps reporting the payment until the creditor records it.",
         };
         return Print.EscapeLine($"{text} {transfer.Error}".TrimEnd());
     }
+
+    private static bool IsUnderway(WalletTransfer transfer) => !IsComplete(transfer) && transfer.Status != "failed";
 }

@@ -72,12 +72,25 @@ internal sealed class NameResolver(ApiClient api, CancellationToken cancellation
         return Choose(name, "peers", matches.Select(peer => peer.PeerId));
     }
 
-    private async Task<string> FindAccountAsync(string account) =>
-        account.StartsWith(PeerAccount, StringComparison.Ordinal) && account[PeerAccount.Length..] is [_, ..] name
-            ? PeerAccount + await FindPeerAsync(name)
-            : account;
+    private async Task<string> FindAccountAsync(string account)
+    {
+        if (!account.StartsWith(PeerAccount, StringComparison.Ordinal) || account == PeerAccount)
+        {
+            return account;
+        }
 
-    private async Task<string> ExpandProviderAsync(string id) => id.Split('/', 2) is [var peer, var name] ? $"{await FindPeerAsync(peer)}/{name}" : id;
+        return PeerAccount + await FindPeerAsync(account[PeerAccount.Length..]);
+    }
+
+    private async Task<string> ExpandProviderAsync(string id)
+    {
+        if (id.Split('/', 2) is not [var peer, var name])
+        {
+            return id;
+        }
+
+        return $"{await FindPeerAsync(peer)}/{name}";
+    }
 
     private async Task<string> FindToolAsync(string name)
     {
@@ -125,14 +138,24 @@ internal sealed class NameResolver(ApiClient api, CancellationToken cancellation
 
     private async Task<string> FindRunAsync(string taskType, string id)
     {
-        var runs = IsShort(id) ? await api.CallAsync(new SelfImprovingQuery(taskType, Limit: PageSize, TrustedOnly: true), cancellationToken) : [];
+        if (!IsShort(id))
+        {
+            return id;
+        }
+
+        var runs = await api.CallAsync(new SelfImprovingQuery(taskType, Limit: PageSize, TrustedOnly: true), cancellationToken);
         return Choose(id, "runs", runs.Select(run => run.TrajectoryId!).Where(whole => whole.StartsWith(id, StringComparison.Ordinal)));
     }
 
     private async Task<string> FindTaskAsync(string id)
     {
+        if (!IsShort(id))
+        {
+            return id;
+        }
+
         List<string> all = [];
-        while (IsShort(id) && await api.CallAsync(new RecursiveList(Before: all.LastOrDefault(), Limit: PageSize), cancellationToken) is [_, ..] page)
+        while (await api.CallAsync(new RecursiveList(Before: all.LastOrDefault(), Limit: PageSize), cancellationToken) is [_, ..] page)
         {
             all.AddRange(page.Select(task => task.TaskId));
         }

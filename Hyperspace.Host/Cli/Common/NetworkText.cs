@@ -24,8 +24,7 @@ internal static class NetworkText
         network switch
         {
             { Reachability: "public" } => "directly",
-            { Relays.Count: > 0 and var count } => $"through {count} {(count == 1 ? "relay" : "relays")}"
-                + (network.Steps.Any(step => step is { Step: "natType", Ok: true }) ? ", then directly by hole punching" : ""),
+            { Relays.Count: > 0 } => DescribeRelays(network),
             { LoopbackOnly: true } => "only from this machine",
             { Reachability: "private" } => "only from the local network (behind a NAT or firewall, without a relay)",
             { Mode: "off" } => "not tested (the network mode is 'off')",
@@ -52,12 +51,22 @@ internal static class NetworkText
     /// <summary>Describes the network path to a peer that <c>node.peers</c> returned.</summary>
     public static string DescribePath(ConnectedPeer peer)
     {
+        if (peer.Relay is not { } relay)
+        {
+            return peer.Path;
+        }
+
         var kind = peer.Limited ? "relayed (limited)" : "relayed";
-        return peer.Relay is { } relay ? $"{kind} via {PeerNames.FindOther(relay) ?? $"…{relay[^6..]}"}" : peer.Path;
+        var name = PeerNames.FindOther(relay) ?? $"…{relay[^6..]}";
+        return $"{kind} via {name}";
     }
 
     /// <summary>Describes the network path and round-trip time to a peer that <c>node.peers</c> returned.</summary>
-    public static string DescribeConnection(ConnectedPeer peer) => $"{DescribePath(peer)}, {(peer.LatencyMs is { } ms ? $"{ms:0.#} ms" : "no response")}";
+    public static string DescribeConnection(ConnectedPeer peer)
+    {
+        var latency = peer.LatencyMs is { } ms ? $"{ms:0.#} ms" : "no response";
+        return $"{DescribePath(peer)}, {latency}";
+    }
 
     /// <summary>Returns the rows that describe the traffic: the total, the cap and the busiest protocols.</summary>
     public static IEnumerable<Field> DescribeTraffic(TrafficStatus traffic)
@@ -74,6 +83,16 @@ internal static class NetworkText
         static string Describe(long sent, long received) => $"{ByteSize.Format(sent)} sent, {ByteSize.Format(received)} received";
     }
 
-    private static bool IsOffline(NetworkStatus network) =>
-        network.Steps.Any(step => step is { Step: "dns" or "bootstrap", Ok: false }) && !network.Steps.Any(step => step is { Step: "bootstrap", Ok: true });
+    private static string DescribeRelays(NetworkStatus network)
+    {
+        var relays = network.Relays.Count == 1 ? "1 relay" : $"{network.Relays.Count} relays";
+        var canPunch = network.Steps.Any(step => step is { Step: "natType", Ok: true });
+        return canPunch ? $"through {relays}, then directly by hole punching" : $"through {relays}";
+    }
+
+    private static bool IsOffline(NetworkStatus network)
+    {
+        var hasFailed = network.Steps.Any(step => step is { Step: "dns" or "bootstrap", Ok: false });
+        return hasFailed && !network.Steps.Any(step => step is { Step: "bootstrap", Ok: true });
+    }
 }

@@ -47,7 +47,8 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         Report("start", "peers A, B and C run on loopback, each with its own keys and data");
 
         await CallAsync(a, new CircleCreate(CircleName));
-        var circle = await CallAsync(c, new CircleJoin((await CallAsync(a, new CircleInvite(CircleName))).Ticket));
+        var invitation = await CallAsync(a, new CircleInvite(CircleName));
+        var circle = await CallAsync(c, new CircleJoin(invitation.Ticket));
         Report("circle", $"A and C form the circle '{circle.Name}' with a ticket; B stays a stranger", circle.Members == 2);
         await StopMistakeAsync(a, c);
         await DeriveLessonAsync(a, c);
@@ -67,7 +68,8 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         var byA = await GetBalanceAsync(a);
         var byC = await GetBalanceAsync(c);
         var sold = await GetBalanceAsync(b);
-        var isBalanced = sold > 0 && sold == byA + byC && byA == runs.Sum(run => run.Spent) && byC == before.Concat(after).Sum(run => run.Spent);
+        var matchesRuns = byA == runs.Sum(run => run.Spent) && byC == before.Concat(after).Sum(run => run.Spent);
+        var isBalanced = sold > 0 && sold == byA + byC && matchesRuns;
         Report("ledger", $"balances match: A owes {byA}, C owes {byC}, B is owed {sold} USDC", isBalanced);
         var lessons = (await CallAsync(c, new LessonsList(Author: a.Host.PeerId))).Lessons;
         return new DemoReport(_steps, [.. lessons.Select(lesson => lesson.Text)], GetSuccess(before), GetSuccess(after), sold);
@@ -155,8 +157,11 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         Report("shared", $"A sent {sent} runs to its circle; the public received only outlines, without questions or answers", sent > 0 && isPrivate);
     }
 
-    private async Task<decimal> GetBalanceAsync(DemoPeer peer) =>
-        (await CallAsync(peer, new MicropaymentsChannelList())).Sum(channel => channel.Side == "payer" ? channel.Accepted : channel.Spent ?? 0);
+    private async Task<decimal> GetBalanceAsync(DemoPeer peer)
+    {
+        var channels = await CallAsync(peer, new MicropaymentsChannelList());
+        return channels.Sum(channel => channel.Side == "payer" ? channel.Accepted : channel.Spent ?? 0);
+    }
 
     private Task<T> CallAsync<T>(DemoPeer peer, IRequest<T> request) => peer.Api.CallAsync(request, cancellationToken);
 
@@ -179,8 +184,13 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
 
     private void Report(string phase, string text, bool isVerified = true)
     {
+        if (!isVerified)
+        {
+            throw new CommandException($"Demo failed at the step '{phase}' ({text}). Set HYPERSPACE_LOG=Debug for details.");
+        }
+
         var step = new DemoStep(phase, text, Math.Round(RealTime.Clock.GetElapsedTime(_stepStarted).TotalMilliseconds, 1));
-        _steps.Add(isVerified ? step : throw new CommandException($"Demo failed at the step '{phase}' ({text}). Set HYPERSPACE_LOG=Debug for details."));
+        _steps.Add(step);
         _stepStarted = RealTime.Clock.GetTimestamp();
         onStep(step);
     }

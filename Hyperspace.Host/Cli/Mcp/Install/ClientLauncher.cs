@@ -80,7 +80,9 @@ internal sealed partial class ClientLauncher(McpClientConfiguration client, stri
             .. client.User.IsWindows ? GetBatchLines(server, data) : GetShellLines(server, data),
             "",
         ];
-        if (ManagedFile.Write(FullName, string.Join(client.User.IsWindows ? "\r\n" : "\n", lines.OfType<string>()), changes))
+        var newLine = client.User.IsWindows ? "\r\n" : "\n";
+        var isChanged = ManagedFile.Write(FullName, string.Join(newLine, lines.OfType<string>()), changes);
+        if (isChanged)
         {
             var program = string.Join(' ', server.Program.Select(HookCommand.Quote));
             changes.Notes.Add($"{FullName} will be written. It runs {program}, and passes hooks to the local peer.");
@@ -117,8 +119,13 @@ internal sealed partial class ClientLauncher(McpClientConfiguration client, stri
 
     private string? ReadComment(string label)
     {
+        if (!File.Exists(FullName))
+        {
+            return null;
+        }
+
         label = Comment + label;
-        var line = File.Exists(FullName) ? File.ReadLines(FullName).FirstOrDefault(text => text.StartsWith(label, StringComparison.Ordinal)) : null;
+        var line = File.ReadLines(FullName).FirstOrDefault(text => text.StartsWith(label, StringComparison.Ordinal));
         try
         {
             return line is null ? null : JsonSerializer.Deserialize<string>(line[label.Length..]);

@@ -13,12 +13,26 @@ namespace Hyperspace.Host.Cli.Mcp.Install;
 internal static class HookFeature
 {
     /// <summary>Returns the step that the user must take before a client runs its installed hooks, or null.</summary>
-    public static string? FindRemainingStep(McpClientConfiguration client) =>
-        client is AgentAdapter agent && !File.Exists(agent.NoHooksFile) ? agent.FindRemainingStep(ReadSetting, FindInstalled(agent)) : null;
+    public static string? FindRemainingStep(McpClientConfiguration client)
+    {
+        if (client is not AgentAdapter agent || File.Exists(agent.NoHooksFile))
+        {
+            return null;
+        }
+
+        return agent.FindRemainingStep(ReadSetting, FindInstalled(agent));
+    }
 
     /// <summary>Returns whether a client lists the Hyperspace plugin, which brings its own hooks.</summary>
-    public static bool HasPlugin(McpClientConfiguration client) =>
-        client is AgentAdapter { PluginList: { } file } && File.Exists(file) && File.ReadAllText(file).Contains("\"hyperspace@", StringComparison.Ordinal);
+    public static bool HasPlugin(McpClientConfiguration client)
+    {
+        if (client is not AgentAdapter { PluginList: { } file } || !File.Exists(file))
+        {
+            return false;
+        }
+
+        return File.ReadAllText(file).Contains("\"hyperspace@", StringComparison.Ordinal);
+    }
 
     /// <summary>Adds or updates the hooks.</summary>
     public static void Install(AgentAdapter agent, ServerCommand server, ClientLauncher launcher, FileChanges changes)
@@ -68,15 +82,34 @@ internal static class HookFeature
             editor.RemoveItems(["hooks", name], group => GetHandlers(group) is [_, ..] handlers && handlers.All(IsOurs));
 
             // The user may have added a hook to the same group.
-            if (editor.Get("hooks", name) is JsonArray groups && groups.Sum(group => GetHandlers(group).RemoveAll(IsOurs)) > 0)
+            if (editor.Get("hooks", name) is not JsonArray groups)
+            {
+                continue;
+            }
+
+            var removed = 0;
+            foreach (var group in groups)
+            {
+                removed += GetHandlers(group).RemoveAll(IsOurs);
+            }
+
+            if (removed > 0)
             {
                 editor.Set(["hooks", name], groups);
             }
         }
     }
 
-    private static JsonNode? ReadSetting(string file, params string[] path) =>
-        path.Skip(1).Aggregate(new FileChanges().Edit(file).Get(path[0]), (parent, name) => (parent as JsonObject)?[name]);
+    private static JsonNode? ReadSetting(string file, params string[] path)
+    {
+        var node = new FileChanges().Edit(file).Get(path[0]);
+        foreach (var name in path.Skip(1))
+        {
+            node = (node as JsonObject)?[name];
+        }
+
+        return node;
+    }
 
     private static IEnumerable<InstalledHook> FindInstalled(AgentAdapter agent) =>
         from hook in agent.Hooks
@@ -120,5 +153,5 @@ internal static class HookFeature
     private static JsonArray GetHandlers(JsonNode? group) => (group as JsonObject)?["hooks"] as JsonArray ?? [];
 
     private static bool IsOurs(JsonNode? handler) =>
-        (handler as JsonObject)?["command"]?.ToString().Contains(HookCommand.Marker, StringComparison.Ordinal) == true;
+        handler is JsonObject fields && fields["command"] is { } command && command.ToString().Contains(HookCommand.Marker, StringComparison.Ordinal);
 }

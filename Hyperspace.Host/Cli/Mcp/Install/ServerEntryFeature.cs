@@ -16,20 +16,17 @@ internal static class ServerEntryFeature
     {
         var changes = new FileChanges();
         var entry = changes.Edit(FindFile(client, changes)).Get(GetPath(client)) as JsonObject;
-        string[] line = [.. (entry?["command"] as JsonArray ?? entry?["args"] as JsonArray ?? []).Select(argument => argument?.ToString() ?? "")];
-
-        // An option's value can also be "mcp", and --data may precede the command name.
-        var name = line.Index().Where(a => a.Item == "mcp" && (a.Index == 0 || line[a.Index - 1] != "--data")).Select(a => a.Index).FirstOrDefault(-1);
+        var arguments = entry?["command"] as JsonArray ?? entry?["args"] as JsonArray ?? [];
+        string[] line = [.. arguments.Select(argument => argument?.ToString() ?? "")];
+        var name = FindCommandName(line);
         var server = new ServerCommand(program, name < 0 ? [] : line[(name + 1)..]);
         if ((new ServerCommand(program, line).GetOption("--data") ?? ClientLauncher.For(client).DataDirectory) is { } data)
         {
             return server.WithDataDirectory(data);
         }
 
-        return server with
-        {
-            DataDirectory = ((entry?["env"] ?? entry?["environment"]) as JsonObject)?["HYPERSPACE_DATA"]?.ToString(),
-        };
+        var variables = (entry?["env"] ?? entry?["environment"]) as JsonObject;
+        return server with { DataDirectory = variables?["HYPERSPACE_DATA"]?.ToString() };
     }
 
     /// <summary>Adds or updates the entry.</summary>
@@ -62,19 +59,44 @@ internal static class ServerEntryFeature
     /// <summary>Removes the entry.</summary>
     public static void Uninstall(McpClientConfiguration client, FileChanges changes, bool keepsHttpEntry)
     {
-        foreach (var file in client.Files.Where(file => !keepsHttpEntry || !IsHttp(changes.Edit(file).Get(GetPath(client)) as JsonObject)))
+        foreach (var file in client.Files)
         {
+            if (keepsHttpEntry && IsHttp(changes.Edit(file).Get(GetPath(client)) as JsonObject))
+            {
+                continue;
+            }
+
             changes.Edit(file).Remove(GetPath(client));
         }
     }
 
     /// <summary>Returns the file in which the user has turned the entry off, or null.</summary>
-    public static string? FindDisablingFile(McpClientConfiguration client) =>
-        FindFile(client, new()) is var file
-        && new FileChanges().Edit(file).Get(GetPath(client)) is JsonObject entry
-        && (entry["enabled"]?.ToString() == "false" || entry["disabled"]?.ToString() == "true")
-            ? file
-            : null;
+    public static string? FindDisablingFile(McpClientConfiguration client)
+    {
+        var file = FindFile(client, new FileChanges());
+        if (new FileChanges().Edit(file).Get(GetPath(client)) is not JsonObject entry)
+        {
+            return null;
+        }
+
+        var isDisabled = entry["enabled"]?.ToString() == "false" || entry["disabled"]?.ToString() == "true";
+        return isDisabled ? file : null;
+    }
+
+    // An option's value can also be "mcp", and --data may precede the command name.
+    private static int FindCommandName(string[] line)
+    {
+        for (var i = 0; i < line.Length; i++)
+        {
+            var isDataValue = i > 0 && line[i - 1] == "--data";
+            if (line[i] == "mcp" && !isDataValue)
+            {
+                return i;
+            }
+        }
+
+        return -1;
+    }
 
     private static bool IsHttp(JsonObject? entry) => (entry?["url"] ?? entry?["httpUrl"] ?? entry?["serverUrl"]) is not null;
 
