@@ -94,7 +94,8 @@ internal sealed class CodexAdapter(UserEnvironment user) : AgentAdapter(user, "c
             definition["matcher"] = hook.Matcher;
         }
 
-        return "sha256:" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(definition.ToJsonString(JsonText.Plain))));
+        var json = Encoding.UTF8.GetBytes(definition.ToJsonString(JsonText.Plain));
+        return "sha256:" + Convert.ToHexStringLower(SHA256.HashData(json));
     }
 
     // Codex records its trust for each hook, as FILE:event:GROUP:HANDLER. It may have resolved the links in the file's path.
@@ -103,8 +104,12 @@ internal sealed class CodexAdapter(UserEnvironment user) : AgentAdapter(user, "c
         var eventName = JsonNamingPolicy.SnakeCaseLower.ConvertName(hook.Event);
         var position = $":{eventName}:{hook.Group}:{hook.Position}";
         var resolved = Path.Combine(FilePaths.ResolveLinks(Folder), Path.GetFileName(HookFile));
-        return (states[HookFile + position] ?? states[resolved + position]) is JsonObject state
-            && state["trusted_hash"]?.ToString() == Hash(eventName, hook)
-            && state["enabled"]?.ToString() != "false";
+        var recorded = states[HookFile + position] ?? states[resolved + position];
+        if (recorded is not JsonObject state)
+        {
+            return false;
+        }
+
+        return state["trusted_hash"]?.ToString() == Hash(eventName, hook) && state["enabled"]?.ToString() != "false";
     }
 }

@@ -50,7 +50,8 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
         {
             var socket = Bind();
             _forwarder = new ApiRequestForwarder(socket, status, options.DataDirectory, RealTime.Clock);
-            _unixForwarder = BindUnixSocket(warn) is { } unix ? new ApiRequestForwarder(unix, status, options.DataDirectory, RealTime.Clock) : null;
+            var unix = BindUnixSocket(warn);
+            _unixForwarder = unix is null ? null : new ApiRequestForwarder(unix, status, options.DataDirectory, RealTime.Clock);
             PublishUrl(new Uri($"http://{socket.LocalEndPoint}"));
         }
         catch (CommandException e)
@@ -100,14 +101,26 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
     /// <summary>
     /// Releases the default API port so that the next leader can use it. Applies only if this process listens on the default port in addition to its own port.
     /// </summary>
-    public ValueTask ReleaseDefaultPortAsync() => Interlocked.Exchange(ref _defaultPortForwarder, null)?.DisposeAsync() ?? ValueTask.CompletedTask;
+    public ValueTask ReleaseDefaultPortAsync()
+    {
+        var forwarder = Interlocked.Exchange(ref _defaultPortForwarder, null);
+        return forwarder?.DisposeAsync() ?? ValueTask.CompletedTask;
+    }
 
     /// <summary>Stops forwarding and deletes the socket, the URL file and the follower marker file.</summary>
     public async ValueTask DisposeAsync()
     {
         await ReleaseDefaultPortAsync();
-        await (_forwarder?.DisposeAsync() ?? ValueTask.CompletedTask);
-        await (_unixForwarder?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_forwarder is not null)
+        {
+            await _forwarder.DisposeAsync();
+        }
+
+        if (_unixForwarder is not null)
+        {
+            await _unixForwarder.DisposeAsync();
+        }
+
         if (_hasUnixSocket)
         {
             File.Delete(_socketFile);

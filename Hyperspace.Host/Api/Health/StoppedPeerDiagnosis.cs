@@ -52,27 +52,7 @@ internal sealed class StoppedPeerDiagnosis(
 
         if (DataDirectoryLock.IsHeld(dataDirectory))
         {
-            if (File.Exists(Path.Combine(dataDirectory, ApiPort.StandbyFileName)))
-            {
-                var follower = Findings.Broken(
-                    "peer",
-                    $"The follower on {dataDirectory} does not serve the API.",
-                    "Check the follower's log, and check with 'hyperspace cluster status' that there is a leader."
-                );
-                return Findings.ToDiagnosis(_checked, [follower, .. await ClusterFindings.CheckAsync(settings().Options.Database, cancellationToken)]);
-            }
-
-            return Findings.ToDiagnosis(
-                _checked,
-                [
-                    Findings.Broken(
-                        "peer",
-                        $"A peer has locked {dataDirectory} but is not responding. The peer is starting, stopping or hung.",
-                        "Wait a moment and try again. If the problem persists, check 'hyperspace logs', then terminate the peer's process to unlock "
-                            + "the data directory."
-                    ),
-                ]
-            );
+            return await DiagnoseLockedAsync(cancellationToken);
         }
 
         _checked.AddRange(["disk", "keys", "journals", "settings"]);
@@ -91,18 +71,10 @@ internal sealed class StoppedPeerDiagnosis(
             hasDatabase |= options.Database is not null;
             disk = StorageReport.ToDiskUse(new PeerStorage(options, () => stores).Measure(), options.Retention);
             findings.Add(StorageReport.CheckLimit(disk));
-            findings.AddRange([.. await CheckDatabaseAndPortsAsync(options, port, cancellationToken), .. await CheckNetworkAsync(options, cancellationToken)]);
-            if (options.Chains.Count > 0 && IdentityStore.Exists(dataDirectory) && DirectoryFindings.CheckKeys(dataDirectory, stores) is null)
-            {
-                _checked.Add("chain");
-                var wallet = IdentityStore.LoadOrCreate(dataDirectory, RealTime.Clock).Wallet.Address;
-                findings.AddRange(await ChainFindings.CheckAsync(options, wallet, cancellationToken));
-                if (options.Database is null)
-                {
-                    _checked.Add(EarningsFindings.Name);
-                    findings.AddRange(EarningsFindings.CheckStopped(dataDirectory, RealTime.Clock.GetUtcNow()));
-                }
-            }
+            var portFindings = await CheckDatabaseAndPortsAsync(options, port, cancellationToken);
+            var networkFindings = await CheckNetworkAsync(options, cancellationToken);
+            findings.AddRange([.. portFindings, .. networkFindings]);
+            await AddChainFindingsAsync(options, findings, cancellationToken);
         }
         catch (CommandException e)
         {
@@ -111,6 +83,43 @@ internal sealed class StoppedPeerDiagnosis(
 
         findings.Insert(0, CreateNotRunningFinding($"No peer is running on {dataDirectory}{DescribeLastLogError()}.", hasDatabase));
         return Findings.ToDiagnosis(_checked, findings) with { Disk = disk };
+    }
+
+    private async Task<Client.Api.Diagnosis> DiagnoseLockedAsync(CancellationToken cancellationToken)
+    {
+        if (File.Exists(Path.Combine(dataDirectory, ApiPort.StandbyFileName)))
+        {
+            var follower = Findings.Broken(
+                "peer",
+                $"The follower on {dataDirectory} does not serve the API.",
+                "Check the follower's log, and check with 'hyperspace cluster status' that there is a leader."
+            );
+            return Findings.ToDiagnosis(_checked, [follower, .. await ClusterFindings.CheckAsync(settings().Options.Database, cancellationToken)]);
+        }
+
+        var unresponsive = Findings.Broken(
+            "peer",
+            $"A peer has locked {dataDirectory} but is not responding. The peer is starting, stopping or hung.",
+            "Wait a moment and try again. If the problem persists, check 'hyperspace logs', then terminate the peer's process to unlock the data directory."
+        );
+        return Findings.ToDiagnosis(_checked, [unresponsive]);
+    }
+
+    private async Task AddChainFindingsAsync(PeerOptions options, List<Finding?> findings, CancellationToken cancellationToken)
+    {
+        if (options.Chains.Count == 0 || !IdentityStore.Exists(dataDirectory) || DirectoryFindings.CheckKeys(dataDirectory, stores) is not null)
+        {
+            return;
+        }
+
+        _checked.Add("chain");
+        var wallet = IdentityStore.LoadOrCreate(dataDirectory, RealTime.Clock).Wallet.Address;
+        findings.AddRange(await ChainFindings.CheckAsync(options, wallet, cancellationToken));
+        if (options.Database is null)
+        {
+            _checked.Add(EarningsFindings.Name);
+            findings.AddRange(EarningsFindings.CheckStopped(dataDirectory, RealTime.Clock.GetUtcNow()));
+        }
     }
 
     private Finding CreateNotRunningFinding(string problem, bool hasDatabase) =>
@@ -143,7 +152,15 @@ internal sealed class StoppedPeerDiagnosis(
             await Task.Delay(PollInterval, RealTime.Clock, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        _checked.AddRange([.. network.GetClockSkews().Count == 0 ? [] : (string[])["clock"], .. options.Bootstrap.Count == 0 ? [] : (string[])["bootstrap"]]);
+        if (network.GetClockSkews().Count > 0)
+        {
+            _checked.Add("clock");
+        }
+
+        if (options.Bootstrap.Count > 0)
+        {
+            _checked.Add("bootstrap");
+        }
 
         return
         [

@@ -88,12 +88,12 @@ internal static class RequestScope
     public static IPeerDirectory ForToken(this IPeerDirectory directory) => TokenAudience is { } limit ? directory.In(new(limit)) : directory;
 
     /// <summary>Returns the name of the request's project, or null if the request names an audience outside the project.</summary>
-    public static string? GetProjectFor(this IPeerDirectory directory, string? audienceName) =>
-        directory.GetRequestScope() is var scope
-        && directory.ResolveAudience(audienceName) is var audience
-        && (audience.IsPrivate || audience == scope.Audience)
-            ? scope.Project
-            : null;
+    public static string? GetProjectFor(this IPeerDirectory directory, string? audienceName)
+    {
+        var scope = directory.GetRequestScope();
+        var audience = directory.ResolveAudience(audienceName);
+        return audience.IsPrivate || audience == scope.Audience ? scope.Project : null;
+    }
 
     /// <summary>Returns a function that gives the current request's scope on any thread.</summary>
     public static Func<ProjectScope> CaptureScope(this IPeerDirectory directory)
@@ -116,7 +116,8 @@ internal static class RequestScope
     /// <exception cref="JsonRpcException">The peer has a circle outside the scope of the request's project or token.</exception>
     public static void RequireAllCircles(this IPeerDirectory directory)
     {
-        if ((Caller.Folder is not null || TokenAudience is not null) && directory.GetRequestScope() is { IsUnrestricted: false, OtherCircles.Count: > 0 })
+        var isScoped = Caller.Folder is not null || TokenAudience is not null;
+        if (isScoped && directory.GetRequestScope() is { IsUnrestricted: false, OtherCircles.Count: > 0 })
         {
             throw Denied($"This list includes the activity of other circles. To see it, pass --circle {AllCircles}.");
         }
@@ -132,34 +133,35 @@ internal static class RequestScope
     private static ProjectScope Resolve(IPeerDirectory directory, ApiCaller caller)
     {
         // The copy lacks its project's audience, and a recalled lesson would spoil the comparison.
-        if (caller.Folder?.Contains(PracticeFolderPrefix, StringComparison.Ordinal) == true)
+        if (caller.Folder is { } folder && folder.Contains(PracticeFolderPrefix, StringComparison.Ordinal))
         {
             throw Denied("Hyperspace is not available during a practice run. Continue without it.");
         }
 
         // A search token belongs to another peer, which has no project here.
-        caller = caller.Scope == TokenScope.Search ? caller with { Folder = null, Circle = null } : caller;
+        if (caller.Scope == TokenScope.Search)
+        {
+            caller = caller with { Folder = null, Circle = null };
+        }
+
         var scope = directory.Projects.Resolve(caller.Folder);
         if (caller.Audience is { } limit)
         {
-            scope =
-                scope is { Kind: ScopeKind.Bound, Audience.Owner.Length: > 0 } && scope.Audience != limit
-                    ? throw Denied("The token and the project have different audiences. Create a token in the project, with --circle.")
-                    : new ProjectScope(limit);
+            if (scope is { Kind: ScopeKind.Bound, Audience.Owner.Length: > 0 } && scope.Audience != limit)
+            {
+                throw Denied("The token and the project have different audiences. Create a token in the project, with --circle.");
+            }
+
+            scope = new ProjectScope(limit);
         }
-        else if (caller.IsDashboard || (caller.IsOwner && caller.Circle == AllCircles && !directory.Circles.Any(circle => circle.Name == AllCircles)))
+        else if (caller.IsDashboard || RequestsAllCircles(directory, caller))
         {
             return scope with { Kind = ScopeKind.All };
         }
 
-        if (caller.Circle is { } name && ResolveAudience(directory, name, scope) is var named && named != scope.Audience)
+        if (caller.Circle is { } name)
         {
-            scope = named switch
-            {
-                { IsPublic: true } => throw JsonRpcException.BadParams("'public' is not a circle. Pass it as the audience instead."),
-                { IsPrivate: true } => new ProjectScope(Audience.PrivateTo(scope.ProjectIds.FirstOrDefault(""))),
-                _ => new ProjectScope(named),
-            };
+            scope = SwitchAudience(scope, ResolveAudience(directory, name, scope));
         }
 
         return scope with
@@ -175,6 +177,18 @@ internal static class RequestScope
         };
     }
 
+    private static bool RequestsAllCircles(IPeerDirectory directory, ApiCaller caller) =>
+        caller.IsOwner && caller.Circle == AllCircles && !directory.Circles.Any(circle => circle.Name == AllCircles);
+
+    private static ProjectScope SwitchAudience(ProjectScope scope, Audience audience) =>
+        audience switch
+        {
+            _ when audience == scope.Audience => scope,
+            { IsPublic: true } => throw JsonRpcException.BadParams("'public' is not a circle. Pass it as the audience instead."),
+            { IsPrivate: true } => new ProjectScope(Audience.PrivateTo(scope.ProjectIds.FirstOrDefault(""))),
+            _ => new ProjectScope(audience),
+        };
+
     private static Audience ResolveAudience(IPeerDirectory directory, string? name, ProjectScope scope)
     {
         var circles = directory.ForToken().Circles;
@@ -182,9 +196,8 @@ internal static class RequestScope
         {
             null => directory.In(scope).DefaultAudience,
             PeerDirectoryExtensions.PrivateName => scope.Private,
-            PeerDirectoryExtensions.PublicName => TokenAudience is null
-                ? Audience.Public
-                : throw Denied("The token is limited to one audience, so it cannot publish."),
+            PeerDirectoryExtensions.PublicName when TokenAudience is null => Audience.Public,
+            PeerDirectoryExtensions.PublicName => throw Denied("The token is limited to one audience, so it cannot publish."),
             _ => circles.FirstOrDefault(circle => circle.Name == name)?.Audience
                 ?? throw JsonRpcException.FromRefusal(
                     new Refusal(

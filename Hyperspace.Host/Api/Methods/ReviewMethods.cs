@@ -96,10 +96,17 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
                 request.Decision == "approve"
                     ? await moderation.ApproveAsync(targets.Key.Id, targets.Select(target => target.Id).OfType<string>())
                     : await moderation.RuleAsync(targets.Key.Id, targets.Select(target => target.Slot), restores: request.Decision == "restore");
-            isWaiting |= reply.IsRefused ? throw JsonRpcException.FromRefusal(reply.Refusal) : await reply.Value.Confirmations == 0;
+            if (reply.IsRefused)
+            {
+                throw JsonRpcException.FromRefusal(reply.Refusal);
+            }
+
+            var confirmations = await reply.Value.Confirmations;
+            isWaiting |= confirmations == 0;
         }
 
-        return new Dto.ReviewResult([.. circles.Select(targets => targets.Key.Name).Union(outside.Select(match => match.Item.Record.Audience))], isWaiting);
+        var names = circles.Select(targets => targets.Key.Name).Union(outside.Select(match => match.Item.Record.Audience));
+        return new Dto.ReviewResult([.. names], isWaiting);
     }
 
     private static List<Target> Resolve(List<Target> known, string prefix)

@@ -48,12 +48,16 @@ internal sealed class SkillMethods(
     }
 
     /// <summary>Counts a vote on a search result as evidence about the current version, if the result is a stored skill.</summary>
-    public async Task RecordVoteAsync(string id, bool isUseful, Audience audience) =>
-        outcomes.Record(
-            from skill in (await GetVisibleAsync()).Versions
+    public async Task RecordVoteAsync(string id, bool isUseful, Audience audience)
+    {
+        var visible = await GetVisibleAsync();
+        var votes =
+            from skill in visible.Versions
             where skill is { IsCurrent: true, IsPending: false } && skill.Id == id
-            select new Outcome(OutcomeKind.Skill, skill.Version, Outcome.ResultOf(isUseful), audience == skill.Audience ? audience : actors.Scope.Private)
-        );
+            let readers = audience == skill.Audience ? audience : actors.Scope.Private
+            select new Outcome(OutcomeKind.Skill, skill.Version, Outcome.ResultOf(isUseful), readers);
+        outcomes.Record(votes);
+    }
 
     private static ApiMethod Create<TRequest, TResult>(Func<TRequest, CancellationToken, Task<TResult>> handler)
         where TRequest : Dto.IRequest<TResult> =>
@@ -90,8 +94,13 @@ internal sealed class SkillMethods(
     {
         var all = await skills.ListAsync(actors.Scope);
         var caller = RequestScope.Caller;
-        var visible = all.Versions.Where(skill => skill.IsPending ? IsOwn(skill) || caller.IsPerson : skill.Folder is null || caller.Audience is null);
-        return all with { Versions = [.. visible.Where(skill => !skill.Audience.IsPrivate || caller.MayCall(Dto.Allow.Agent | Dto.Allow.Dashboard))] };
+        return all with { Versions = [.. all.Versions.Where(IsVisible)] };
+
+        bool IsVisible(Skill skill)
+        {
+            var mayRead = skill.IsPending ? IsOwn(skill) || caller.IsPerson : skill.Folder is null || caller.Audience is null;
+            return mayRead && (!skill.Audience.IsPrivate || caller.MayCall(Dto.Allow.Agent | Dto.Allow.Dashboard));
+        }
     }
 
     private bool IsWithheld(Skill skill)
@@ -105,7 +114,9 @@ internal sealed class SkillMethods(
 
     private async Task<Dto.SkillInfo> AddAsync(Dto.SkillsAdd request, CancellationToken cancellationToken)
     {
-        RequireOwner(!(await GetVisibleAsync()).Versions.Any(skill => skill.Folder == request.Path) || request.Examples is not null, "add this folder");
+        var visible = await GetVisibleAsync();
+        var isIndexed = visible.Versions.Any(skill => skill.Folder == request.Path);
+        RequireOwner(!isIndexed || request.Examples is not null, "add this folder");
 
         // A skill is work in the repository that holds it.
         if (GitRepository.Find(request.Path) is { } repository)
@@ -161,16 +172,10 @@ internal sealed class SkillMethods(
         var orphans = all
             .Installations.ExceptBy(all.Versions.Select(skill => skill.Version), state => state.Version)
             .Select(state => new Skill(new() { Name = state.Name }, state.Version, "", new(state.Audience)) { IsCurrent = false });
-        return new(
-            [
-                .. listed
-                    .Concat(orphans)
-                    .Select(skill => ToApi(skill, all))
-                    .OrderBy(skill => skill.Name, StringComparer.Ordinal)
-                    .ThenByDescending(skill => skill.Number),
-            ],
-            [.. all.Followed.Select(state => directory.FindCircle(new(state.Audience))?.Name).OfType<string>().Distinct()]
-        );
+        var described = listed.Concat(orphans).Select(skill => ToApi(skill, all));
+        var ordered = described.OrderBy(skill => skill.Name, StringComparer.Ordinal).ThenByDescending(skill => skill.Number);
+        var followed = all.Followed.Select(state => directory.FindCircle(new Audience(state.Audience))?.Name);
+        return new Dto.SkillPage([.. ordered], [.. followed.OfType<string>().Distinct()]);
     }
 
     private async Task<Dto.SkillContent> ShowAsync(Dto.SkillsShow request, CancellationToken cancellationToken)
@@ -259,14 +264,15 @@ internal sealed class SkillMethods(
     private List<string> GetParents(IReadOnlyList<string>? requested, Audience audience, SkillInstallation? known)
     {
         RequireOwner(requested is not null, "choose folders");
-        if ((requested ?? known?.Parents) is null && audience.Owner.Length > 0 && directory.Circles.Any(circle => circle.Id != audience.Owner))
+        var chosen = requested ?? known?.Parents;
+        if (chosen is null && audience.Owner.Length > 0 && directory.Circles.Any(circle => circle.Id != audience.Owner))
         {
             throw JsonRpcException.BadParams(
                 "Agents in other circles' projects would load the skill from your home directory. Pass --into with a project's folder, or with ~."
             );
         }
 
-        if ((requested ?? known?.Parents ?? options.SkillFolders.Installed) is not [_, ..] parents)
+        if ((chosen ?? options.SkillFolders.Installed) is not [_, ..] parents)
         {
             throw JsonRpcException.BadParams("This peer has no home directory for skills. Pass --into with a folder.");
         }
@@ -281,10 +287,11 @@ internal sealed class SkillMethods(
 
     private async Task<Skill> ResolveAsync(string name, SkillSnapshot all, CancellationToken cancellationToken)
     {
-        bool IsPrefixOf(string? hash) => name.Length >= 8 && hash?.StartsWith(name, StringComparison.Ordinal) == true;
         var matches = all
-            .Versions.Where(s => (s.IsCurrent && (s.Name == name || (s.Id == name && !s.IsPending))) || IsPrefixOf(s.Version) || IsPrefixOf(s.Record?.Id))
-            .OrderBy(skill => (skill.IsPending, skill.Folder is not null, skill.Audience.CircleId is null))
+            .Versions.Where(skill => IsNamedBy(skill, name))
+            .OrderBy(skill => skill.IsPending)
+            .ThenBy(skill => skill.Folder is not null)
+            .ThenBy(skill => skill.Audience.CircleId is null)
             .GroupBy(skill => (skill.IsPending, skill.Folder is null))
             .FirstOrDefault();
         return matches?.DistinctBy(skill => skill.Manifest.Files).ToList() switch
@@ -295,10 +302,7 @@ internal sealed class SkillMethods(
                 $"'{name}' has several versions. Pass one of them: {string.Join(", ", several.Select(Describe))}."
             ),
             // An ID of a skill that is not public must not be sent to anybody.
-            _ when name.Split('/') is [var author, "skill", var published]
-                    && !MatrixCommands.SetSkills.Owns(name)
-                    && PeerId.TryParse(author, out _)
-                    && directory.GetRelation(author) is not (PeerRelation.Self or PeerRelation.Blocked) => await skills.FetchAsync(
+            _ when name.Split('/') is [var author, "skill", var published] && MayFetch(name, author) => await skills.FetchAsync(
                 author,
                 published,
                 cancellationToken
@@ -307,8 +311,24 @@ internal sealed class SkillMethods(
         };
     }
 
-    private string Describe(Skill skill) =>
-        $"{skill.Version[..12]} ({skill.Folder ?? $"{directory.GetDisplayName(skill.Author)}, {directory.GetAudienceName(skill.Audience)}"})";
+    private static bool IsNamedBy(Skill skill, string name)
+    {
+        var hasName = skill.Name == name || (skill.Id == name && !skill.IsPending);
+        return (skill.IsCurrent && hasName) || IsPrefixOf(skill.Version) || IsPrefixOf(skill.Record?.Id);
+
+        bool IsPrefixOf(string? hash) => name.Length >= 8 && hash is not null && hash.StartsWith(name, StringComparison.Ordinal);
+    }
+
+    private bool MayFetch(string id, string author) =>
+        !MatrixCommands.SetSkills.Owns(id)
+        && PeerId.TryParse(author, out _)
+        && directory.GetRelation(author) is not (PeerRelation.Self or PeerRelation.Blocked);
+
+    private string Describe(Skill skill)
+    {
+        var source = skill.Folder ?? $"{directory.GetDisplayName(skill.Author)}, {directory.GetAudienceName(skill.Audience)}";
+        return $"{skill.Version[..12]} ({source})";
+    }
 
     private Dto.SkillInfo ToApi(Skill skill, SkillSnapshot all)
     {
@@ -325,7 +345,9 @@ internal sealed class SkillMethods(
             { IsPending: true } => "pending",
             _ => IsWithheld(skill) ? "withheld" : "current",
         };
-        return new(
+        var installations = all.Installations.Where(state => state.Version == skill.Version);
+        var histories = outcomes.Find(OutcomeKind.Skill, skill.Version).Where(history => Evidence.Counts(history, [skill.Audience]));
+        return new Dto.SkillInfo(
             skill.Id,
             skill.Name,
             skill.Manifest.Description,
@@ -336,9 +358,9 @@ internal sealed class SkillMethods(
             directory.GetAudienceName(skill.Audience),
             status,
             skill.IsEndorsed,
-            skill.Folder is { } folder ? [folder] : [.. all.Installations.Where(state => state.Version == skill.Version).SelectMany(GetFolders)],
+            skill.Folder is { } folder ? [folder] : [.. installations.SelectMany(GetFolders)],
             [.. rivals, .. all.Problems[skill.Version]],
-            LessonStatsMethod.SumSkill(outcomes.Find(OutcomeKind.Skill, skill.Version).Where(h => Evidence.Counts(h, [skill.Audience])).SelectMany(h => h.Days))
+            LessonStatsMethod.SumSkill(histories.SelectMany(history => history.Days))
         );
     }
 

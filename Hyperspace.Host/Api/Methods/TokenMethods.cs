@@ -49,7 +49,11 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
         }
 
         // Private text of a circle's project belongs to that circle, which a private token must not read.
-        audience = audience is { IsPrivate: true } && !project.IsPrivateProject ? Audience.Private : audience;
+        if (audience is { IsPrivate: true } && !project.IsPrivateProject)
+        {
+            audience = Audience.Private;
+        }
+
         var limit = (request.Limit ?? 1).ToAmount(Currency.Usdc);
         var (token, secret) = await tokens.CreateAsync(request.Name, scope, TimeSpan.FromSeconds(request.ExpiresInSeconds), limit, audience);
         return new(ToApi(token), secret);
@@ -61,7 +65,8 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
         RequestScope.Caller.RequirePerson();
         var name = $"link-{RandomNumberGenerator.GetHexString(8, lowercase: true)}";
         var (link, code) = await tokens.CreateAsync(name, TokenScope.Link, DashboardLimits.CodeLifetime);
-        return new($"{server.Features.GetRequiredFeature<IServerAddressesFeature>().Addresses.First()}/#code={code}", ToApi(link).ExpiresAt!.Value);
+        var origin = server.Features.GetRequiredFeature<IServerAddressesFeature>().Addresses.First();
+        return new Dto.DashboardAddress($"{origin}/#code={code}", ToApi(link).ExpiresAt!.Value);
     }
 
     private Dto.TokenInfo ToApi(Reply<ScopedToken> reply)
@@ -71,7 +76,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
             throw JsonRpcException.FromRefusal(reply.Refusal!);
         }
 
-        return new(
+        return new Dto.TokenInfo(
             token.Name,
             ApiResults.FormatEnum(token.Scope),
             token.Audience is { } audience ? directory.GetAudienceName(audience) ?? audience.Value : null,

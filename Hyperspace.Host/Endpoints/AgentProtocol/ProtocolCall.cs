@@ -29,10 +29,19 @@ internal sealed record ProtocolCall(HttpContext Context, JsonElement Body)
     public string? ThreadId => GetPathParameter("thread");
 
     /// <summary>The query string parameters as a JSON object, in the same shape as a request body. Empty parameters are omitted.</summary>
-    public JsonElement Query =>
-        JsonSerializer.SerializeToElement(
-            Context.Request.Query.Where(q => q.Value != "").ToDictionary(q => q.Key, q => q.Value.Count == 1 ? (object?)q.Value[0] : q.Value.ToArray())
-        );
+    public JsonElement Query
+    {
+        get
+        {
+            var parameters = new Dictionary<string, object?>();
+            foreach (var (name, values) in Context.Request.Query.Where(parameter => parameter.Value != ""))
+            {
+                parameters.Add(name, values.Count == 1 ? values[0] : values.ToArray());
+            }
+
+            return JsonSerializer.SerializeToElement(parameters);
+        }
+    }
 
     /// <summary>
     /// Whether the Accept header explicitly lists JSON. Clients generated from the protocol's OpenAPI document send such a header, and LangGraph clients do
@@ -56,8 +65,14 @@ internal sealed record ProtocolCall(HttpContext Context, JsonElement Body)
     /// </summary>
     public async Task WaitWithKeepAliveAsync(Task work, string keepAliveText, string contentType)
     {
-        while (await Task.WhenAny(work, Task.Delay(KeepAliveInterval, RealTime.Clock, Aborted)) != work && !Aborted.IsCancellationRequested)
+        while (true)
         {
+            var first = await Task.WhenAny(work, Task.Delay(KeepAliveInterval, RealTime.Clock, Aborted));
+            if (first == work || Aborted.IsCancellationRequested)
+            {
+                break;
+            }
+
             await WriteAsync(keepAliveText, contentType);
         }
 

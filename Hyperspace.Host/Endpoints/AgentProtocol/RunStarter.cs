@@ -46,16 +46,32 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
             throw AgentProtocolException.Invalid("'command.resume' requires a thread. Answer a run that has no thread with recursive.answer.");
         }
 
-        threadId ??= body.FindString("on_completion") == "keep" ? store.Create(null, [], ThreadState.Empty).Id : null;
-        return threadId is null
-            ? await tasks.RunAsync(run.ToTask(Guid.NewGuid().ToString(), ThreadState.Empty), CancellationToken.None)
-            : await _threadLocks.RunAsync(threadId, () => StartInThreadAsync(threadId, run, body, cancellationToken), cancellationToken);
+        if (threadId is null && body.FindString("on_completion") == "keep")
+        {
+            threadId = store.Create(null, [], ThreadState.Empty).Id;
+        }
+
+        if (threadId is null)
+        {
+            return await tasks.RunAsync(run.ToTask(Guid.NewGuid().ToString(), ThreadState.Empty), CancellationToken.None);
+        }
+
+        return await _threadLocks.RunAsync(threadId, () => StartInThreadAsync(threadId, run, body, cancellationToken), cancellationToken);
     }
 
     private async Task<TaskView> StartInThreadAsync(string threadId, RunRequest run, JsonElement body, CancellationToken cancellationToken)
     {
-        var thread = store.Find(threadId)
-            ?? (body.FindString("if_not_exists") == "create" ? store.Create(threadId, [], ThreadState.Empty) : throw ThreadStore.CreateNotFoundError(threadId));
+        var thread = store.Find(threadId);
+        if (thread is null)
+        {
+            if (body.FindString("if_not_exists") != "create")
+            {
+                throw ThreadStore.CreateNotFoundError(threadId);
+            }
+
+            thread = store.Create(threadId, [], ThreadState.Empty);
+        }
+
         var earlier = await threads.GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken);
         var active = earlier.Where(r => r.EndedAt is null).ToList();
         var state = earlier.Where(r => r.EndedAt is not null).Aggregate(thread.State, (state, r) => state.After(r));

@@ -175,17 +175,16 @@ internal sealed class ChatRequestBuilder(JsonElement source)
 
     /// <summary>Requires a call of one tool. Add the tools first.</summary>
     /// <exception cref="ModelRequestException">No function tool has the name.</exception>
-    public void RequireTool(string? name) =>
-        Set(
-            "tool_choice",
-            name is not null && _tools.ContainsKey(name)
-                ? new JsonObject
-                {
-                    ["type"] = "function",
-                    ["function"] = new JsonObject { ["name"] = name },
-                }
-                : throw ModelRequestException.Invalid("Invalid tool_choice: expected the name of a tool that the client runs. Hosted tools are not available.")
-        );
+    public void RequireTool(string? name)
+    {
+        if (name is null || !_tools.ContainsKey(name))
+        {
+            throw ModelRequestException.Invalid("Invalid tool_choice: expected the name of a tool that the client runs. Hosted tools are not available.");
+        }
+
+        var function = new JsonObject { ["name"] = name };
+        Set("tool_choice", new JsonObject { ["type"] = "function", ["function"] = function });
+    }
 
     /// <summary>Requires output that matches the <c>schema</c> of a format object.</summary>
     public void RequireSchema(JsonElement format)
@@ -218,7 +217,8 @@ internal sealed class ChatRequestBuilder(JsonElement source)
     {
         if (_current?.Role != role)
         {
-            _turns.Add(_current = new Turn(role, null));
+            _current = new Turn(role, CallId: null);
+            _turns.Add(_current);
         }
 
         return _current;

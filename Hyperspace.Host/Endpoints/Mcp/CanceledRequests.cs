@@ -40,7 +40,13 @@ internal sealed class CanceledRequests(TimeProvider time, InterruptedCalls invoc
         var read = await request.BodyReader.ReadAtLeastAsync(MaxNotificationBytes, request.HttpContext.RequestAborted);
         var requestId = read.Buffer.Length < MaxNotificationBytes ? ReadCanceledId(read.Buffer.ToArray()) : null;
         request.BodyReader.AdvanceTo(read.Buffer.Start);
-        if (requestId is not null && Cancel(client, requestId)?.FindInvocation() is { } invocation)
+        if (requestId is null)
+        {
+            return;
+        }
+
+        var canceled = Cancel(client, requestId);
+        if (canceled?.FindInvocation() is { } invocation)
         {
             invocations.Cancel(new(invocation.SessionId), invocation.IdempotencyKey!);
         }
@@ -55,7 +61,12 @@ internal sealed class CanceledRequests(TimeProvider time, InterruptedCalls invoc
         {
             _calls.RemoveAll(IsExpired);
             var call = _calls.Find(call => call.Canceled.Task.IsCompleted && (call.Client, call.Signature) == (client, signature));
-            return call is not null && _calls.Remove(call) ? call : null;
+            if (call is not null)
+            {
+                _calls.Remove(call);
+            }
+
+            return call;
         }
     }
 
@@ -75,7 +86,8 @@ internal sealed class CanceledRequests(TimeProvider time, InterruptedCalls invoc
         {
             if (_calls.Count == ApiLimits.MaxInterruptedCalls)
             {
-                _calls.RemoveAt(Math.Max(0, _calls.FindIndex(old => old.EndedAt is not null && !old.Canceled.Task.IsCompleted)));
+                var oldestDelivered = _calls.FindIndex(old => old.EndedAt is not null && !old.Canceled.Task.IsCompleted);
+                _calls.RemoveAt(Math.Max(0, oldestDelivered));
             }
 
             _calls.Add(call);
@@ -83,9 +95,13 @@ internal sealed class CanceledRequests(TimeProvider time, InterruptedCalls invoc
 
         using var disconnect = cancellationToken.Register(() => call.Canceled.TrySetResult());
         var running = ExecuteAsync(call, earlier, execute);
-        return await Task.WhenAny(running, call.Canceled.Task) == running && !running.IsCanceled
-            ? await running
-            : new CallToolResult { Content = [new TextContentBlock { Text = "The call was canceled. Repeat it to get its result." }], IsError = true };
+        var first = await Task.WhenAny(running, call.Canceled.Task);
+        if (first == running && !running.IsCanceled)
+        {
+            return await running;
+        }
+
+        return new CallToolResult { Content = [new TextContentBlock { Text = "The call was canceled. Repeat it to get its result." }], IsError = true };
     }
 
     private static string? ReadCanceledId(byte[] body)
@@ -123,7 +139,12 @@ internal sealed class CanceledRequests(TimeProvider time, InterruptedCalls invoc
         CallToolResult? result = null;
         try
         {
-            if (earlier is not null && (result = await earlier.Result.Task) is not null)
+            if (earlier is not null)
+            {
+                result = await earlier.Result.Task;
+            }
+
+            if (result is not null)
             {
                 return Copy(result, new TextContentBlock { Text = RepeatNote });
             }
@@ -135,11 +156,12 @@ internal sealed class CanceledRequests(TimeProvider time, InterruptedCalls invoc
                 await cancel.CancelAsync();
             }
 
-            return Copy(result = await running);
+            result = await running;
+            return Copy(result);
         }
         finally
         {
-            call.Result.SetResult(result?.IsError == true ? null : result);
+            call.Result.SetResult(result is { IsError: true } ? null : result);
             lock (_gate)
             {
                 call.EndedAt = time.GetTimestamp();

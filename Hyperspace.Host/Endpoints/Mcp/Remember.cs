@@ -48,17 +48,21 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
         var args = LessonArguments.Read(arguments, ReadArguments<Arguments>);
-        return TextResult(
-            (NullIfBlank(args.Note), NullIfBlank(args.Replaces), NullIfBlank(args.Forget)) switch
-            {
-                ({ } text, null, null) => await SaveAsync(run, text, args, cancellationToken),
-                ({ } text, { } id, null) => await ReplaceAsync(run, id, text, args, cancellationToken),
-                (null, null, { } id) => await ForgetAsync(run, id, cancellationToken),
-                (null, null, null) when NullIfBlank(args.Confirm) is { } id =>
-                    $"Confirmed lesson {LessonText.Shorten((await run.Api.CallAsync(new LessonsConfirm(id), cancellationToken)).Id)}.",
-                _ => throw new HyperspaceException("Nothing was changed. Pass 'note' to save a fact, 'note' and 'replaces' to correct one, or only 'forget'."),
-            }
-        );
+        var result = (NullIfBlank(args.Note), NullIfBlank(args.Replaces), NullIfBlank(args.Forget)) switch
+        {
+            ({ } text, null, null) => await SaveAsync(run, text, args, cancellationToken),
+            ({ } text, { } id, null) => await ReplaceAsync(run, id, text, args, cancellationToken),
+            (null, null, { } id) => await ForgetAsync(run, id, cancellationToken),
+            (null, null, null) when NullIfBlank(args.Confirm) is { } id => await ConfirmAsync(run, id, cancellationToken),
+            _ => throw new HyperspaceException("Nothing was changed. Pass 'note' to save a fact, 'note' and 'replaces' to correct one, or only 'forget'."),
+        };
+        return TextResult(result);
+    }
+
+    private static async Task<string> ConfirmAsync(AgentRun run, string id, CancellationToken cancellationToken)
+    {
+        var lesson = await run.Api.CallAsync(new LessonsConfirm(id), cancellationToken);
+        return $"Confirmed lesson {LessonText.Shorten(lesson.Id)}.";
     }
 
     private async Task<string> SaveAsync(AgentRun run, string text, Arguments args, CancellationToken cancellationToken)
@@ -127,18 +131,37 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         var add = new LessonsAdd(text, Replaces: old.Id, Tools: Caller.Lessons.FindNamedTools(text, old.Tools), Audience: audience);
         var lesson = await run.Api.CallAsync(add with { Before = args.Before }, cancellationToken);
         run.MarkShown([lesson.Id]);
-        return $"Lesson {LessonText.Shorten(lesson.Id)} replaces lesson {LessonText.Shorten(old.Id)}. {lesson.Stops}{lesson.Redacted?.Insert(0, " ")} "
-            + (lesson.Status == "pending" ? $"An admin of the circle '{lesson.Audience}' must approve it first." : $"Its audience is '{lesson.Audience}'.")
-            + (lesson.HeldFor is null ? "" : $" {OutsideText.HeldNotice}")
-            + (lesson.Delivery == "waiting" ? " It is waiting for a member to come online." : "")
-            + (old.Author == lesson.Author ? "" : " Other members may see both until one of them rates the correction as helpful.");
+        return DescribeReplacement(old, lesson);
+    }
+
+    private static string DescribeReplacement(Lesson old, Lesson lesson)
+    {
+        var text = $"Lesson {LessonText.Shorten(lesson.Id)} replaces lesson {LessonText.Shorten(old.Id)}. {lesson.Stops}{lesson.Redacted?.Insert(0, " ")} ";
+        text += lesson.Status == "pending" ? $"An admin of the circle '{lesson.Audience}' must approve it first." : $"Its audience is '{lesson.Audience}'.";
+        if (lesson.HeldFor is not null)
+        {
+            text += $" {OutsideText.HeldNotice}";
+        }
+
+        if (lesson.Delivery == "waiting")
+        {
+            text += " It is waiting for a member to come online.";
+        }
+
+        if (old.Author != lesson.Author)
+        {
+            text += " Other members may see both until one of them rates the correction as helpful.";
+        }
+
+        return text;
     }
 
     private async Task<string> ForgetAsync(AgentRun run, string id, CancellationToken cancellationToken)
     {
         if (await FindLessonAsync(id, cancellationToken) is not { } lesson)
         {
-            await run.Api.CallAsync(new MemoryForget((await GetNoteAsync(run, id, cancellationToken)).Id), cancellationToken);
+            var note = await GetNoteAsync(run, id, cancellationToken);
+            await run.Api.CallAsync(new MemoryForget(note.Id), cancellationToken);
             return $"Deleted note {id}.";
         }
 
@@ -158,8 +181,11 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         }
     }
 
-    private Task<Lesson?> FindLessonAsync(string id, CancellationToken cancellationToken) =>
-        id.Length <= MaxLessonIdLength && id.All(char.IsAsciiHexDigit) ? Caller.Lessons.GetAsync(id, cancellationToken) : Task.FromResult<Lesson?>(null);
+    private Task<Lesson?> FindLessonAsync(string id, CancellationToken cancellationToken)
+    {
+        var isLessonId = id.Length <= MaxLessonIdLength && id.All(char.IsAsciiHexDigit);
+        return isLessonId ? Caller.Lessons.GetAsync(id, cancellationToken) : Task.FromResult<Lesson?>(null);
+    }
 
     private static async Task<KeptMemory> GetNoteAsync(AgentRun run, string id, CancellationToken cancellationToken)
     {

@@ -127,27 +127,11 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         {
             try
             {
-                if (SkillReader.IsSkill(id))
+                var rate = SkillReader.IsSkill(id)
+                    ? TryRateSkillAsync(run, id, rating, cancellationToken)
+                    : TryRateLessonAsync(run, id, rating, notes, cancellationToken);
+                if (await rate)
                 {
-                    if (run.TryMarkRated(id))
-                    {
-                        await run.Api.CallAsync(new MatrixFeedback(rating == "wrong" ? -1 : 1, id, run.Task ?? id.Split('/')[2]), cancellationToken);
-                        count++;
-                    }
-                }
-                else if (await Caller.Lessons.GetAsync(id, cancellationToken) is not { } lesson)
-                {
-                    notes.Add($"'{id}' was not rated, because no lesson has this ID. Notes and runs cannot be rated.");
-                }
-                else if (!run.TryMarkRated(lesson.Id))
-                {
-                    notes.Add($"'{id}' was already rated for this task.");
-                }
-                else
-                {
-                    await run.Api.CallAsync(new LessonsRate(lesson.Id, rating), cancellationToken);
-                    var isOwn = !lesson.Generated && Caller.Directory.GetRelation(lesson.Author) == PeerRelation.Self;
-                    notes.AddRange(isOwn && rating == "wrong" ? [$"'{id}' is the user's own lesson. Correct or forget it with remember."] : []);
                     count++;
                 }
             }
@@ -160,6 +144,42 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         return count;
     }
 
+    private static async Task<bool> TryRateSkillAsync(AgentRun run, string id, string rating, CancellationToken cancellationToken)
+    {
+        if (!run.TryMarkRated(id))
+        {
+            return false;
+        }
+
+        var reward = rating == "wrong" ? -1 : 1;
+        await run.Api.CallAsync(new MatrixFeedback(reward, id, run.Task ?? id.Split('/')[2]), cancellationToken);
+        return true;
+    }
+
+    private async Task<bool> TryRateLessonAsync(AgentRun run, string id, string rating, List<string> notes, CancellationToken cancellationToken)
+    {
+        if (await Caller.Lessons.GetAsync(id, cancellationToken) is not { } lesson)
+        {
+            notes.Add($"'{id}' was not rated, because no lesson has this ID. Notes and runs cannot be rated.");
+            return false;
+        }
+
+        if (!run.TryMarkRated(lesson.Id))
+        {
+            notes.Add($"'{id}' was already rated for this task.");
+            return false;
+        }
+
+        await run.Api.CallAsync(new LessonsRate(lesson.Id, rating), cancellationToken);
+        var isOwn = !lesson.Generated && Caller.Directory.GetRelation(lesson.Author) == PeerRelation.Self;
+        if (isOwn && rating == "wrong")
+        {
+            notes.Add($"'{id}' is the user's own lesson. Correct or forget it with remember.");
+        }
+
+        return true;
+    }
+
     private async Task<(RecordedRun Run, bool HasResults)> RecordRunAsync(
         AgentRun run,
         string session,
@@ -169,11 +189,13 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         CancellationToken cancellationToken
     )
     {
+        var task = NullIfBlank(outcome.Task) ?? run.Task;
+
         var record = new SelfImprovingRecordTrajectory(
             NullIfBlank(outcome.TaskType) ?? TaskTypes.Default,
             [.. steps.Select(step => ToRunStep(step, hasResult: false))],
             score,
-            (NullIfBlank(outcome.Task) ?? run.Task) is { } task ? JsonSerializer.SerializeToElement(task, JsonText.Plain) : null,
+            task is null ? null : JsonSerializer.SerializeToElement(task, JsonText.Plain),
             SessionId: session,
             PrivateTaskType: true,
             Reflect: false

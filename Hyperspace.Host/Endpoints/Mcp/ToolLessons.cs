@@ -62,8 +62,10 @@ internal sealed class ToolLessons(
     {
         if (directory.GetRequestScope() is { IsConfined: true, UnlistedCheckout: null } scope)
         {
-            var session = await api.CallAsync(new StateGet(await run.GetSessionIdAsync(cancellationToken)), cancellationToken);
-            List<string> called = [.. session.Trace!.Where(step => step.Kind == Contracts.State.StepKinds.Tool).Select(step => step.Name).Distinct()];
+            var sessionId = await run.GetSessionIdAsync(cancellationToken);
+            var session = await api.CallAsync(new StateGet(sessionId), cancellationToken);
+            var toolSteps = session.Trace!.Where(step => step.Kind == Contracts.State.StepKinds.Tool);
+            var called = toolSteps.Select(step => step.Name).Distinct().ToList();
             var named = FindNamedTools(lesson.Text, called);
             if (named.Any(called.Contains))
             {
@@ -79,7 +81,16 @@ internal sealed class ToolLessons(
     public IReadOnlyList<ToolLesson> Analyze(IEnumerable<RecalledItem> items)
     {
         var parser = new Lazy<ToolMentionParser>(CreateParser);
-        return [.. items.Where(item => item.Lesson is not null).Select(item => new ToolLesson(item, Parse(parser.Value, item.Text, item.Lesson!.Tools)))];
+        var analyzed = new List<ToolLesson>();
+        foreach (var item in items)
+        {
+            if (item.Lesson is { } lesson)
+            {
+                analyzed.Add(new ToolLesson(item, Parse(parser.Value, item.Text, lesson.Tools)));
+            }
+        }
+
+        return analyzed;
     }
 
     /// <summary>Returns the few lessons that best match a task or an error message.</summary>
@@ -97,10 +108,10 @@ internal sealed class ToolLessons(
         foreach (var toolId in toolIds)
         {
             var occasion = new Occasion.NetworkTool(toolId, ToolMentionParser.CreateFilter(toolId));
+            var candidates = await selector.SelectAsync(new LessonReader(directory.GetRequestScope()), occasion, cancellationToken);
             var matches =
-                from selected in await selector.SelectAsync(new(directory.GetRequestScope()), occasion, cancellationToken)
-                let attached = selected.Lesson.Tools.Select(tool => tool.Id).Union(selected.Lesson.Before.Any(trigger => trigger.Names(toolId)) ? [toolId] : [])
-                let mentions = Parse(parser.Value, selected.Entry.Text, [.. attached])
+                from selected in candidates
+                let mentions = Parse(parser.Value, selected.Entry.Text, GetAttachedIds(selected, toolId))
                 where mentions.Tools.Contains(toolId)
                 select new ToolLesson(ToItem(selected), mentions);
             found.AddRange(matches.Take(MaxLessonsPerTool));
@@ -138,6 +149,13 @@ internal sealed class ToolLessons(
     }
 
     private RecalledItem ToItem(SelectedLesson selected) => LessonText.ToItem(results.ToApi(selected.Entry), directory.GetRequestScope());
+
+    private static List<string> GetAttachedIds(SelectedLesson selected, string toolId)
+    {
+        var attached = selected.Lesson.Tools.Select(tool => tool.Id);
+        var hasTrigger = selected.Lesson.Before.Any(trigger => trigger.Names(toolId));
+        return [.. attached.Union(hasTrigger ? [toolId] : [])];
+    }
 
     private static ToolMentions Parse(ToolMentionParser parser, string text, IReadOnlyList<string> attachedIds)
     {
