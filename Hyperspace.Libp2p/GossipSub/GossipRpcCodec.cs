@@ -35,7 +35,8 @@ internal static partial class GossipRpcCodec
                         return null;
                     }
 
-                    (rpc.Messages ??= new List<SignedMessage>(1)).Add(message);
+                    rpc.Messages ??= new List<SignedMessage>(1);
+                    rpc.Messages.Add(message);
                     break;
                 case 3:
                     if (!ReadControl(rpc, bytes, topics, parameters.MaxTopicLength))
@@ -77,7 +78,8 @@ internal static partial class GossipRpcCodec
 
         if (topic is not null)
         {
-            (rpc.Subscriptions ??= []).Add(new TopicSubscription(topic, subscribe));
+            rpc.Subscriptions ??= [];
+            rpc.Subscriptions.Add(new TopicSubscription(topic, subscribe));
         }
 
         return !reader.IsMalformed;
@@ -85,8 +87,8 @@ internal static partial class GossipRpcCodec
 
     private static bool ReadControl(GossipRpc rpc, ReadOnlySpan<byte> encoded, TopicTable topics, int maxTopicLength)
     {
-        int ihaveIds = 0,
-            pxPeerCount = 0;
+        var ihaveIds = 0;
+        var pxPeerCount = 0;
         var reader = new WireReader(encoded);
         while (reader.TryReadField(out var field, out var type, out _, out var bytes))
         {
@@ -132,7 +134,8 @@ internal static partial class GossipRpcCodec
 
         if (topic is not null && ids.Count > 0)
         {
-            (rpc.IHave ??= []).Add(new IHave(topic, ids));
+            rpc.IHave ??= [];
+            rpc.IHave.Add(new IHave(topic, ids));
         }
 
         return !reader.IsMalformed;
@@ -163,10 +166,16 @@ internal static partial class GossipRpcCodec
         var reader = new WireReader(encoded);
         while (reader.TryReadField(out var field, out var type, out _, out var bytes))
         {
-            // A GRAFT may list several topics. Each counts toward the limit.
-            if (field == 1 && type == WireReader.LengthDelimited && CheckItemLimit(rpc, rpc.Graft) && ReadTopic(bytes, topics, maxTopicLength) is { } topic)
+            if (field != 1 || type != WireReader.LengthDelimited)
             {
-                (rpc.Graft ??= []).Add(topic);
+                continue;
+            }
+
+            // A GRAFT may list several topics. Each counts toward the limit.
+            if (CheckItemLimit(rpc, rpc.Graft) && ReadTopic(bytes, topics, maxTopicLength) is { } topic)
+            {
+                rpc.Graft ??= [];
+                rpc.Graft.Add(topic);
             }
         }
 
@@ -188,7 +197,8 @@ internal static partial class GossipRpcCodec
                     break;
                 case (2, WireReader.LengthDelimited) when pxPeerCount < GossipSubLimits.MaxPxPeers:
                     pxPeerCount++;
-                    if (!ReadPxPeer(peers ??= [], bytes))
+                    peers ??= [];
+                    if (!ReadPxPeer(peers, bytes))
                     {
                         return false;
                     }
@@ -202,7 +212,8 @@ internal static partial class GossipRpcCodec
 
         if (topic is not null)
         {
-            (rpc.Prune ??= []).Add(new Prune(topic, backoff, peers is { Count: > 0 } ? peers : null));
+            rpc.Prune ??= [];
+            rpc.Prune.Add(new Prune(topic, backoff, peers is { Count: > 0 } ? peers : null));
         }
 
         return !reader.IsMalformed;
@@ -210,8 +221,8 @@ internal static partial class GossipRpcCodec
 
     private static bool ReadPxPeer(List<PxPeer> peers, ReadOnlySpan<byte> encoded)
     {
-        ReadOnlySpan<byte> id = default,
-            record = default;
+        ReadOnlySpan<byte> id = default;
+        ReadOnlySpan<byte> record = default;
         var reader = new WireReader(encoded);
         while (reader.TryReadField(out var field, out var type, out _, out var bytes))
         {

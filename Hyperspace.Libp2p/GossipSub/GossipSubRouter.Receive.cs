@@ -96,28 +96,58 @@ internal sealed partial class GossipSubRouter
     {
         if (subscription.Subscribe)
         {
-            if (
-                subscription.Topic.Length == 0
-                || subscription.Topic.Length > _parameters.MaxTopicLength
-                || peer.Topics.Count >= GossipSubLimits.MaxTopicsPerPeer
-                || (_topics.Count >= GossipSubLimits.MaxStrangerTopics && !_topics.ContainsKey(subscription.Topic) && IsStranger(peer.Peer))
-                || _parameters.SubscriptionFilter?.Invoke(subscription.Topic) == false
-            )
-            {
-                return;
-            }
-
-            var topic = GetOrAddTopic(subscription.Topic);
-            if (peer.Topics.Add(topic))
-            {
-                topic.Subscribers.Add(peer);
-                if (!peer.SupportsMesh)
-                {
-                    (topic.FloodPeers ??= []).Add(peer);
-                }
-            }
+            AddSubscriber(peer, subscription.Topic);
         }
-        else if (_topics.TryGetValue(subscription.Topic, out var topic) && peer.Topics.Remove(topic))
+        else
+        {
+            RemoveSubscriber(peer, subscription.Topic);
+        }
+    }
+
+    private bool CanSubscribe(PeerState peer, string name)
+    {
+        if (name.Length == 0 || name.Length > _parameters.MaxTopicLength || peer.Topics.Count >= GossipSubLimits.MaxTopicsPerPeer)
+        {
+            return false;
+        }
+
+        if (_topics.Count >= GossipSubLimits.MaxStrangerTopics && !_topics.ContainsKey(name) && IsStranger(peer.Peer))
+        {
+            return false;
+        }
+
+        return _parameters.SubscriptionFilter is not { } filter || filter(name);
+    }
+
+    private void AddSubscriber(PeerState peer, string name)
+    {
+        if (!CanSubscribe(peer, name))
+        {
+            return;
+        }
+
+        var topic = GetOrAddTopic(name);
+        if (!peer.Topics.Add(topic))
+        {
+            return;
+        }
+
+        topic.Subscribers.Add(peer);
+        if (!peer.SupportsMesh)
+        {
+            topic.FloodPeers ??= [];
+            topic.FloodPeers.Add(peer);
+        }
+    }
+
+    private void RemoveSubscriber(PeerState peer, string name)
+    {
+        if (!_topics.TryGetValue(name, out var topic))
+        {
+            return;
+        }
+
+        if (peer.Topics.Remove(topic))
         {
             topic.Subscribers.Remove(peer);
             topic.FloodPeers?.Remove(peer);
@@ -196,9 +226,17 @@ internal sealed partial class GossipSubRouter
 
         foreach (var peer in topic.Mesh)
         {
-            if (peer != sender && peer.Version >= GossipSubVersion.V12 && !peer.Peer.Bytes.Span.SequenceEqual(message.From) && !IsUnwanted(peer, message.Key))
+            if (peer == sender || peer.Version < GossipSubVersion.V12)
             {
-                (GetPendingRpc(peer).IDontWant ??= []).Add(message.Id);
+                continue;
+            }
+
+            var isAuthor = peer.Peer.Bytes.Span.SequenceEqual(message.From);
+            if (!isAuthor && !IsUnwanted(peer, message.Key))
+            {
+                var rpc = GetPendingRpc(peer);
+                rpc.IDontWant ??= [];
+                rpc.IDontWant.Add(message.Id);
             }
         }
     }

@@ -133,28 +133,47 @@ internal sealed partial class GossipSubRouter
             return;
         }
 
-        foreach (var topic in state.Version != GossipSubVersion.Floodsub && state.Score >= _parameters.Score.GossipThreshold ? state.Topics : [])
+        if (state.Version != GossipSubVersion.Floodsub && state.Score >= _parameters.Score.GossipThreshold)
+        {
+            QueueCachedIds(state);
+        }
+
+        Announce(state, effects);
+    }
+
+    private void QueueCachedIds(PeerState state)
+    {
+        foreach (var topic in state.Topics)
         {
             var ids = new List<ReadOnlyMemory<byte>>();
             _cache.CollectIds(topic.Name, ids, _parameters.HistoryLength);
             if (ids.Count > 0)
             {
                 KeepRandomSubset(ids, GossipSubLimits.MaxIHaveLength);
-                (GetPendingRpc(state).IHave ??= []).Add(new IHave(topic.Name, ids));
+                var rpc = GetPendingRpc(state);
+                rpc.IHave ??= [];
+                rpc.IHave.Add(new IHave(topic.Name, ids));
             }
         }
+    }
 
-        Announce(state, effects);
+    private void QueueSubscription(PeerState peer, string topic, bool subscribe)
+    {
+        var rpc = GetPendingRpc(peer);
+        rpc.Subscriptions ??= [];
+        rpc.Subscriptions.Add(new TopicSubscription(topic, subscribe));
     }
 
     private void Announce(PeerState state, List<GossipEffect> effects)
     {
         foreach (var topic in _joined)
         {
-            (GetPendingRpc(state).Subscriptions ??= []).Add(new TopicSubscription(topic.Name, true));
+            QueueSubscription(state, topic.Name, subscribe: true);
             if (topic.Mesh.Contains(state))
             {
-                (GetPendingRpc(state).Graft ??= []).Add(topic.Name);
+                var rpc = GetPendingRpc(state);
+                rpc.Graft ??= [];
+                rpc.Graft.Add(topic.Name);
             }
         }
 
@@ -201,7 +220,7 @@ internal sealed partial class GossipSubRouter
         _joined.Add(state);
         foreach (var peer in _peers.Values)
         {
-            (GetPendingRpc(peer).Subscriptions ??= []).Add(new TopicSubscription(topic, true));
+            QueueSubscription(peer, topic, subscribe: true);
         }
 
         foreach (var peer in state.Fanout ?? [])
@@ -229,7 +248,7 @@ internal sealed partial class GossipSubRouter
         _joined.Remove(state);
         foreach (var peer in _peers.Values)
         {
-            (GetPendingRpc(peer).Subscriptions ??= []).Add(new TopicSubscription(topic, false));
+            QueueSubscription(peer, topic, subscribe: false);
         }
 
         foreach (var peer in state.Mesh)
@@ -247,7 +266,8 @@ internal sealed partial class GossipSubRouter
     {
         if (!_topics.TryGetValue(name, out var topic))
         {
-            _topics[name] = topic = new TopicState(name);
+            topic = new TopicState(name);
+            _topics[name] = topic;
         }
 
         return topic;

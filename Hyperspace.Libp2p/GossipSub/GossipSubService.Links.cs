@@ -70,7 +70,8 @@ public sealed partial class GossipSubService
             _deferred.Clear();
         }
 
-        foreach (var peer in deferred.Where(peer => _network.ConnectedPeers.Contains(peer)).Select(_network.Find).OfType<PeerRecord>())
+        var connected = deferred.Where(peer => _network.ConnectedPeers.Contains(peer));
+        foreach (var peer in connected.Select(_network.Find).OfType<PeerRecord>())
         {
             AddPeerIfSupported(peer);
         }
@@ -108,7 +109,8 @@ public sealed partial class GossipSubService
 
             _links.Remove(peer);
             Interlocked.Add(ref _dropped, link.Queue.Dropped);
-            _router.RemovePeer(peer, Wake());
+            var now = Wake();
+            _router.RemovePeer(peer, now);
         }
 
         _ = link.StopAsync();
@@ -196,7 +198,8 @@ public sealed partial class GossipSubService
                     return null;
                 }
 
-                (congested ??= []).Add(link.Queue);
+                congested ??= [];
+                congested.Add(link.Queue);
             }
         }
 

@@ -125,7 +125,8 @@ public sealed partial class HolePunchService : IAsyncDisposable
     // Called under the lock.
     private PunchSession StartSession(PeerId peer, bool isInitiator)
     {
-        var session = _sessions[peer] = new PunchSession(peer, isInitiator, _switch.GetConnections(peer), _time);
+        var session = new PunchSession(peer, isInitiator, _switch.GetConnections(peer), _time);
+        _sessions[peer] = session;
         _tasks.Run(() => FinishAsync(session));
         return session;
     }
@@ -136,19 +137,32 @@ public sealed partial class HolePunchService : IAsyncDisposable
         bool isLatest;
         lock (_gate)
         {
-            isLatest = _sessions.GetValueOrDefault(session.Peer) == session && _sessions.Remove(session.Peer);
+            isLatest = _sessions.GetValueOrDefault(session.Peer) == session;
+            if (isLatest)
+            {
+                _sessions.Remove(session.Peer);
+            }
         }
 
         await session.DisposeAsync().ConfigureAwait(false);
         if (isLatest && !_stopped.IsCancellationRequested)
         {
             var succeeded = _switch.FindDirectConnection(session.Peer) is not null;
-            var reason = session.Failure?.TrimEnd('.')
-                ?? (session.Targets.Count == 0 ? "the peer sent no public TCP address" : $"no response from {string.Join(", ", session.Targets)}");
+            var reason = DescribeFailure(session);
             var detail = succeeded ? $"direct connection to {session.Peer}" : $"no direct connection to {session.Peer}: {reason}";
             _logger.LogDebug("Hole punch finished: {Result}", detail);
             _switch.Connectivity.Record(ConnectivityStep.HolePunch, succeeded, detail);
         }
+    }
+
+    private static string DescribeFailure(PunchSession session)
+    {
+        if (session.Failure is { } failure)
+        {
+            return failure.TrimEnd('.');
+        }
+
+        return session.Targets.Count == 0 ? "the peer sent no public TCP address" : $"no response from {string.Join(", ", session.Targets)}";
     }
 
     private bool TryStartAttempt(PeerId peer)
@@ -162,9 +176,12 @@ public sealed partial class HolePunchService : IAsyncDisposable
 
     private void StartDials(PunchSession session)
     {
-        foreach (var target in session.Targets.Where(TryStartDial))
+        foreach (var target in session.Targets)
         {
-            _tasks.Run(() => DialAsync(session, target));
+            if (TryStartDial(target))
+            {
+                _tasks.Run(() => DialAsync(session, target));
+            }
         }
     }
 
@@ -209,9 +226,12 @@ public sealed partial class HolePunchService : IAsyncDisposable
     {
         lock (_gate)
         {
-            return _sessions.Count > 0 && TcpSockets.ToEndpoint(remote) is { } endpoint
-                ? _sessions.Values.FirstOrDefault(s => !s.IsInitiator && s.Targets.Contains(endpoint))?.Peer
-                : null;
+            if (_sessions.Count == 0 || TcpSockets.ToEndpoint(remote) is not { } endpoint)
+            {
+                return null;
+            }
+
+            return _sessions.Values.FirstOrDefault(session => !session.IsInitiator && session.Targets.Contains(endpoint))?.Peer;
         }
     }
 
@@ -227,10 +247,13 @@ public sealed partial class HolePunchService : IAsyncDisposable
                     session.End();
                 }
             }
-            else if (connection.Inbound && message.Protocols.Contains(HolePunchMessages.Protocol) && _upgrading.Add(connection.RemotePeer))
+            else if (connection.Inbound && message.Protocols.Contains(HolePunchMessages.Protocol))
             {
                 // go-libp2p adds the protocol with an Identify push once it knows its own external address.
-                _tasks.Run(() => UpgradeAsync(connection.RemotePeer));
+                if (_upgrading.Add(connection.RemotePeer))
+                {
+                    _tasks.Run(() => UpgradeAsync(connection.RemotePeer));
+                }
             }
         }
     }

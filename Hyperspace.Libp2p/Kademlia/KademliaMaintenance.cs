@@ -47,7 +47,9 @@ internal sealed class KademliaMaintenance(
 
         // The first interval starts now, not when the thread pool runs the loop.
         var timer = time.CreateTimer(_ => _wake.Writer.TryWrite(true), null, options.RefreshInterval, options.RefreshInterval);
-        Completion = Task.WhenAll(Task.Run(() => LoopAsync(timer), CancellationToken.None), Task.Run(() => RunAsync(RestoreAsync), CancellationToken.None));
+        var loop = Task.Run(() => LoopAsync(timer), CancellationToken.None);
+        var restore = Task.Run(() => RunAsync(RestoreAsync), CancellationToken.None);
+        Completion = Task.WhenAll(loop, restore);
     }
 
     /// <summary>
@@ -95,7 +97,8 @@ internal sealed class KademliaMaintenance(
             {
                 await foreach (var _ in _wake.Reader.ReadAllAsync(_stopping).ConfigureAwait(false))
                 {
-                    await RefreshAsync(periodic: !Interlocked.Exchange(ref _hasJoined, false)).ConfigureAwait(false);
+                    var hasJoined = Interlocked.Exchange(ref _hasJoined, false);
+                    await RefreshAsync(periodic: !hasJoined).ConfigureAwait(false);
                     await AnnounceDueAsync().ConfigureAwait(false);
                     await SaveAsync().ConfigureAwait(false);
                     Rounds++;
@@ -114,7 +117,10 @@ internal sealed class KademliaMaintenance(
         IReadOnlyList<PeerAddresses> saved = [];
         try
         {
-            saved = await store.LoadAsync(_stopping).ConfigureAwait(false) is { } bytes ? RoutingTableSnapshot.Decode(bytes) : [];
+            if (await store.LoadAsync(_stopping).ConfigureAwait(false) is { } bytes)
+            {
+                saved = RoutingTableSnapshot.Decode(bytes);
+            }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -126,19 +132,20 @@ internal sealed class KademliaMaintenance(
             .ForEachAsync(saved, new ParallelOptions { MaxDegreeOfParallelism = options.Alpha, CancellationToken = _stopping }, async (peer, token) =>
             {
                 // A client finds the other servers when it needs them.
-                if (!node.IsServer && node.WithLock(s => s.Table.Count) >= KademliaLimits.RefreshPeers)
+                if (!node.IsServer && CountPeers() >= KademliaLimits.RefreshPeers)
                 {
                     return;
                 }
 
                 // Trigger a refresh after the first peer is verified, and again after the last.
-                if (await node.VerifyAsync(peer, token).ConfigureAwait(false) && node.WithLock(s => s.Table.Count) == 1)
+                var isVerified = await node.VerifyAsync(peer, token).ConfigureAwait(false);
+                if (isVerified && CountPeers() == 1)
                 {
                     Wake();
                 }
             })
             .ConfigureAwait(false);
-        if (node.WithLock(s => s.Table.Count) > 1)
+        if (CountPeers() > 1)
         {
             Wake();
         }
@@ -174,7 +181,7 @@ internal sealed class KademliaMaintenance(
             node.MarkSeen(peer);
         }
 
-        var isSettled = node.IsServer ? GetClosest().SequenceEqual(_closest) : node.WithLock(s => s.Table.Count) >= KademliaLimits.RefreshPeers;
+        var isSettled = node.IsServer ? GetClosest().SequenceEqual(_closest) : CountPeers() >= KademliaLimits.RefreshPeers;
         if (!periodic)
         {
             _schedule.Restart(now);
@@ -182,7 +189,8 @@ internal sealed class KademliaMaintenance(
         }
         else if (_schedule.IsDue(node.IsServer ? KademliaMode.Server : KademliaMode.Client, isSettled, now) && !node.IsOverCap)
         {
-            await (node.IsServer ? RefreshServerAsync() : node.ExploreAsync(CreateRandomKeyInBucket(random.Next(2)), _stopping)).ConfigureAwait(false);
+            var refresh = node.IsServer ? RefreshServerAsync() : node.ExploreAsync(CreateRandomKeyInBucket(random.Next(2)), _stopping);
+            await refresh.ConfigureAwait(false);
             _schedule.OnRefreshed(now);
             _closest = GetClosest();
         }
@@ -195,11 +203,18 @@ internal sealed class KademliaMaintenance(
 
         // With fewer than k servers, the lookup above has reached all of them.
         var buckets = node.WithLock(s => s.Table.Count < options.K ? [] : s.Table.OccupiedBuckets.TakeWhile(b => b <= MaxRefreshedPrefix).ToList());
-        foreach (var bucket in _schedule.IsFirst || buckets.Count == 0 ? buckets : [buckets[random.Next(buckets.Count)]])
+        if (!_schedule.IsFirst && buckets.Count > 0)
+        {
+            buckets = [buckets[random.Next(buckets.Count)]];
+        }
+
+        foreach (var bucket in buckets)
         {
             await node.ExploreAsync(CreateRandomKeyInBucket(bucket), _stopping).ConfigureAwait(false);
         }
     }
+
+    private int CountPeers() => node.WithLock(s => s.Table.Count);
 
     private IReadOnlyList<PeerId> GetClosest() => node.WithLock(s => s.Table.GetClosest(DhtKey.From(node.Self), options.K));
 
@@ -218,7 +233,7 @@ internal sealed class KademliaMaintenance(
 
     private async Task AnnounceDueAsync()
     {
-        var reachable = Math.Min(options.K, node.WithLock(s => s.Table.Count));
+        var reachable = Math.Min(options.K, CountPeers());
         List<Announcement> due;
         lock (_gate)
         {
@@ -263,14 +278,21 @@ internal sealed class KademliaMaintenance(
     }
 
     // Use the currently stored value, because the record may have been superseded since it was put.
-    private Task<int> PutStoredAsync(byte[] key, IReadOnlyList<PeerId> peers, CancellationToken cancellationToken) =>
-        node.WithLock(s => s.GetStoredRecord(key, time.GetUtcNow())) is { } stored ? PutAsync(key, stored.Value, peers, cancellationToken) : Task.FromResult(0);
+    private Task<int> PutStoredAsync(byte[] key, IReadOnlyList<PeerId> peers, CancellationToken cancellationToken)
+    {
+        if (node.WithLock(s => s.GetStoredRecord(key, time.GetUtcNow())) is not { } stored)
+        {
+            return Task.FromResult(0);
+        }
+
+        return PutAsync(key, stored.Value, peers, cancellationToken);
+    }
 
     private async Task<int> PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, IReadOnlyList<PeerId> peers, CancellationToken cancellationToken)
     {
         var message = KademliaMessages.PutValue(key.Span, value.Span, time.GetUtcNow());
         var replies = await Task.WhenAll(peers.Select(p => node.RequestAsync(p, message, cancellationToken))).ConfigureAwait(false);
-        return replies.Count(r => r?.Record?.Value.Span.SequenceEqual(value.Span) == true);
+        return replies.Count(reply => reply?.Record is { } record && record.Value.Span.SequenceEqual(value.Span));
     }
 
     private async Task RunAsync(Func<Task> work)

@@ -128,7 +128,12 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
         var seen = new HashSet<PeerId>();
         foreach (var provider in _node.WithLock(s => s.GetKnownProviders(multihash.Span, _time.GetUtcNow())))
         {
-            if (seen.Count < limit && seen.Add(provider.Peer))
+            if (seen.Count >= limit)
+            {
+                break;
+            }
+
+            if (seen.Add(provider.Peer))
             {
                 yield return provider;
             }
@@ -153,7 +158,12 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
             {
                 foreach (var provider in _node.ReadAndStorePeers(reply.Peer, reply.Message.ProviderPeers, KademliaLimits.MaxProvidersPerKey))
                 {
-                    if (seen.Count < limit && provider.Peer != _node.Self && seen.Add(provider.Peer))
+                    if (seen.Count >= limit || provider.Peer == _node.Self)
+                    {
+                        continue;
+                    }
+
+                    if (seen.Add(provider.Peer))
                     {
                         found.TryWrite(provider);
                     }
@@ -226,10 +236,12 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
         await _node.LookupAsync(peer.Bytes, KademliaMessages.FindNode(peer.Bytes.Span), null, OnReply, stop.Token).ConfigureAwait(false);
         return GetKnownAddresses();
 
-        PeerAddresses? GetKnownAddresses() =>
-            _node.GetAddresses(peer) is var addresses && (addresses.Count > 0 || peer == _node.Self || _node.IsConnected(peer))
-                ? new PeerAddresses(peer, addresses)
-                : null;
+        PeerAddresses? GetKnownAddresses()
+        {
+            var addresses = _node.GetAddresses(peer);
+            var isKnown = addresses.Count > 0 || peer == _node.Self || _node.IsConnected(peer);
+            return isKnown ? new PeerAddresses(peer, addresses) : null;
+        }
 
         // A peer that has just dialed this peer may not have reported any address yet.
         bool IsReached() => _node.IsConnected(peer) && _node.GetAddresses(peer).Count > 0;
@@ -271,7 +283,8 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
 
     private void SetServing(bool serves)
     {
-        _node.IsServer = _inbound.IsServing = serves;
+        _inbound.IsServing = serves;
+        _node.IsServer = serves;
         if (serves)
         {
             _switch.Handle(_options.ProtocolId, _inbound.ServeAsync, KademliaLimits.MaxInboundStreamsPerPeer);

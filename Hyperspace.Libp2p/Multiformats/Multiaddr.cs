@@ -72,7 +72,11 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
     public Multiaddr WithPeer(PeerId peer) => PeerId == peer ? this : Parse($"{this}/p2p/{peer}");
 
     /// <summary>Returns this address without its trailing <c>/p2p/…</c> component.</summary>
-    public Multiaddr WithoutPeer() => Components.Count > 1 && Components[^1].Protocol == "p2p" ? FromComponents(Components.Take(Components.Count - 1)) : this;
+    public Multiaddr WithoutPeer()
+    {
+        var endsWithPeer = Components.Count > 1 && Components[^1].Protocol == "p2p";
+        return endsWithPeer ? FromComponents(Components.Take(Components.Count - 1)) : this;
+    }
 
     /// <summary>Creates the TCP multiaddr of an IP endpoint.</summary>
     public static Multiaddr FromTcp(IPEndPoint endpoint)
@@ -89,7 +93,8 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
         ArgumentNullException.ThrowIfNull(text);
         if (text.Length < 2 || text[0] != '/' || text.Length > 4 * MaxLength)
         {
-            throw new FormatException($"Invalid multiaddr '{(text.Length > 80 ? text[..80] + "…" : text)}': expected the form /ip4/127.0.0.1/tcp/4001.");
+            var excerpt = text.Length > 80 ? text[..80] + "…" : text;
+            throw new FormatException($"Invalid multiaddr '{excerpt}': expected the form /ip4/127.0.0.1/tcp/4001.");
         }
 
         var parts = text.TrimEnd('/').Split('/');
@@ -101,8 +106,9 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
             {
                 components.Add(new Component(name, null));
             }
-            else if (++i < parts.Length)
+            else if (i + 1 < parts.Length)
             {
+                i++;
                 components.Add(new Component(name, parts[i]));
             }
             else

@@ -47,11 +47,8 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         }
     }
 
-    private async Task SendAsync(ReadOnlyMemory<byte> payload, TimeSpan deadline, CancellationToken stopping, CancellationToken cancellationToken)
+    private void Validate(ReadOnlyMemory<byte> payload, TimeSpan deadline)
     {
-        _stopping = stopping;
-        _callerToken = cancellationToken;
-        cancellationToken.ThrowIfCancellationRequested();
         if (method.Length == 0 || method.Length > RpcLimits.MaxMethodLength)
         {
             throw new RpcException(RpcStatus.InvalidArgument, $"Invalid method name: expected 1 to {RpcLimits.MaxMethodLength} characters.")
@@ -72,8 +69,21 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         {
             throw new RpcException(RpcStatus.DeadlineExceeded, "The deadline passed before the call started. The request was not sent.") { IsUnsent = true };
         }
+    }
 
-        _deadline = deadline = deadline < options.GetMaxDeadline(method) ? deadline : options.GetMaxDeadline(method);
+    private async Task SendAsync(ReadOnlyMemory<byte> payload, TimeSpan deadline, CancellationToken stopping, CancellationToken cancellationToken)
+    {
+        _stopping = stopping;
+        _callerToken = cancellationToken;
+        cancellationToken.ThrowIfCancellationRequested();
+        Validate(payload, deadline);
+        var maxDeadline = options.GetMaxDeadline(method);
+        if (deadline > maxDeadline)
+        {
+            deadline = maxDeadline;
+        }
+
+        _deadline = deadline;
 
         // Background calls that synchronize peers are frequent and belong to no trace, so they get no activity.
         _activity = Activity.Current is null ? null : Libp2pTelemetry.Activities.StartActivity(method, ActivityKind.Client);
@@ -102,11 +112,14 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
         {
             var failure = TranslateException(e);
+            if (failure is not RpcException failed)
+            {
+                throw failure;
+            }
+
             var explain = stopping.IsCancellationRequested || e is RelayCapException ? null : options.ExplainOpenFailure;
             var isUnsent = !isSent || (e is StreamRejectedException && _otherCopy is null);
-            throw failure is RpcException failed
-                ? new RpcException(failed.Status, explain?.Invoke(peer, failed.Message) ?? failed.Message, e) { IsUnsent = isUnsent }
-                : failure;
+            throw new RpcException(failed.Status, explain?.Invoke(peer, failed.Message) ?? failed.Message, e) { IsUnsent = isUnsent };
         }
     }
 
@@ -168,12 +181,15 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
                     case Response.FrameOneofCase.Payload:
                         _isConsuming = true;
                         OnProgress();
-                        return response.Payload.Length <= options.MaxFrameBytes
-                            ? response.Payload.Memory
-                            : throw new RpcException(
+                        if (response.Payload.Length > options.MaxFrameBytes)
+                        {
+                            throw new RpcException(
                                 RpcStatus.ResourceExhausted,
                                 $"A response frame from the peer exceeds the maximum of {options.MaxFrameBytes} bytes."
                             );
+                        }
+
+                        return response.Payload.Memory;
                     case Response.FrameOneofCase.End:
                         _ended = true;
                         _status = Ok;
@@ -203,7 +219,11 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
         {
             var failure = TranslateException(e);
-            _status = (failure as RpcException)?.Status.ToString() ?? _status;
+            if (failure is RpcException failed)
+            {
+                _status = failed.Status.ToString();
+            }
+
             throw failure;
         }
     }

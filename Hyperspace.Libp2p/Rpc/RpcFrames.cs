@@ -61,7 +61,7 @@ internal static class RpcFrames
     public static byte[] EncodeError(RpcStatus status, string message) =>
         new Response
         {
-            Error = new Error { Status = (uint)status, Message = message.Length <= MaxErrorLength ? message : message[..MaxErrorLength] },
+            Error = new Error { Status = (uint)status, Message = Truncate(message) },
         }.ToLengthPrefixed();
 
     public static byte[] EncodeDuplicate() => new Response { Duplicate = new Duplicate() }.ToLengthPrefixed();
@@ -69,12 +69,20 @@ internal static class RpcFrames
     public static byte[] EncodeEnd() => new Response { End = new End() }.ToLengthPrefixed();
 
     /// <summary>Returns the method from a request's first bytes, or null unless they contain the version followed by the whole method.</summary>
-    public static string? PeekMethod(ReadOnlySpan<byte> head) =>
-        head is [0x08, (byte)Version, 0x12, .. var rest]
-        && Varint.TryRead(rest, out var length, out var prefix) == OperationStatus.Done
-        && length <= (ulong)(rest.Length - prefix)
-            ? Encoding.UTF8.GetString(rest.Slice(prefix, (int)length))
-            : null;
+    public static string? PeekMethod(ReadOnlySpan<byte> head)
+    {
+        if (head is not [0x08, (byte)Version, 0x12, .. var rest])
+        {
+            return null;
+        }
+
+        if (Varint.TryRead(rest, out var length, out var prefix) != OperationStatus.Done || length > (ulong)(rest.Length - prefix))
+        {
+            return null;
+        }
+
+        return Encoding.UTF8.GetString(rest.Slice(prefix, (int)length));
+    }
 
     /// <summary>Parses and validates a request. Does not check that the method exists.</summary>
     /// <exception cref="RpcException">The request is invalid. The exception holds the status to return to the caller.</exception>
@@ -100,9 +108,12 @@ internal static class RpcFrames
             throw new RpcException(RpcStatus.InvalidArgument, $"Invalid method name: expected 1 to {RpcLimits.MaxMethodLength} characters.");
         }
 
-        return request.Payload.Length <= options.MaxRequestBytes
-            ? request
-            : throw new RpcException(RpcStatus.ResourceExhausted, $"The request exceeds the maximum of {options.MaxRequestBytes} bytes.");
+        if (request.Payload.Length > options.MaxRequestBytes)
+        {
+            throw new RpcException(RpcStatus.ResourceExhausted, $"The request exceeds the maximum of {options.MaxRequestBytes} bytes.");
+        }
+
+        return request;
     }
 
     /// <summary>Returns the time allowed for a request, capped at the maximum deadline.</summary>
@@ -118,6 +129,8 @@ internal static class RpcFrames
     public static RpcException ToException(Error error)
     {
         var status = Enum.IsDefined((RpcStatus)error.Status) ? (RpcStatus)error.Status : RpcStatus.Internal;
-        return new RpcException(status, error.Message.Length <= MaxErrorLength ? error.Message : error.Message[..MaxErrorLength]);
+        return new RpcException(status, Truncate(error.Message));
     }
+
+    private static string Truncate(string message) => message.Length <= MaxErrorLength ? message : message[..MaxErrorLength];
 }

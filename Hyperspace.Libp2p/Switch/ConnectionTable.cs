@@ -92,7 +92,8 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
 
             if (!_peers.TryGetValue(connection.RemotePeer, out var entry))
             {
-                _peers.Add(connection.RemotePeer, entry = new Entry());
+                entry = new Entry();
+                _peers.Add(connection.RemotePeer, entry);
             }
             else if (entry.Connections.Count >= maxPerPeer)
             {
@@ -118,9 +119,19 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
         lock (_gate)
         {
             _connected = null;
-            if (_peers.TryGetValue(peer, out var entry) && entry.Connections.TrueForAll(c => c.Limited) != (entry.Epoch == 0))
+            if (!_peers.TryGetValue(peer, out var entry))
             {
-                entry.Epoch = entry.Epoch == 0 ? ++_lastEpoch : 0;
+                return;
+            }
+
+            if (entry.Connections.TrueForAll(c => c.Limited))
+            {
+                entry.Epoch = 0;
+            }
+            else if (entry.Epoch == 0)
+            {
+                _lastEpoch++;
+                entry.Epoch = _lastEpoch;
             }
         }
     }
@@ -130,21 +141,24 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
     {
         lock (_gate)
         {
-            if (_peers.TryGetValue(connection.RemotePeer, out var entry) && entry.Connections.Remove(connection))
+            if (!_peers.TryGetValue(connection.RemotePeer, out var entry))
             {
-                _count--;
-                if (_groups.Remove(connection, out var group) && --_inboundByIp[group] == 0)
-                {
-                    _inboundByIp.Remove(group);
-                }
-
-                if (entry.Connections.Count == 0)
-                {
-                    _peers.Remove(connection.RemotePeer);
-                }
-
-                Refresh(connection.RemotePeer);
+                return;
             }
+
+            if (!entry.Connections.Remove(connection))
+            {
+                return;
+            }
+
+            _count--;
+            ReleaseInboundSlot(connection);
+            if (entry.Connections.Count == 0)
+            {
+                _peers.Remove(connection.RemotePeer);
+            }
+
+            Refresh(connection.RemotePeer);
         }
     }
 
@@ -184,10 +198,16 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
         }
     }
 
-    private static bool IsBetter(PeerConnection newer, PeerConnection older, bool anyAwaitingProbe) =>
-        (newer.IsSilent, newer.Rank).CompareTo((older.IsSilent, older.Rank)) is not 0 and var order
-            ? order < 0
-            : newer.Limited || (anyAwaitingProbe && newer.LastReceivedAt > older.LastReceivedAt);
+    private static bool IsBetter(PeerConnection newer, PeerConnection older, bool anyAwaitingProbe)
+    {
+        var order = (newer.IsSilent, newer.Rank).CompareTo((older.IsSilent, older.Rank));
+        if (order != 0)
+        {
+            return order < 0;
+        }
+
+        return newer.Limited || (anyAwaitingProbe && newer.LastReceivedAt > older.LastReceivedAt);
+    }
 
     /// <summary>Returns a usable outbound connection to an address, or null.</summary>
     public PeerConnection? FindOutbound(Multiaddr address)
@@ -222,6 +242,20 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
         lock (_gate)
         {
             return _peers.TryGetValue(peer, out var entry) ? entry.Epoch : 0;
+        }
+    }
+
+    private void ReleaseInboundSlot(PeerConnection connection)
+    {
+        if (!_groups.Remove(connection, out var group))
+        {
+            return;
+        }
+
+        _inboundByIp[group]--;
+        if (_inboundByIp[group] == 0)
+        {
+            _inboundByIp.Remove(group);
         }
     }
 

@@ -38,7 +38,8 @@ internal sealed class Dialer(
     public async Task<UpgradedConnection> DialAsync(Multiaddr address, PeerId? expected, CancellationToken cancellationToken)
     {
         // Strangers can cause dials to addresses that never respond.
-        var slots = expected is not null && options.IsTrusted?.Invoke(expected) == true ? _trustedSlots : _slots;
+        var isTrusted = expected is not null && options.IsTrusted is not null && options.IsTrusted(expected);
+        var slots = isTrusted ? _trustedSlots : _slots;
         try
         {
             using var timeout = new TimedCancellation(options.ConnectTimeout, options.TimeProvider, cancellationToken);
@@ -76,14 +77,17 @@ internal sealed class Dialer(
     public async Task<UpgradedConnection> DialAnyAsync(PeerId peer, IEnumerable<Multiaddr> addresses)
     {
         var known = DialOrder.Sort(addresses.Where(a => transportFor(a) is not null), options.Proxy).ToArray();
+
+        if (known.Length == 0)
+        {
+            throw new IOException($"No dialable address is known for {peer}. Dial the peer by address first.");
+        }
+
         var ready = known.Where(a => Backoff.GetRemainingDelay(peer, a) == TimeSpan.Zero).Take(SwitchLimits.MaxAddressesPerDial).ToArray();
         if (ready.Length == 0)
         {
-            throw new IOException(
-                known.Length == 0
-                    ? $"No dialable address is known for {peer}. Dial the peer by address first."
-                    : $"A recent dial to {peer} failed. The next attempt is allowed in {known.Min(a => Backoff.GetRemainingDelay(peer, a)).TotalSeconds:0.#} s."
-            );
+            var delay = known.Min(address => Backoff.GetRemainingDelay(peer, address));
+            throw new IOException($"A recent dial to {peer} failed. The next attempt is allowed in {delay.TotalSeconds:0.#} s.");
         }
 
         try
@@ -101,14 +105,13 @@ internal sealed class Dialer(
     public Task<UpgradedConnection> DialFirstAsync(IEnumerable<Multiaddr> addresses) =>
         RaceAsync(DialOrder.Sort(addresses, options.Proxy).Take(SwitchLimits.MaxAddressesPerDial), null);
 
-    private Task<UpgradedConnection> RaceAsync(IEnumerable<Multiaddr> addresses, PeerId? peer) =>
-        StaggeredRace.RunAsync(
-            [.. addresses.Select(a => (Func<CancellationToken, Task<UpgradedConnection>>)(token => DialAsync(a.WithoutPeer(), peer ?? a.PeerId, token)))],
-            options.DialStagger,
-            options.TimeProvider,
-            Discard,
-            stopped
-        );
+    private Task<UpgradedConnection> RaceAsync(IEnumerable<Multiaddr> addresses, PeerId? peer)
+    {
+        return StaggeredRace.RunAsync([.. addresses.Select(CreateAttempt)], options.DialStagger, options.TimeProvider, Discard, stopped);
+
+        Func<CancellationToken, Task<UpgradedConnection>> CreateAttempt(Multiaddr address) =>
+            token => DialAsync(address.WithoutPeer(), peer ?? address.PeerId, token);
+    }
 
     /// <summary>Closes a connection that is not needed.</summary>
     public static void Discard(UpgradedConnection upgraded)

@@ -175,7 +175,7 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
     /// Returns whether a connected peer announced in the handshake that it accepts optimistic streams. Only this library announces that, so the result
     /// identifies such a peer one round trip before Identify completes.
     /// </summary>
-    public bool AcceptsEarlyData(PeerId peer) => Table.SelectBest(peer, allowLimited: true)?.AcceptsEarlyData == true;
+    public bool AcceptsEarlyData(PeerId peer) => Table.SelectBest(peer, allowLimited: true) is { AcceptsEarlyData: true };
 
     /// <summary>
     /// Whether this peer keeps only <see cref="SwitchLimits.ClientLowWater"/> to <see cref="SwitchLimits.ClientHighWater"/> connections, instead of the
@@ -261,12 +261,10 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
             throw new IOException("A peer cannot open a stream to itself.");
         }
 
-        for (var retry = false; ; )
+        var retry = false;
+        while (true)
         {
-            var connection = Table.SelectBest(peer, runOnLimited)
-                ?? await (runOnLimited ? Dials.DialOrRecoverAsync(peer, cancellationToken) : Dials.DialPeerAsync(peer, cancellationToken)).ConfigureAwait(
-                    false
-                );
+            var connection = Table.SelectBest(peer, runOnLimited) ?? await DialForStreamAsync(peer, runOnLimited, cancellationToken).ConfigureAwait(false);
             if (connection.Limited && !runOnLimited)
             {
                 throw new IOException(
@@ -300,7 +298,7 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
     public Task DisconnectAsync(PeerId peer) => Task.WhenAll(Table.GetConnections(peer).Select(c => c.CloseAsync()));
 
     /// <inheritdoc/>
-    public bool IsStranger(PeerId peer) => _options.IsTrusted?.Invoke(peer) == false;
+    public bool IsStranger(PeerId peer) => _options.IsTrusted is { } isTrusted && !isTrusted(peer);
 
     /// <inheritdoc/>
     public bool HasDialed(PeerId peer) => GetConnections(peer).Any(c => !c.Inbound);
@@ -381,7 +379,7 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
     /// <summary>Adds an upgraded connection to the connection table and starts it.</summary>
     internal PeerConnection AddConnection(UpgradedConnection upgraded)
     {
-        if (_options.IsBlocked?.Invoke(upgraded.RemotePeer) == true)
+        if (_options.IsBlocked is { } isBlocked && isBlocked(upgraded.RemotePeer))
         {
             Dialer.Discard(upgraded);
             throw new IOException($"The connection with {upgraded.RemotePeer} was rejected because that peer is blocked.");
@@ -426,6 +424,9 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
         return connection;
     }
 
+    private Task<PeerConnection> DialForStreamAsync(PeerId peer, bool runOnLimited, CancellationToken cancellationToken) =>
+        runOnLimited ? Dials.DialOrRecoverAsync(peer, cancellationToken) : Dials.DialPeerAsync(peer, cancellationToken);
+
     private async Task RunAsync(PeerConnection connection)
     {
         await connection.RunAsync().ConfigureAwait(false);
@@ -454,7 +455,7 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
 
     internal ITransport? FindDialTransport(Multiaddr address) => Array.Find(Transports, t => t.CanDial(address));
 
-    internal bool IsNeighbor(PeerId peer) => _options.NeighborProtocol is { } protocol && Store.Find(peer)?.Protocols.Contains(protocol) == true;
+    internal bool IsNeighbor(PeerId peer) => _options.NeighborProtocol is { } protocol && Store.Find(peer) is { } known && known.Protocols.Contains(protocol);
 
     /// <summary>
     /// Connects to a peer at the given addresses or its other known addresses, without waiting for the dial backoff. Any existing connection is sufficient,
@@ -528,7 +529,11 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
     private List<Multiaddr> Accept(IEnumerable<Multiaddr> addresses, AddressScope source)
     {
         var accepted = addresses.Where(a => IsUsable(a, source) || IsThroughKnownRelay(a)).ToList();
-        accepted.ForEach(a => _hosts.Trust(a, source));
+        foreach (var address in accepted)
+        {
+            _hosts.Trust(address, source);
+        }
+
         return accepted;
     }
 
@@ -548,11 +553,13 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
     /// </summary>
     internal void TrustIfSupplied(Multiaddr address, PeerId? peer)
     {
-        if (peer is null || Store.Find(peer)?.Addresses.Contains(address) != true)
+        if (peer is null || !HasAddress(peer, address))
         {
             _hosts.Trust(address, AddressScope.Loopback);
         }
     }
+
+    private bool HasAddress(PeerId peer, Multiaddr address) => Store.Find(peer) is { } known && known.Addresses.Contains(address);
 
     private void WidenNetworkScope(AddressScope scope)
     {
@@ -563,23 +570,34 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
     }
 
     // A relay's own address is checked, because the relay transport accepts any.
-    private bool IsDialable(Multiaddr address) =>
-        address.IsRelayed
-            ? CircuitAddress.TryParse(address, out var circuit) && (circuit.RelayAddress is null || FindDialTransport(circuit.RelayAddress) is not null)
-            : FindDialTransport(address) is not null;
+    private bool IsDialable(Multiaddr address)
+    {
+        if (!address.IsRelayed)
+        {
+            return FindDialTransport(address) is not null;
+        }
+
+        if (!CircuitAddress.TryParse(address, out var circuit))
+        {
+            return false;
+        }
+
+        return circuit.RelayAddress is null || FindDialTransport(circuit.RelayAddress) is not null;
+    }
 
     // Such an address names no new host, so peers that share a relay on a private network can still reach each other.
     private bool IsThroughKnownRelay(Multiaddr address) =>
         address.IsRelayed
         && CircuitAddress.TryParse(address, out var circuit)
         && circuit.RelayAddress is { } relay
-        && Store.Find(circuit.Relay)?.Addresses.Contains(relay.WithoutPeer()) == true;
+        && HasAddress(circuit.Relay, relay.WithoutPeer());
 
     private async Task IdentifyAsync(PeerConnection connection)
     {
         using var timeout = new CancellationTokenSource(_options.IdentifyTimeout, _options.TimeProvider);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, connection.ClosedToken);
-        if (!await _identify.IdentifyAsync(connection, linked.Token).ConfigureAwait(false) && !connection.ClosedToken.IsCancellationRequested)
+        var isIdentified = await _identify.IdentifyAsync(connection, linked.Token).ConfigureAwait(false);
+        if (!isIdentified && !connection.ClosedToken.IsCancellationRequested)
         {
             // Report the peer even though Identify failed, so that observers do not wait forever.
             _observers.OnIdentified(Store.GetOrAdd(connection.RemotePeer), connection.Limited ? 0 : Table.GetEpoch(connection.RemotePeer), changed: false);
@@ -708,9 +726,13 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
     private RemoteClock? ReadRemoteClock(IdentifyMessage message)
     {
         var program = _options.AgentVersion.Split('/')[0] + "/";
-        return message.RecordSequence is { } sequence and <= MaxUnixMilliseconds && message.AgentVersion?.StartsWith(program, StringComparison.Ordinal) == true
-            ? new RemoteClock(DateTimeOffset.FromUnixTimeMilliseconds((long)sequence), _options.TimeProvider.GetTimestamp())
-            : null;
+        var isSameProgram = message.AgentVersion is { } version && version.StartsWith(program, StringComparison.Ordinal);
+        if (!isSameProgram || message.RecordSequence is not { } sequence || sequence > MaxUnixMilliseconds)
+        {
+            return null;
+        }
+
+        return new RemoteClock(DateTimeOffset.FromUnixTimeMilliseconds((long)sequence), _options.TimeProvider.GetTimestamp());
     }
 }
 

@@ -122,8 +122,13 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
         }
 
         var connections = host.Table.All.Where(c => !c.IsLoopback || c.IsRelayed).ToList();
-        var isBusy = SendKeepAlives([.. connections.Where(c => !c.IsLoopback && c.IsUsable)]) || connections.Exists(c => c.HasPendingProbe);
-        connections.ForEach(host.Relayed.MaintainPath);
+        var isInCall = SendKeepAlives([.. connections.Where(c => !c.IsLoopback && c.IsUsable)]);
+        var isBusy = isInCall || connections.Exists(c => c.HasPendingProbe);
+        foreach (var connection in connections)
+        {
+            host.Relayed.MaintainPath(connection);
+        }
+
         lock (_gate)
         {
             _isIdle = !isBusy && _checksLeft == 0;
@@ -161,7 +166,8 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
             var isSentinel = !connection.IsRelayed && sentinels.Contains(connection.RemotePeer);
             isSentinelSilent |= isSentinel && connection.IsSilent;
             var silence = options.TimeProvider.GetElapsedTime(connection.LastReceivedAt);
-            if (((isSentinel || connection is { HasOpenCalls: true, IsRelayed: true }) && silence >= maxSilence) || connection.IsAwaitingResponse)
+            var isWatched = isSentinel || connection is { HasOpenCalls: true, IsRelayed: true };
+            if ((isWatched && silence >= maxSilence) || connection.IsAwaitingResponse)
             {
                 host.Liveness.StartCheck(connection.RemotePeer);
             }
@@ -186,8 +192,15 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
         _wasSentinelSilent = isSentinelSilent;
     }
 
-    private static bool CrossesRouter(PeerConnection connection) =>
-        !connection.IsRelayed && !connection.IsLoopback && (IpGroup.GetIpAddress(connection.RemoteAddress) is not { } ip || PublicAddress.IsPublic(ip));
+    private static bool CrossesRouter(PeerConnection connection)
+    {
+        if (connection.IsRelayed || connection.IsLoopback)
+        {
+            return false;
+        }
+
+        return IpGroup.GetIpAddress(connection.RemoteAddress) is not { } ip || PublicAddress.IsPublic(ip);
+    }
 
     /// <summary>Returns the number of checks without any response after which the connections to a peer are closed.</summary>
     public int GetChecksUntilTimeout(PeerId peer)
@@ -197,7 +210,8 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
             return int.MaxValue;
         }
 
-        return (int)((_sentinels.Contains(peer) ? SwitchLimits.RelaySilenceTimeout : SwitchLimits.SilenceTimeout) / DeadConnectionDetector<int>.CheckInterval);
+        var timeout = _sentinels.Contains(peer) ? SwitchLimits.RelaySilenceTimeout : SwitchLimits.SilenceTimeout;
+        return (int)(timeout / DeadConnectionDetector<int>.CheckInterval);
     }
 
     /// <summary>Handles a connection that ended without a GoAway from either side.</summary>
@@ -238,7 +252,12 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
         var isNeeded = host.Tags.Get(peer).Protected;
         lock (_gate)
         {
-            if ((!isNeeded && _recovering.Count >= SwitchLimits.MaxRedialedPeers) || !_recovering.TryAdd(peer, options.TimeProvider.GetTimestamp()))
+            if (!isNeeded && _recovering.Count >= SwitchLimits.MaxRedialedPeers)
+            {
+                return;
+            }
+
+            if (!_recovering.TryAdd(peer, options.TimeProvider.GetTimestamp()))
             {
                 return;
             }

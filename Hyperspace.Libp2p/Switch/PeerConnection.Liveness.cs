@@ -29,8 +29,14 @@ internal sealed partial class PeerConnection
     private volatile bool _isMarkedSuspect;
 
     /// <summary>The smoothed round-trip time, up to two seconds. Until the first ping is answered, it is the duration of the handshake.</summary>
-    public TimeSpan RoundTrip =>
-        (_session.SmoothedRoundTrip ?? _upgraded.HandshakeRoundTrip) is var measured && measured < MaxRoundTrip ? measured : MaxRoundTrip;
+    public TimeSpan RoundTrip
+    {
+        get
+        {
+            var measured = _session.SmoothedRoundTrip ?? _upgraded.HandshakeRoundTrip;
+            return measured < MaxRoundTrip ? measured : MaxRoundTrip;
+        }
+    }
 
     /// <summary>The time after which an unanswered stream or ping suggests that the connection is dead: two round trips, with a minimum.</summary>
     public TimeSpan ProbeDelay => TimeSpan.FromTicks(Math.Max(2 * RoundTrip.Ticks, (IsLoopback ? LoopbackProbeDelay : MinProbeDelay).Ticks));
@@ -60,8 +66,14 @@ internal sealed partial class PeerConnection
     public bool IsSilent => HasPendingProbe && _time.GetElapsedTime(Volatile.Read(ref _probedAt)) >= SilenceThreshold + ProbeGrace;
 
     /// <summary>Whether sent data has gone unanswered for at least two seconds and no probe has been started yet.</summary>
-    public bool IsAwaitingResponse =>
-        Volatile.Read(ref _awaitingResponseSince) is not 0 and var since && !HasPendingProbe && _time.GetElapsedTime(since) >= RemoteResponseTimeout;
+    public bool IsAwaitingResponse
+    {
+        get
+        {
+            var since = Volatile.Read(ref _awaitingResponseSince);
+            return since != 0 && !HasPendingProbe && _time.GetElapsedTime(since) >= RemoteResponseTimeout;
+        }
+    }
 
     /// <summary>Pings the remote peer. The task completes when any data arrives or the connection closes.</summary>
     public Task ProbeAsync()
@@ -83,9 +95,10 @@ internal sealed partial class PeerConnection
             if (_pendingProbe is null)
             {
                 _probedAt = _time.GetTimestamp();
+                _pendingProbe = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             }
 
-            response = (_pendingProbe ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            response = _pendingProbe.Task;
             OnResponseExpected();
             _session.Ping(Now);
         }
@@ -110,11 +123,21 @@ internal sealed partial class PeerConnection
     /// <summary>Marks the connection as possibly dead until data arrives. Call this before a probe.</summary>
     public void MarkSuspect() => _isMarkedSuspect = true;
 
-    private bool IsUnansweredFor(TimeSpan duration) => Volatile.Read(ref _unansweredSince) is not 0 and var since && _time.GetElapsedTime(since) >= duration;
+    private bool IsUnansweredFor(TimeSpan duration)
+    {
+        var since = Volatile.Read(ref _unansweredSince);
+        return since != 0 && _time.GetElapsedTime(since) >= duration;
+    }
 
     // The methods below are called under the lock.
 
-    private void OnResponseExpected() => _unansweredSince = _unansweredSince == 0 ? _time.GetTimestamp() : _unansweredSince;
+    private void OnResponseExpected()
+    {
+        if (_unansweredSince == 0)
+        {
+            _unansweredSince = _time.GetTimestamp();
+        }
+    }
 
     private void OnDataReceived()
     {

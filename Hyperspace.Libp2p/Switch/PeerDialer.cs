@@ -24,10 +24,8 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
         }
 
         // An existing limited connection does not prevent dialing a direct connection.
-        if (
-            (expected is null ? host.Table.FindOutbound(target) : host.Table.SelectBest(expected, allowLimited: target.IsRelayed)) is { } existing
-            && await host.Liveness.IsResponsiveAsync(existing, cancellationToken).ConfigureAwait(false)
-        )
+        var existing = expected is null ? host.Table.FindOutbound(target) : host.Table.SelectBest(expected, allowLimited: target.IsRelayed);
+        if (existing is not null && await host.Liveness.IsResponsiveAsync(existing, cancellationToken).ConfigureAwait(false))
         {
             return existing.RemotePeer;
         }
@@ -91,10 +89,16 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
         }
     }
 
-    private async Task<PeerConnection> ConnectAsync(Multiaddr address, PeerId? expected) =>
-        DnsAddr.Is(address)
-            ? await ConnectDnsAddrAsync(address, expected).ConfigureAwait(false)
-            : AddDialedConnection(await host.Dialer.DialAsync(address, expected, host.Stopped).ConfigureAwait(false));
+    private async Task<PeerConnection> ConnectAsync(Multiaddr address, PeerId? expected)
+    {
+        if (DnsAddr.Is(address))
+        {
+            return await ConnectDnsAddrAsync(address, expected).ConfigureAwait(false);
+        }
+
+        var dialed = await host.Dialer.DialAsync(address, expected, host.Stopped).ConfigureAwait(false);
+        return AddDialedConnection(dialed);
+    }
 
     public PeerConnection AddDialedConnection(UpgradedConnection dialed)
     {
@@ -118,7 +122,9 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
 
             if (!_dials.TryGetValue(key, out shared))
             {
-                Task started = _dials[key] = shared = Task.Run(dial, CancellationToken.None);
+                shared = Task.Run(dial, CancellationToken.None);
+                _dials[key] = shared;
+                Task started = shared;
                 host.Tasks.Run(async () => await started.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing));
             }
         }
@@ -154,11 +160,7 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
         var dial = DialPeerAsync(peer, cancellationToken);
         _ = dial.ContinueWith(static failed => failed.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
         var timeout = host.Responsiveness.GetRoundTrip(peer) is { } roundTrip ? PeerResponsiveness.GetLostTimeout(roundTrip) : TimeSpan.MaxValue;
-        for (
-            var waited = TimeSpan.Zero;
-            host.Recovery.IsActive && (!dial.IsCompleted || (dial.IsFaulted && host.Recovery.IsRecovering(peer)));
-            waited += PollInterval
-        )
+        for (var waited = TimeSpan.Zero; MayRecover(peer, dial); waited += PollInterval)
         {
             if (waited >= timeout && !host.IsBehindRelay(peer))
             {
@@ -175,6 +177,16 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
         }
 
         return await dial.ConfigureAwait(false);
+    }
+
+    private bool MayRecover(PeerId peer, Task<PeerConnection> dial)
+    {
+        if (!host.Recovery.IsActive)
+        {
+            return false;
+        }
+
+        return !dial.IsCompleted || (dial.IsFaulted && host.Recovery.IsRecovering(peer));
     }
 
     /// <summary>Discards the DNS servers and their cached answers.</summary>
@@ -214,7 +226,8 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
         // A retired name is not a DNS failure while other names resolve.
         if (found.Count > 0 || host.Connectivity.Find(ConnectivityStep.Dns) is not { Succeeded: true })
         {
-            host.Connectivity.Record(ConnectivityStep.Dns, found.Count > 0, found.Count > 0 ? $"resolved {name}" : $"{name} has no dialable address");
+            var detail = found.Count > 0 ? $"resolved {name}" : $"{name} has no dialable address";
+            host.Connectivity.Record(ConnectivityStep.Dns, found.Count > 0, detail);
         }
 
         if (found.Count > 0)

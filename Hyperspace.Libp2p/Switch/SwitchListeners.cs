@@ -116,8 +116,12 @@ internal sealed class SwitchListeners(Libp2pSwitch host, SwitchOptions options, 
             host.TrustIfSupplied(relay.WithoutPeer(), circuit.Relay);
         }
 
-        return Array.Find(host.Transports, t => t.CanListen(address))?.ListenAsync(address, cancellationToken)
-            ?? throw new IOException($"Cannot listen on '{address}': unsupported transport. Use /ip4 or /ip6 with /tcp, optionally with /ws or /tls/ws.");
+        if (Array.Find(host.Transports, candidate => candidate.CanListen(address)) is not { } transport)
+        {
+            throw new IOException($"Cannot listen on '{address}': unsupported transport. Use /ip4 or /ip6 with /tcp, optionally with /ws or /tls/ws.");
+        }
+
+        return transport.ListenAsync(address, cancellationToken);
     }
 
     private async Task AddListenersAsync(IReadOnlyList<ITransportListener> listeners)
@@ -190,7 +194,8 @@ internal sealed class SwitchListeners(Libp2pSwitch host, SwitchOptions options, 
         var upgrade = new InboundUpgrade(group, IpGroup.GetIpAddress(raw.RemoteAddress), raw.Stream.Dispose);
 
         // Only the handshake shows whether the caller is trusted, and therefore exempt from the limit for its address.
-        if (host.Table.CanAccept(options.IsTrusted is null ? group : null) && _inboundLimiter.TryEnter(upgrade))
+        var hasRoom = host.Table.CanAccept(options.IsTrusted is null ? group : null);
+        if (hasRoom && _inboundLimiter.TryEnter(upgrade))
         {
             host.Tasks.Run(() => UpgradeInboundAsync(raw, upgrade));
         }
@@ -247,12 +252,16 @@ internal sealed class SwitchListeners(Libp2pSwitch host, SwitchOptions options, 
     /// <summary>Gives the address of a trusted peer priority in later handshakes. Returns whether the peer is trusted.</summary>
     public bool RememberIfTrusted(PeerConnection connection)
     {
-        var isTrusted = options.IsTrusted?.Invoke(connection.RemotePeer) == true;
-        if (isTrusted && IpGroup.GetIpAddress(connection.RemoteAddress) is { } ip)
+        if (options.IsTrusted is null || !options.IsTrusted(connection.RemotePeer))
+        {
+            return false;
+        }
+
+        if (IpGroup.GetIpAddress(connection.RemoteAddress) is { } ip)
         {
             _inboundLimiter.Prefer(ip);
         }
 
-        return isTrusted;
+        return true;
     }
 }

@@ -9,6 +9,9 @@ namespace Hyperspace.Libp2p.Transports;
 internal static class TcpSockets
 {
     private const int Backlog = 512;
+    private const int LinuxNotSentLowWatermark = 25;
+    private const int MacNotSentLowWatermark = 0x201;
+    private const int UnsentBytes = 16 * 1024;
 
     /// <summary>Returns whether the address begins with <c>/ip4|ip6|dns|dns4|dns6/…/tcp/…</c>.</summary>
     public static bool IsHostAndPort(Multiaddr address) =>
@@ -18,10 +21,15 @@ internal static class TcpSockets
     public static bool IsEndpoint(Multiaddr address) => address.Components is [{ Protocol: "ip4" or "ip6" }, { Protocol: "tcp" }, ..];
 
     /// <summary>Returns the endpoint of a plain <c>/ip4|ip6/…/tcp/…</c> address with a port other than 0, or null for any other address.</summary>
-    public static IPEndPoint? ToEndpoint(Multiaddr address) =>
-        address.WithoutPeer().Components is [_, { Protocol: "tcp", Value: { } port and not "0" }] && IpGroup.GetIpAddress(address) is { } ip
-            ? new IPEndPoint(ip, int.Parse(port, CultureInfo.InvariantCulture))
-            : null;
+    public static IPEndPoint? ToEndpoint(Multiaddr address)
+    {
+        if (address.WithoutPeer().Components is not [_, { Protocol: "tcp", Value: { } port and not "0" }])
+        {
+            return null;
+        }
+
+        return IpGroup.GetIpAddress(address) is { } ip ? new IPEndPoint(ip, int.Parse(port, CultureInfo.InvariantCulture)) : null;
+    }
 
     /// <summary>
     /// Resolves the host and opens a TCP connection. Uses the source port that <paramref name="getSourcePort"/> returns, if that port is available.
@@ -114,7 +122,9 @@ internal static class TcpSockets
             throw new IOException($"Invalid listen address '{address}': expected an IP address followed by a TCP port.");
         }
 
-        var endpoint = new IPEndPoint(IPAddress.Parse(address.Components[0].Value!), int.Parse(address.Components[1].Value!, CultureInfo.InvariantCulture));
+        var ip = IPAddress.Parse(address.Components[0].Value!);
+        var port = int.Parse(address.Components[1].Value!, CultureInfo.InvariantCulture);
+        var endpoint = new IPEndPoint(ip, port);
         var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
@@ -130,7 +140,8 @@ internal static class TcpSockets
         catch (SocketException e)
         {
             socket.Dispose();
-            var remedy = e.SocketErrorCode == SocketError.AccessDenied && endpoint.Port < 1024 ? ". Ports below 1024 need CAP_NET_BIND_SERVICE on Linux" : "";
+            var needsPrivilege = e.SocketErrorCode == SocketError.AccessDenied && port < 1024;
+            var remedy = needsPrivilege ? ". Ports below 1024 need CAP_NET_BIND_SERVICE on Linux" : "";
             throw new IOException($"Cannot listen on {address}: {e.Message}{remedy}", e);
         }
     }
@@ -167,10 +178,16 @@ internal static class TcpSockets
     }
 
     /// <summary>Returns the endpoints at which a listening socket is reachable. A wildcard address expands to the address of each interface.</summary>
-    public static IEnumerable<IPEndPoint> ExpandWildcard(IPEndPoint endpoint) =>
-        endpoint.Address.Equals(IPAddress.Any) || endpoint.Address.Equals(IPAddress.IPv6Any)
-            ? LocalAddresses.All.Where(a => a.AddressFamily == endpoint.AddressFamily && !a.IsIPv6LinkLocal).Select(a => new IPEndPoint(a, endpoint.Port))
-            : [endpoint];
+    public static IEnumerable<IPEndPoint> ExpandWildcard(IPEndPoint endpoint)
+    {
+        if (!endpoint.Address.Equals(IPAddress.Any) && !endpoint.Address.Equals(IPAddress.IPv6Any))
+        {
+            return [endpoint];
+        }
+
+        var usable = LocalAddresses.All.Where(ip => ip.AddressFamily == endpoint.AddressFamily && !ip.IsIPv6LinkLocal);
+        return usable.Select(ip => new IPEndPoint(ip, endpoint.Port));
+    }
 
     // Without TCP_NOTSENT_LOWAT, the kernel queues megabytes of a large transfer ahead of a small call.
     private static void ReduceLatency(Socket socket, IPEndPoint remote)
@@ -180,7 +197,8 @@ internal static class TcpSockets
         {
             if (!IPAddress.IsLoopback(remote.Address) && (OperatingSystem.IsLinux() || OperatingSystem.IsMacOS()))
             {
-                socket.SetRawSocketOption((int)ProtocolType.Tcp, OperatingSystem.IsLinux() ? 25 : 0x201, BitConverter.GetBytes(16 * 1024));
+                var option = OperatingSystem.IsLinux() ? LinuxNotSentLowWatermark : MacNotSentLowWatermark;
+                socket.SetRawSocketOption((int)ProtocolType.Tcp, option, BitConverter.GetBytes(UnsentBytes));
             }
         }
         catch (SocketException e) when (e.SocketErrorCode is SocketError.ProtocolOption or SocketError.OperationNotSupported or SocketError.InvalidArgument)

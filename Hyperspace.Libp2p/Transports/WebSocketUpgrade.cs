@@ -73,14 +73,17 @@ internal static class WebSocketUpgrade
             return ("404 Not Found", Closing);
         }
 
-        if (!request.HasToken("Upgrade", "websocket") || !request.HasToken("Connection", "Upgrade") || request.GetSingleValue("Sec-WebSocket-Version") != "13")
+        if (!IsUpgrade(request) || request.GetSingleValue("Sec-WebSocket-Version") != "13")
         {
             return ("426 Upgrade Required", "Upgrade: websocket\r\nConnection: Upgrade, close\r\nSec-WebSocket-Version: 13\r\nContent-Length: 0\r\n");
         }
 
-        return request.GetSingleValue("Sec-WebSocket-Key") is { } key && Base64.IsValid(key, out var length) && length == KeyLength
-            ? ("101 Switching Protocols", $"Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: {ComputeAcceptKey(key)}\r\n")
-            : ("400 Bad Request", Closing);
+        if (request.GetSingleValue("Sec-WebSocket-Key") is not { } key || !Base64.IsValid(key, out var length) || length != KeyLength)
+        {
+            return ("400 Bad Request", Closing);
+        }
+
+        return ("101 Switching Protocols", $"Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: {ComputeAcceptKey(key)}\r\n");
     }
 
     /// <summary>Validates a handshake response. Returns the reason for the failure, or null if the WebSocket is open.</summary>
@@ -97,20 +100,17 @@ internal static class WebSocketUpgrade
         }
 
         // No extensions or subprotocols were requested, so the server must not select any.
-        return
-            response.HasToken("Upgrade", "websocket")
-            && response.HasToken("Connection", "Upgrade")
-            && response.GetSingleValue("Sec-WebSocket-Accept") == ComputeAcceptKey(key)
-            && response.GetSingleValue("Sec-WebSocket-Extensions") is null or ""
-            && response.GetSingleValue("Sec-WebSocket-Protocol") is null
-            ? null
-            : "the response headers do not match the request.";
+        var selectsNothing = response.GetSingleValue("Sec-WebSocket-Extensions") is null or "" && response.GetSingleValue("Sec-WebSocket-Protocol") is null;
+        var isAccepted = IsUpgrade(response) && response.GetSingleValue("Sec-WebSocket-Accept") == ComputeAcceptKey(key);
+        return isAccepted && selectsNothing ? null : "the response headers do not match the request.";
     }
 
     /// <summary>Computes the Sec-WebSocket-Accept value for a key.</summary>
 #pragma warning disable CA5350 // RFC 6455 prescribes SHA-1; it protects nothing.
     internal static string ComputeAcceptKey(string key) => Convert.ToBase64String(SHA1.HashData(Encoding.ASCII.GetBytes(key + Magic)));
 #pragma warning restore CA5350
+
+    private static bool IsUpgrade(HttpHead head) => head.HasToken("Upgrade", "websocket") && head.HasToken("Connection", "Upgrade");
 
     private static WebSocketStream Open(Stream transport, byte[] rest, bool isServer)
     {
