@@ -20,13 +20,16 @@ internal sealed class FunctionConnection(Socket socket) : IDisposable
     public async Task ReadHeadersAsync(CancellationToken cancellationToken)
     {
         var length = 0;
-        int end;
-        while ((end = _buffer.AsSpan(0, length).IndexOf("\r\n\r\n"u8)) < 0)
+        var end = -1;
+        while (end < 0)
         {
-            length +=
-                length < MaxHeaderBytes
-                    ? await _stream.ReadAtLeastAsync(_buffer.AsMemory(length), 1, cancellationToken: cancellationToken).ConfigureAwait(false)
-                    : throw new IOException($"The request's headers exceed {MaxHeaderBytes} bytes.");
+            if (length >= MaxHeaderBytes)
+            {
+                throw new IOException($"The request's headers exceed {MaxHeaderBytes} bytes.");
+            }
+
+            length += await _stream.ReadAtLeastAsync(_buffer.AsMemory(length), 1, cancellationToken: cancellationToken).ConfigureAwait(false);
+            end = _buffer.AsSpan(0, length).IndexOf("\r\n\r\n"u8);
         }
 
         _headers = Encoding.Latin1.GetString(_buffer, 0, end).Split("\r\n");
@@ -34,13 +37,18 @@ internal sealed class FunctionConnection(Socket socket) : IDisposable
     }
 
     /// <summary>Returns a header's value, or an empty string.</summary>
-    public string GetHeader(string name) =>
-        Array.Find(_headers, line => line.StartsWith($"{name}:", StringComparison.OrdinalIgnoreCase))?[(name.Length + 1)..].Trim() ?? "";
+    public string GetHeader(string name)
+    {
+        var prefix = $"{name}:";
+        var header = Array.Find(_headers, line => line.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
+        return header is null ? "" : header[prefix.Length..].Trim();
+    }
 
     /// <exception cref="IOException">The connection closed, or the body's length is invalid.</exception>
     public async Task<byte[]> ReadBodyAsync(CancellationToken cancellationToken)
     {
-        if (!int.TryParse(GetHeader("Content-Length"), CultureInfo.InvariantCulture, out var length) || length < _bodyStart.Length || length > MaxBodyBytes)
+        var hasLength = int.TryParse(GetHeader("Content-Length"), CultureInfo.InvariantCulture, out var length);
+        if (!hasLength || length < _bodyStart.Length || length > MaxBodyBytes)
         {
             throw new IOException($"Invalid Content-Length: expected at most {MaxBodyBytes}.");
         }

@@ -41,7 +41,8 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         EndSuspended((_, since) => options.Time.GetElapsedTime(since) > MaxIdle || _suspended.Count >= MaxRuns);
         if (run.Instructions is null)
         {
-            run = run with { Instructions = (await peer.StepBrieflyAsync(WithTask(run)).ConfigureAwait(false))?.Instructions };
+            var guidance = await peer.StepBrieflyAsync(WithTask(run)).ConfigureAwait(false);
+            run = run with { Instructions = guidance?.Instructions };
         }
         else if (peer.Meter.HasLimit)
         {
@@ -89,8 +90,14 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     {
         lock (_gate)
         {
-            while (_suspended.FindIndex(entry => shouldEnd(entry.Run, entry.Since)) is >= 0 and var index)
+            while (true)
             {
+                var index = _suspended.FindIndex(entry => shouldEnd(entry.Run, entry.Since));
+                if (index < 0)
+                {
+                    return;
+                }
+
                 End(_suspended[index].Run, answer: null);
                 _suspended.RemoveAt(index);
             }

@@ -78,20 +78,13 @@ public sealed record ChatRequest
         }
 
         var messages = json["messages"]!.AsArray();
-        var images = messages
-            .Select(m => m!["content"])
-            .OfType<JsonArray>()
-            .SelectMany(parts => parts)
-            .OfType<JsonObject>()
-            .Select(GetImageUrl)
-            .OfType<string>()
-            .ToList();
+        var images = GetImageUrls(messages);
         var textBytes = Math.Max(0, body.Length - images.Sum(url => (long)Encoding.UTF8.GetByteCount(url)));
         request = new ChatRequest
         {
             Model = (string)json["model"]!,
             Body = body,
-            MaxTokens = (int?)GetInteger(json["max_completion_tokens"] ?? json["max_tokens"]),
+            MaxTokens = (int?)GetInteger(GetTokenLimit(json)),
             Needs =
                 ModelFeatures.Chat
                 | (json["tools"] is JsonArray { Count: > 0 } ? ModelFeatures.Tools : ModelFeatures.None)
@@ -110,12 +103,12 @@ public sealed record ChatRequest
             return ModelError.Invalid("Invalid model: expected a name from GET /v1/models, or \"auto\".");
         }
 
-        if (json["messages"] is not JsonArray { Count: > 0 } messages || messages.Any(m => m is not JsonObject message || GetString(message["role"]) is null))
+        if (json["messages"] is not JsonArray { Count: > 0 } messages || !messages.All(HasRole))
         {
             return ModelError.Invalid("Invalid messages: expected a non-empty array of objects that each have a role.");
         }
 
-        if ((json["max_completion_tokens"] ?? json["max_tokens"]) is { } limit && GetInteger(limit) is not (> 0 and <= int.MaxValue))
+        if (GetTokenLimit(json) is { } limit && GetInteger(limit) is not (> 0 and <= int.MaxValue))
         {
             return ModelError.Invalid("Invalid max_tokens: expected a positive integer.");
         }
@@ -189,6 +182,16 @@ public sealed record ChatRequest
         }
 
         return hash.ToHashCode();
+    }
+
+    private static bool HasRole(JsonNode? node) => node is JsonObject message && GetString(message["role"]) is not null;
+
+    private static JsonNode? GetTokenLimit(JsonObject json) => json["max_completion_tokens"] ?? json["max_tokens"];
+
+    private static List<string> GetImageUrls(JsonArray messages)
+    {
+        var parts = messages.Select(message => message!["content"]).OfType<JsonArray>().SelectMany(content => content);
+        return [.. parts.OfType<JsonObject>().Select(GetImageUrl).OfType<string>()];
     }
 
     private static string? GetImageUrl(JsonObject part) => GetString(part["image_url"] is JsonObject image ? image["url"] : part["image_url"]);

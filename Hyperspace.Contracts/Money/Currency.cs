@@ -30,8 +30,14 @@ public readonly record struct Currency
     /// <summary>Parses a currency code like <see cref="Parse"/>, but returns false instead of throwing.</summary>
     public static bool TryParse(string? code, [NotNullWhen(true)] out Currency? currency)
     {
-        currency = code is { Length: >= 2 and <= 12 } && code.All(c => char.IsAsciiLetterUpper(c) || char.IsAsciiDigit(c)) ? new Currency(code) : null;
-        return currency is not null;
+        if (code is not { Length: >= 2 and <= 12 } || !code.All(c => char.IsAsciiLetterUpper(c) || char.IsAsciiDigit(c)))
+        {
+            currency = null;
+            return false;
+        }
+
+        currency = new Currency(code);
+        return true;
     }
 
     /// <summary>Compares currencies by code. The default value of this type equals USDC.</summary>
