@@ -161,7 +161,13 @@ public sealed class AutomaticDepositTests(BaseChainFixture fixture) : RealTimeTe
                 RequestId = receipt.RequestId,
                 Abandoned = true,
             };
-            await liar.Get<IRpc>().CallUnaryAsync(seller.PeerId, Hyperspace.Contracts.RpcMethods.ChannelStatus, claim.ToByteArray(), HangGuard.Timeout);
+            await Task.WhenAll(
+                Enumerable
+                    .Range(0, 4)
+                    .Select(_ =>
+                        liar.Get<IRpc>().CallUnaryAsync(seller.PeerId, Hyperspace.Contracts.RpcMethods.ChannelStatus, claim.ToByteArray(), HangGuard.Timeout)
+                    )
+            );
             await liar.StopAsync();
         }
 

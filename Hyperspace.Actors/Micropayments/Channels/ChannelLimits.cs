@@ -67,7 +67,7 @@ internal static class ChannelLimits
     /// <summary>The ratio of a stranger's spending from a deposit to the refunds that it can claim without the allowance that strangers share.</summary>
     public const ulong SpendingPerEarnedClaim = 10;
 
-    /// <summary>The maximum number of strangers' results that a payee remembers as never sent.</summary>
+    /// <summary>The maximum number of results that a payee remembers as never sent.</summary>
     public const int MaxUnsentResults = 10_000;
 
     /// <summary>The time after a start at which a payer looks for calls that its last stop interrupted.</summary>

@@ -337,15 +337,29 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
     {
         // Only the payer's claims are limited. A failure that this peer saw is always refunded.
         var isClaim = refund.IsAbandoned && State.Decide(refund).Event is not null;
-        var admit = new ChannelListCommands.AdmitRefund(refund.PayerId.Value, $"{refund.ChannelId}/{refund.RequestId}", refund.Amount.MicroUnits);
-        var refusal = isClaim ? await AskListAsync(admit) : null;
-        if (isClaim && !refund.IsCanceled && State.OnChain && !State.HasEarned(refund) && _payee.Quotas.IsStranger(refund.PayerId.Value))
+        var refusal = isClaim ? await AdmitClaimAsync(refund) : null;
+        return refusal ?? await ReplyAsync(State.Decide(refund));
+    }
+
+    private async Flow<Refusal?> AdmitClaimAsync(PayeeChannelCommands.Refund claim)
+    {
+        // The claim of a result that was never sent is true, so it counts as the smallest claim.
+        var micro = claim.IsCanceled ? 1 : claim.Amount.MicroUnits;
+        var refusal = await AskListAsync(new ChannelListCommands.AdmitRefund(claim.PayerId.Value, $"{claim.ChannelId}/{claim.RequestId}", micro));
+        if (refusal is not null || claim.IsCanceled || !State.OnChain || State.HasEarned(claim) || !_payee.Quotas.IsStranger(claim.PayerId.Value))
         {
-            // The payer may have the result, so the refund is credit. A call on a credit channel has already used the allowance.
-            refusal ??= await AwaitAsync(_payee.Quotas.StrangerCredit.TakeAsync(refund.Amount.MicroUnits).AsTask());
+            return refusal;
         }
 
-        return refusal ?? await ReplyAsync(State.Decide(refund));
+        // The payer may have the result, so the refund is credit. A call on a credit channel has already used the allowance.
+        // The credit is taken in the same step as the refund, so that concurrent claims of one call take it once.
+        var credit = _payee.Quotas.StrangerCredit;
+        while (refusal is null && State.Decide(claim).Event is not null && !credit.TryTake(micro))
+        {
+            refusal = await AwaitAsync(credit.RefillAsync(micro));
+        }
+
+        return refusal;
     }
 
     internal sealed record ExpireChannel(ChannelId ChannelId, long SequenceNr) : IPayeeChannelMessage, IExpireCommand, IInternalMessage;

@@ -89,11 +89,7 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         if (seller.ProcessId is null)
         {
             // Only a single process knows everything that the peer has sent.
-            if (seller.IsStranger(Account))
-            {
-                seller.Channels.Unsent.Add(_channel, RequestId);
-            }
-
+            seller.Channels.Unsent.Add(_channel, RequestId);
             seller.Channels.Registry.Get<ActorKeys.PayeeChannels>().Tell(delivered, ActorRefs.NoSender);
         }
         else
@@ -124,10 +120,15 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         };
 
         // A run that ends without its refund is recorded as served, so it waits until the refund can be written.
-        Reply<CallRefunded> reply;
-        while ((reply = await seller.Channels.AskChannelAsync<CallRefunded>(refund).ConfigureAwait(false)).Refusal?.Code == ErrorCodes.JournalFailed)
+        var started = seller.Peer.Time.GetTimestamp();
+        var reply = await seller.Channels.AskChannelAsync<CallRefunded>(refund).ConfigureAwait(false);
+        while (
+            reply.Refusal?.Code == ErrorCodes.JournalFailed
+            || (reply.Refusal?.Code == ErrorCodes.Timeout && seller.Peer.Time.GetElapsedTime(started) < LeaseMargin)
+        )
         {
             await Task.Delay(RefundRetryInterval, seller.Peer.Time).ConfigureAwait(false);
+            reply = await seller.Channels.AskChannelAsync<CallRefunded>(refund).ConfigureAwait(false);
         }
 
         // After a timeout, the payer learns of the refund from channel.status.

@@ -165,6 +165,7 @@ public sealed class FairnessTests : VirtualTimeTest
     [Theory]
     [InlineData(null, 0.01, 1, 0)]
     [InlineData(GeneratedKey, 0.01, 2, 0)]
+    [InlineData(null, 0.1, 1, 0)]
     [InlineData(null, 0.1, 1, 10)]
     [InlineData(GeneratedKey, 0.1, 1, 10)]
     public async Task Buyer_killed_with_30_calls_in_flight_has_each_result_or_the_money(string? key, decimal price, int kills, int results)
@@ -181,6 +182,13 @@ public sealed class FairnessTests : VirtualTimeTest
             await buyer.KillAsync();
             await calls;
             gate.Open();
+            if (results > 0)
+            {
+                // A restarted seller no longer knows that it never sent the results.
+                await Network.PassAsync(TimeSpan.FromSeconds(1));
+                await seller.RestartAsync();
+            }
+
             await buyer.StartAsync();
             await buyer.ReconnectAsync(seller);
         }
