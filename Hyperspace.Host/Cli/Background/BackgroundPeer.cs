@@ -100,11 +100,13 @@ internal static partial class BackgroundPeer
         {
             if (process.HasExited)
             {
-                return process.ExitCode == DataDirectoryLock.ExitCode
-                    ? false
-                    : throw new CommandException(
-                        $"The peer failed to start: {BackgroundFiles.ReadLastLogLine(dataDirectory) ?? "no output"} (full log: {log})"
-                    );
+                if (process.ExitCode == DataDirectoryLock.ExitCode)
+                {
+                    return false;
+                }
+
+                var reason = BackgroundFiles.ReadLastLogLine(dataDirectory) ?? "no output";
+                throw new CommandException($"The peer failed to start: {reason} (full log: {log})");
             }
 
             await Task.Delay(PollInterval, RealTime.Clock, cancellationToken);
@@ -121,16 +123,29 @@ internal static partial class BackgroundPeer
         }
 
         var attempts = 0;
-        while (DataDirectoryLock.IsHeld(dataDirectory) || (attempts++ < MaxServiceAttempts && await UserService.RunAsync(service, cancellationToken) is null))
+        while (true)
         {
+            if (!DataDirectoryLock.IsHeld(dataDirectory))
+            {
+                if (attempts == MaxServiceAttempts)
+                {
+                    return false;
+                }
+
+                attempts++;
+                var error = await UserService.RunAsync(service, cancellationToken);
+                if (error is not null)
+                {
+                    return false;
+                }
+            }
+
             await Task.Delay(RetryInterval, RealTime.Clock, cancellationToken);
             if (await ApiClient.FindReadyPeerAsync(dataDirectory, cancellationToken) is not null)
             {
                 return true;
             }
         }
-
-        return false;
     }
 
     /// <summary>Waits until a peer is ready, and starts one if necessary.</summary>
@@ -138,17 +153,21 @@ internal static partial class BackgroundPeer
     public static async Task EnsureRunningAsync(string dataDirectory, CancellationToken cancellationToken)
     {
         using var progress = ProgressIndicator.Start("Waiting for the peer");
-        for (
-            var i = 0;
-            await ApiClient.FindReadyPeerAsync(dataDirectory, cancellationToken) is null && !await StartAsync(dataDirectory, [], true, cancellationToken);
-            i++
-        )
+        var retries = 0;
+        while (await ApiClient.FindReadyPeerAsync(dataDirectory, cancellationToken) is null)
         {
-            if (i == MaxStartAttempts)
+            var hasStarted = await StartAsync(dataDirectory, [], isAutomatic: true, cancellationToken);
+            if (hasStarted)
+            {
+                return;
+            }
+
+            if (retries == MaxStartAttempts)
             {
                 throw new CommandException($"A peer has locked {dataDirectory} but is not responding. Terminate its process, then try again.");
             }
 
+            retries++;
             await Task.Delay(RetryInterval, RealTime.Clock, cancellationToken);
         }
     }
@@ -167,7 +186,15 @@ internal static partial class BackgroundPeer
                     Environment.CurrentDirectory = PeerLocation.HomeDirectory;
                 }
 
-                await (timer.Period == CrashCheckInterval ? RestartIfNeededAsync() : EnsureRunningAsync(dataDirectory, cancellationToken));
+                if (timer.Period == CrashCheckInterval)
+                {
+                    await RestartIfNeededAsync(dataDirectory, cancellationToken);
+                }
+                else
+                {
+                    await EnsureRunningAsync(dataDirectory, cancellationToken);
+                }
+
                 timer.Period = CrashCheckInterval;
             }
             catch (Exception e) when (e is CommandException or IOException)
@@ -177,23 +204,30 @@ internal static partial class BackgroundPeer
                 await Terminal.Error.WriteLineAsync($"Cannot restart the peer yet. {e.Message}");
             }
         }
+    }
 
-        async Task RestartIfNeededAsync()
+    private static async Task RestartIfNeededAsync(string dataDirectory, CancellationToken cancellationToken)
+    {
+        // A peer that stops on request deletes this file.
+        var urlFile = new FileInfo(Path.Combine(dataDirectory, PeerLocation.UrlFileName));
+        if (GetLastWriteTime(urlFile) is not { } startedAt)
         {
-            // A peer that stops on request deletes this file.
-            if (
-                GetLastWriteTime(new(Path.Combine(dataDirectory, PeerLocation.UrlFileName))) is { } startedAt
-                && !await StartAsync(dataDirectory, [], isAutomatic: true, cancellationToken)
-                && Directory.GetLastWriteTimeUtc(AppContext.BaseDirectory) is var installedAt
-                && installedAt > startedAt
-                && installedAt < RealTime.Clock.GetUtcNow() - CrashCheckInterval
-                && await ApiClient.FindReadyPeerAsync(dataDirectory, cancellationToken) is not null
-            )
-            {
-                // A package manager has replaced the files, and does not restart a user's processes.
-                await BackgroundCommands.StopAsync(dataDirectory, cancellationToken);
-                await EnsureRunningAsync(dataDirectory, cancellationToken);
-            }
+            return;
+        }
+
+        var hasRestarted = await StartAsync(dataDirectory, [], isAutomatic: true, cancellationToken);
+        if (hasRestarted)
+        {
+            return;
+        }
+
+        var installedAt = Directory.GetLastWriteTimeUtc(AppContext.BaseDirectory);
+        var isUpgraded = installedAt > startedAt && installedAt < RealTime.Clock.GetUtcNow() - CrashCheckInterval;
+        if (isUpgraded && await ApiClient.FindReadyPeerAsync(dataDirectory, cancellationToken) is not null)
+        {
+            // A package manager has replaced the files, and does not restart a user's processes.
+            await BackgroundCommands.StopAsync(dataDirectory, cancellationToken);
+            await EnsureRunningAsync(dataDirectory, cancellationToken);
         }
     }
 
@@ -219,9 +253,13 @@ internal static partial class BackgroundPeer
                 return $"{Find(IPAddress.Loopback, PeerOptions.DefaultApiPort)}";
             }
 
-            return setting == PeerSettings.Listen && Find(IPAddress.Any, PeerOptions.DefaultPort) is not PeerOptions.DefaultPort and var port
-                ? settings.GetDefaultListen(port)
-                : null;
+            if (setting != PeerSettings.Listen)
+            {
+                return null;
+            }
+
+            var port = Find(IPAddress.Any, PeerOptions.DefaultPort);
+            return port == PeerOptions.DefaultPort ? null : settings.GetDefaultListen(port);
         });
     }
 

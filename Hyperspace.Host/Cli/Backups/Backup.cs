@@ -66,10 +66,15 @@ internal static class Backup
             {
                 var file = new FileInfo(Path.Combine(dataDirectory, name));
                 onProgress(name, file.Length);
-                var source = isSqlite
-                    ? await Task.Run(() => DataFile.SnapshotDatabase(file.FullName, snapshotFolder.FullName), cancellationToken)
-                    : file.FullName;
-                await using var from = new FileStream(source, new FileStreamOptions { Options = isSqlite ? FileOptions.DeleteOnClose : FileOptions.None });
+                var source = file.FullName;
+                var options = new FileStreamOptions();
+                if (isSqlite)
+                {
+                    source = await Task.Run(() => DataFile.SnapshotDatabase(file.FullName, snapshotFolder.FullName), cancellationToken);
+                    options.Options = FileOptions.DeleteOnClose;
+                }
+
+                await using var from = new FileStream(source, options);
                 await using var entry = await zip.CreateEntry(name, CompressionLevel.Fastest).OpenAsync(cancellationToken);
                 await from.CopyToAsync(entry, cancellationToken);
             }
@@ -172,10 +177,16 @@ internal static class Backup
         where new FileInfo(Path.Combine(dataDirectory, name)) is { Exists: true } file && (file.Length > 0 || !declared.IsSqlite)
         select (name, declared.IsSqlite);
 
-    private static string[] ListFolder(string dataDirectory, string name) =>
-        new DirectoryInfo(Path.Combine(dataDirectory, name)) is { Exists: true } folder
-            ? [.. folder.EnumerateFiles().Select(file => $"{name}/{file.Name}")]
-            : [];
+    private static string[] ListFolder(string dataDirectory, string name)
+    {
+        var folder = new DirectoryInfo(Path.Combine(dataDirectory, name));
+        if (!folder.Exists)
+        {
+            return [];
+        }
+
+        return [.. folder.EnumerateFiles().Select(file => $"{name}/{file.Name}")];
+    }
 
     // Prevents path traversal: a folder's file is only ever extracted directly into that folder.
     private static bool IsAllowedEntry(string name) =>

@@ -103,7 +103,11 @@ internal static class CircleCommand
         {
             while (progress is not null && await Task.WhenAny(join, Task.Delay(TimeSpan.FromSeconds(1), RealTime.Clock, cancellationToken)) != join)
             {
-                progress.Message = await CountAsync() - before is > 0 and var count ? $"Receiving and indexing records ({count} so far)" : progress.Message;
+                var received = await CountAsync() - before;
+                if (received > 0)
+                {
+                    progress.Message = $"Receiving and indexing records ({received} so far)";
+                }
             }
         }
 
@@ -153,7 +157,11 @@ internal static class CircleCommand
 
     private static void PrintChange(Circle circle)
     {
-        circle.Effects?.ToList().ForEach(Print.Lines);
+        foreach (var effect in circle.Effects ?? [])
+        {
+            Print.Lines(effect);
+        }
+
         if (circle.RecoveryKey is { } key)
         {
             Print.Lines($"Replaced the recovery key. The new key is: {key}\nStore this key away from this machine. It is shown only once.");
@@ -163,7 +171,12 @@ internal static class CircleCommand
     private static async Task LeaveAsync(CommandContext cli, CircleLeave request)
     {
         var left = (await cli.CallAsync(new CircleList())).FirstOrDefault(circle => circle.Name == request.Name);
-        var revoked = left is { Role: "admin", Members: > 1 } ? await ListEndingTicketsAsync(cli, request.Name) : [];
+        IEnumerable<OpenTicket> revoked = [];
+        if (left is { Role: "admin", Members: > 1 })
+        {
+            revoked = await ListEndingTicketsAsync(cli, request.Name);
+        }
+
         var circles = await cli.CallAsync(request);
         Print.Notices(revoked.Select(ticket => $"Revoked ticket {ticket.Id}, which this peer issued. Another admin must replace it."));
         var effect = left is not null ? $"Left circle '{request.Name}'." : $"Canceled the join with ticket {request.Name}.";
@@ -183,8 +196,13 @@ internal static class CircleCommand
     // The key is not an argument, which would stay in the shell's history.
     private static async Task RecoverAsync(CommandContext cli, CircleRecover request)
     {
-        await Terminal.Error.WriteAsync(Terminal.IsInputRedirected ? "" : "Recovery key: ");
-        var circle = await cli.CallAsync(request with { RecoveryKey = await Terminal.In.ReadLineAsync(cli.Token) ?? "" });
+        if (!Terminal.IsInputRedirected)
+        {
+            await Terminal.Error.WriteAsync("Recovery key: ");
+        }
+
+        var key = await Terminal.In.ReadLineAsync(cli.Token);
+        var circle = await cli.CallAsync(request with { RecoveryKey = key ?? "" });
         await cli.ReportAsync(circle, $"This peer is now an admin. To check the other members, run: hyperspace circle members {circle.Name}");
     }
 
@@ -196,7 +214,8 @@ internal static class CircleCommand
             throw new CommandException("The project stays private, because another clone of it is private. Run this command in that clone too.");
         }
 
-        await cli.ReportAsync(circles, $"The default audience is now '{request.Name}'{(request.Folder is null ? "" : $" in {request.Folder}")}.");
+        var place = request.Folder is null ? "" : $" in {request.Folder}";
+        await cli.ReportAsync(circles, $"The default audience is now '{request.Name}'{place}.");
     }
 
     private static void PrintCircles(IReadOnlyList<Circle> circles)

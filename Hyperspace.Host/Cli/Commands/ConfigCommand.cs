@@ -41,7 +41,12 @@ internal static class ConfigCommand
     {
         var settings = new Settings(data);
         Print.Notices(settings.Warnings);
-        var stored = wanted.Any(setting => setting.ReadShared is not null) ? await UpdateClusterAsync(data, [], cancellationToken) : null;
+        IReadOnlyDictionary<string, string>? stored = null;
+        if (wanted.Any(setting => setting.ReadShared is not null))
+        {
+            stored = await UpdateClusterAsync(data, [], cancellationToken);
+        }
+
         return [.. wanted.Select(GetValue)];
 
         SettingValue GetValue(Setting setting)
@@ -66,7 +71,13 @@ internal static class ConfigCommand
             shared = ClusterSettings.Read(options)[setting.Name];
         }
 
-        if (shared is not null && await UpdateClusterAsync(data, new() { [setting.Name] = shared }, cancellationToken) is not null)
+        IReadOnlyDictionary<string, string>? clusterValues = null;
+        if (shared is not null)
+        {
+            clusterValues = await UpdateClusterAsync(data, new() { [setting.Name] = shared }, cancellationToken);
+        }
+
+        if (clusterValues is not null)
         {
             Print.Notices("Saved for the cluster. Restart the leader to apply the change to all processes.");
         }
@@ -178,9 +189,14 @@ internal static class ConfigCommand
             Print.Notices("Warning: only the local file was used. To include a cluster, set HYPERSPACE_DATABASE and HYPERSPACE_CLUSTER.");
         }
 
+        if (database?.Cluster is null)
+        {
+            return null;
+        }
+
         try
         {
-            return database?.Cluster is null ? null : await SettingsTable.MergeAsync(database.Url, changes, overwrite: true, cancellationToken);
+            return await SettingsTable.MergeAsync(database.Url, changes, overwrite: true, cancellationToken);
         }
         catch (DatabaseException e)
         {

@@ -61,7 +61,11 @@ internal static class InvokeCommands
     {
         var response = await cli.CallAsync(request with { Explain = true });
         var (tools, reason, _) = response.Record!;
-        Print.Notices(cli.IsJson ? reason : null);
+        if (cli.IsJson)
+        {
+            Print.Notices(reason);
+        }
+
         if (reason is null)
         {
             await cli.PrintAsync(tools, PrintTools);
@@ -135,8 +139,10 @@ internal static class InvokeCommands
         }
 
         ResultFiles.SaveBlocks(result.Blocks, folder);
-        Print.Notices(result.LeftOut, result.Error is null ? null : CliErrorTranslator.FormatError(parsed, result.Error));
-        Print.Notices($"{(result.Ok ? "ok" : "failed")} in {result.DurationMs} ms, cost {result.Cost}");
+        var error = result.Error is null ? null : CliErrorTranslator.FormatError(parsed, result.Error);
+        var outcome = result.Ok ? "ok" : "failed";
+        Print.Notices(result.LeftOut, error);
+        Print.Notices($"{outcome} in {result.DurationMs} ms, cost {result.Cost}");
     }
 
     private static void PrintResponse(Fetched result, DirectoryInfo? folder)
@@ -151,7 +157,12 @@ internal static class InvokeCommands
         }
 
         var paid = result.Receipt is { } receipt ? $"; {result.Payment}: {receipt.Amount} {receipt.Currency} to {receipt.Payee} by {receipt.Wire}" : "";
-        Print.Notices(result.IsCut ? "The response was truncated." : null, $"{result.Status} in {result.DurationMs} ms{paid}");
+        if (result.IsCut)
+        {
+            Print.Notices("The response was truncated.");
+        }
+
+        Print.Notices($"{result.Status} in {result.DurationMs} ms{paid}");
     }
 
     private static void PrintSession(Session session)

@@ -34,7 +34,7 @@ internal static class LessonFormatter
     /// <summary>Formats statistics, with a chart that has one character for each day.</summary>
     public static string FormatStats(LessonStatistics stats)
     {
-        string?[] lines =
+        List<string> lines =
         [
             $"Observed from {stats.Days[0].Day} to {stats.Days[^1].Day}.\n",
             Chart("Lessons delivered", counts => counts.Shown),
@@ -43,16 +43,40 @@ internal static class LessonFormatter
             Chart("  then changed", counts => counts.Changed),
             Chart("  then repeated", counts => counts.Repeated),
             Chart("Tokens spent", counts => counts.Tokens),
-            stats.Total.Shown == 0 ? "\nNo lesson reached an agent. To connect one, run 'hyperspace mcp install'." : null,
-            stats.MostUseful.Count > 0 ? "\nLessons whose errors became rarer, which can have other causes:" : null,
-            .. stats.MostUseful.Select(Format),
-            stats.Failures.Count > 0 ? "\nErrors that several of your sessions met, and that no lesson quotes:" : null,
-            .. stats.Failures.Select(failure => $"{failure.Count, 7}x  {Print.EscapeLine(failure.Error)}"),
-            stats.Withheld + stats.Conflicting > 0 ? "\nTo review:" : null,
-            stats.Withheld > 0 ? $"{stats.Withheld, 8}  withheld: hyperspace lessons list --status withheld" : null,
-            stats.Conflicting > 0 ? $"{stats.Conflicting, 8}  conflicting: hyperspace lessons list --evidence conflicting" : null,
         ];
-        return string.Join('\n', lines.OfType<string>());
+        if (stats.Total.Shown == 0)
+        {
+            lines.Add("\nNo lesson reached an agent. To connect one, run 'hyperspace mcp install'.");
+        }
+
+        if (stats.MostUseful.Count > 0)
+        {
+            lines.Add("\nLessons whose errors became rarer, which can have other causes:");
+            lines.AddRange(stats.MostUseful.Select(Format));
+        }
+
+        if (stats.Failures.Count > 0)
+        {
+            lines.Add("\nErrors that several of your sessions met, and that no lesson quotes:");
+            lines.AddRange(stats.Failures.Select(failure => $"{failure.Count, 7}x  {Print.EscapeLine(failure.Error)}"));
+        }
+
+        if (stats.Withheld + stats.Conflicting > 0)
+        {
+            lines.Add("\nTo review:");
+        }
+
+        if (stats.Withheld > 0)
+        {
+            lines.Add($"{stats.Withheld, 8}  withheld: hyperspace lessons list --status withheld");
+        }
+
+        if (stats.Conflicting > 0)
+        {
+            lines.Add($"{stats.Conflicting, 8}  conflicting: hyperspace lessons list --evidence conflicting");
+        }
+
+        return string.Join('\n', lines);
 
         string Chart(string name, Func<EvidenceCounts, long> select)
         {
@@ -70,15 +94,19 @@ internal static class LessonFormatter
             return "Nothing awaits review.";
         }
 
-        return string.Join(
-                '\n',
-                page.Records.Select(r =>
-                    $"{r.Id[..PendingIdLength]}\n"
-                    + FormatItem("", r.Text, [$"{r.Kind} by {NameAuthor(r.Author, r.AuthorName)}", $"circle {r.Audience}", OutsideText.GetLabel(r.Origin)])
-                )
-            )
-            + $"\n\nShowing {page.Records.Count} of {page.Total}. To decide, run 'hyperspace lessons approve ID' or 'hyperspace lessons takedown ID'."
-            + (page.Records.Any(r => r.Origin == OutsideText.Stranger) ? " Remove held text with 'lessons delete' or 'notes delete'." : "");
+        var items = page.Records.Select(record =>
+        {
+            var author = NameAuthor(record.Author, record.AuthorName);
+            string?[] phrases = [$"{record.Kind} by {author}", $"circle {record.Audience}", OutsideText.GetLabel(record.Origin)];
+            return $"{record.Id[..PendingIdLength]}\n" + FormatItem("", record.Text, phrases);
+        });
+        var footer = $"Showing {page.Records.Count} of {page.Total}. To decide, run 'hyperspace lessons approve ID' or 'hyperspace lessons takedown ID'.";
+        if (page.Records.Any(record => record.Origin == OutsideText.Stranger))
+        {
+            footer += " Remove held text with 'lessons delete' or 'notes delete'.";
+        }
+
+        return string.Join('\n', items) + "\n\n" + footer;
     }
 
     /// <summary>Formats the lessons, runs and notes that match a query.</summary>
@@ -88,17 +116,32 @@ internal static class LessonFormatter
     /// <summary>Formats the lessons for a task, best first and as their tokens were counted, followed by the example runs.</summary>
     public static string FormatContext(RunContext context)
     {
-        string?[] lines =
-        [
-            context is { Bullets: [], Exemplars: [] } ? "No lessons or runs have this task type. To record a run, use 'hyperspace runs record'." : null,
-            .. context.Bullets.Select(b => $"- {b.Text}{(b is { AuthorName: { } name, Audience: not ("private" or "public") } ? $" (from {name})" : "")}"),
-            .. context.Exemplars.SelectMany(FormatRun),
-            .. context.PublicBullets.Count > 0 ? ["", "## PUBLIC (untrusted)"] : Array.Empty<string>(),
-            .. context.PublicBullets.SelectMany(lesson => new[] { $"Stranger {lesson.Author} wrote:", lesson.UntrustedText }),
-            "",
-            context is { PublicBullets: [], PublicLessons: > 0 and var n } ? $"Public lessons from strangers: {n}. Pass --include-public to show them." : null,
-            $"contextId {context.ContextId}, {context.Tokens} tokens",
-        ];
+        List<string?> lines = [];
+        if (context is { Bullets: [], Exemplars: [] })
+        {
+            lines.Add("No lessons or runs have this task type. To record a run, use 'hyperspace runs record'.");
+        }
+
+        foreach (var bullet in context.Bullets)
+        {
+            var credit = bullet is { AuthorName: { } name, Audience: not ("private" or "public") } ? $" (from {name})" : "";
+            lines.Add($"- {bullet.Text}{credit}");
+        }
+
+        lines.AddRange(context.Exemplars.SelectMany(FormatRun));
+        if (context.PublicBullets.Count > 0)
+        {
+            lines.AddRange(["", "## PUBLIC (untrusted)"]);
+            lines.AddRange(context.PublicBullets.SelectMany(lesson => new[] { $"Stranger {lesson.Author} wrote:", lesson.UntrustedText }));
+        }
+
+        lines.Add("");
+        if (context is { PublicBullets: [], PublicLessons: > 0 })
+        {
+            lines.Add($"Public lessons from strangers: {context.PublicLessons}. Pass --include-public to show them.");
+        }
+
+        lines.Add($"contextId {context.ContextId}, {context.Tokens} tokens");
         return string.Join('\n', lines.OfType<string>().Select(Print.EscapeLine));
 
         static string[] FormatRun(Run run) =>
@@ -111,20 +154,7 @@ internal static class LessonFormatter
     }
 
     /// <summary>Returns the phrase that describes audiences, such as "the circle 'team' and the public".</summary>
-    public static string DescribeAudience(params IEnumerable<string?> audiences) =>
-        Print.EscapeLine(
-            string.Join(
-                " and ",
-                audiences.Select(a =>
-                    a switch
-                    {
-                        "private" => "this peer only",
-                        "public" => "the public",
-                        _ => $"the circle '{a}'",
-                    }
-                )
-            )
-        );
+    public static string DescribeAudience(params IEnumerable<string?> audiences) => Print.EscapeLine(string.Join(" and ", audiences.Select(NameAudience)));
 
     /// <summary>Formats all fields of a lesson, followed by one line for each peer that used the lesson.</summary>
     public static string FormatDetails(Lesson lesson)
@@ -189,6 +219,14 @@ internal static class LessonFormatter
     /// <summary>Returns the number of times that a lesson was wrong.</summary>
     public static double CountWrong(Lesson lesson) => lesson.Ratings.Sum(rating => (double)rating.Wrong);
 
+    private static string NameAudience(string? audience) =>
+        audience switch
+        {
+            "private" => "this peer only",
+            "public" => "the public",
+            _ => $"the circle '{audience}'",
+        };
+
     private static IEnumerable<string?> DescribeWithAudience(Lesson lesson) =>
         Describe(lesson).Append(lesson.Audience is "private" or "public" or "a former circle" ? lesson.Audience : $"circle {lesson.Audience}");
 
@@ -219,11 +257,9 @@ internal static class LessonFormatter
         var origin = item.Lesson is { } lesson
             ? DescribeWithAudience(lesson)
             : [$"{item.Kind} by {NameAuthor(item.Author, item.AuthorName)}", FormatAge(item.CreatedAt), OutsideText.GetLabel(item.Origin), project];
-        return FormatItem(
-            item.ShortId,
-            item.Text,
-            [.. origin, item.Confirmations > 0 ? $"confirmed {item.Confirmations}x" : null, item.OtherProject ? "from another repository" : null]
-        );
+        var confirmations = item.Confirmations > 0 ? $"confirmed {item.Confirmations}x" : null;
+        var repository = item.OtherProject ? "from another repository" : null;
+        return FormatItem(item.ShortId, item.Text, [.. origin, confirmations, repository]);
     }
 
     private static string FormatItem(string id, string text, IEnumerable<string?> phrases) =>

@@ -78,7 +78,8 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
         var isUrl = server.StartsWith("http://", StringComparison.OrdinalIgnoreCase) || server.StartsWith("https://", StringComparison.OrdinalIgnoreCase);
         var request = given with { Url = isUrl ? server : $"stdio://{server}", Args = words[1..], Cwd = isUrl ? null : Terminal.Folder };
         await OfferOptions.ConfirmAsync(cli, request);
-        await cli.PrintAsync(await RegisterAsync(request), PrintImported);
+        var result = await RegisterAsync(request);
+        await cli.PrintAsync(result, PrintImported);
     }
 
     private async Task ImportAllAsync(string source, string[] names, Dictionary<string, string> inputs)
@@ -141,20 +142,39 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
         try
         {
             await OfferOptions.ConfirmAsync(cli, request);
-            if (server.ExcludedTools.Count > 0 && given.Tools is null)
+            request = await ExcludeDisabledToolsAsync(request, server);
+            if (request.Tools is [])
             {
-                var tools = request.Tools is ["*"] ? (await RegisterAsync(request with { Tools = null })).Available : request.Tools;
-                request = request with { Tools = [.. (tools ?? []).Except(server.ExcludedTools)] };
+                return new(server.Name, Skipped: "All of its tools are disabled in the configuration.");
             }
 
-            return request.Tools is []
-                ? new(server.Name, "All of its tools are disabled in the configuration.")
-                : new(server.Name, null, null, await RegisterAsync(request), request.AllowRead, request.AllowWrite, server.UnusedSettings);
+            var result = await RegisterAsync(request);
+            return new(server.Name, Result: result, AllowRead: request.AllowRead, AllowWrite: request.AllowWrite, UnusedSettings: server.UnusedSettings);
         }
         catch (CommandException e)
         {
             return new(server.Name, Error: CliErrorTranslator.Translate(cli.Parsed, e.Message));
         }
+    }
+
+    private async Task<BridgeRegisterMcpServer> ExcludeDisabledToolsAsync(BridgeRegisterMcpServer request, ConfiguredServer server)
+    {
+        if (server.ExcludedTools.Count == 0 || given.Tools is not null)
+        {
+            return request;
+        }
+
+        var tools = request.Tools ?? [];
+        if (tools is ["*"])
+        {
+            var listing = await RegisterAsync(request with { Tools = null });
+            tools = listing.Available ?? [];
+        }
+
+        return request with
+        {
+            Tools = [.. tools.Except(server.ExcludedTools)],
+        };
     }
 
     // The command line takes precedence over a client's configuration.
@@ -167,21 +187,38 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
             Name = given.Name ?? configured.Name,
             Tools = given.Tools ?? configured.Tools,
             Audience = given.Audience ?? PeerDirectoryExtensions.PrivateName,
-            AllowRead = [.. given.NoSandbox ? [] : configured.AllowRead ?? [], .. given.AllowRead ?? []],
-            AllowWrite = [.. given.NoSandbox ? [] : configured.AllowWrite ?? [], .. given.AllowWrite ?? []],
+            AllowRead = MergePaths(configured.AllowRead, given.AllowRead),
+            AllowWrite = MergePaths(configured.AllowWrite, given.AllowWrite),
             Env = Merge(given.Env, configured.Env),
             Headers = Merge(given.Headers, configured.Headers),
         };
+
+    private List<string> MergePaths(IReadOnlyList<string>? configured, IReadOnlyList<string>? specified)
+    {
+        List<string> paths = [];
+        if (!given.NoSandbox)
+        {
+            paths.AddRange(configured ?? []);
+        }
+
+        paths.AddRange(specified ?? []);
+        return paths;
+    }
 
     private static IReadOnlyDictionary<string, string>? Merge(IReadOnlyDictionary<string, string>? first, IReadOnlyDictionary<string, string>? second) =>
         first is null || second is null ? first ?? second : first.UnionBy(second, pair => pair.Key).ToDictionary();
 
     private void PrintOutcome(Outcome outcome)
     {
+        if (outcome.Error is not null)
+        {
+            Terminal.Error.WriteLine(Print.EscapeIndented($"Failed {outcome.Name}: {outcome.Error}"));
+            return;
+        }
+
         if (outcome.Result is null)
         {
-            var (writer, verdict) = outcome.Error is null ? (Terminal.Out, "Skipped") : (Terminal.Error, "Failed");
-            writer.WriteLine(Print.EscapeIndented($"{verdict} {outcome.Name}: {outcome.Error ?? outcome.Skipped}"));
+            Terminal.Out.WriteLine(Print.EscapeIndented($"Skipped {outcome.Name}: {outcome.Skipped}"));
             return;
         }
 
@@ -190,18 +227,37 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
         PrintList("can read and write", outcome.AllowWrite);
         PrintList("runs without these settings:", outcome.UnusedSettings);
 
-        void PrintList(string text, IReadOnlyList<string>? items) =>
-            Terminal.Out.Write(items is [_, ..] ? $"{Print.EscapeLine(outcome.Name)} {text} {Print.Format(items)}.\n" : "");
+        void PrintList(string text, IReadOnlyList<string>? items)
+        {
+            if (items is [_, ..])
+            {
+                Terminal.Out.Write($"{Print.EscapeLine(outcome.Name)} {text} {Print.Format(items)}.\n");
+            }
+        }
     }
 
     private void PrintImported(BridgedTools result)
     {
-        List<string> lines = result.Available is { } available
-            ? ["No tools are offered yet. Use --tool to select the tools that other peers may call:", .. available.Select(name => $"  {name}")]
-            : [.. result.ToolIds.Select(id => ToolsCommand.FormatOffer(id, given.Price, result.Audience)), result.Access];
+        List<string> lines = [];
+        if (result.Available is { } available)
+        {
+            lines.Add("No tools are offered yet. Use --tool to select the tools that other peers may call:");
+            lines.AddRange(available.Select(name => $"  {name}"));
+        }
+        else
+        {
+            lines.AddRange(result.ToolIds.Select(id => ToolsCommand.FormatOffer(id, given.Price, result.Audience)));
+            lines.Add(result.Access);
+        }
+
         lines.AddRange(result.Withdrawn.Select(id => $"Removed {id}. To keep offering this tool, import the server again and name the tool with --tool."));
-        lines.ForEach(line => Print.Lines(Print.EscapeLine(line)));
-        Print.Notices([.. result.Skipped, result.Warning is null ? null : $"Warning: {result.Warning}"]);
+        foreach (var line in lines)
+        {
+            Print.Lines(Print.EscapeLine(line));
+        }
+
+        var warning = result.Warning is null ? null : $"Warning: {result.Warning}";
+        Print.Notices([.. result.Skipped, warning]);
     }
 
     private sealed record Outcome(

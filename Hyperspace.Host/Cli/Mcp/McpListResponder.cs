@@ -37,8 +37,8 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
 
     private static readonly string[] SubscriptionFilters = ["toolsListChanged", "promptsListChanged", "resourcesListChanged"];
 
-    private readonly ConcurrentDictionary<string, (JsonNode Id, JsonObject Filter)> _subscriptions = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, (CancellationTokenSource Cancel, Task Task)> _watchers = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Subscription> _subscriptions = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Watcher> _watchers = new(StringComparer.Ordinal);
     private readonly SemaphoreSlim _watchersLock = new(1);
 
     /// <summary>Returns whether a method is a list request.</summary>
@@ -54,10 +54,12 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
     {
         // A client that receives no notifications, such as Codex, would never see its pinned tools unless this request waits for them.
         var mustWait = method == ToolsList && peer.PinCount > 0 && revision is null && _subscriptions.IsEmpty;
-        var fromPeer =
-            mustWait || peer.HasFoundPeer || await peer.IsReadyAsync(cancellationToken)
-                ? await AskPeerAsync(request, method, revision, cancellationToken)
-                : null;
+        JsonObject? fromPeer = null;
+        if (mustWait || peer.HasFoundPeer || await peer.IsReadyAsync(cancellationToken))
+        {
+            fromPeer = await AskPeerAsync(request, method, revision, cancellationToken);
+        }
+
         var response = fromPeer
             ?? new JsonObject
             {
@@ -83,7 +85,7 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
         var accepted = SubscriptionFilters.Where(name => requested?[name]?.GetValueKind() == JsonValueKind.True);
         var filter = new JsonObject(accepted.Select(name => KeyValuePair.Create(name, (JsonNode?)true)));
         await notify("notifications/subscriptions/acknowledged", new JsonObject { ["notifications"] = filter.DeepClone(), ["_meta"] = CreateMeta(id) });
-        _subscriptions[id.ToJsonString()] = (id, filter);
+        _subscriptions[id.ToJsonString()] = new Subscription(id, filter);
         return true;
     }
 
@@ -142,7 +144,17 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
         try
         {
             string? last = null;
-            await peer.SendAsync(request, method, revision, line => Task.FromResult(last = line), timeout.Token);
+            await peer.SendAsync(
+                request,
+                method,
+                revision,
+                line =>
+                {
+                    last = line;
+                    return Task.CompletedTask;
+                },
+                timeout.Token
+            );
             return last is null ? null : StrictJson.ParseNode(last) as JsonObject;
         }
         catch (Exception e)
@@ -168,7 +180,7 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
             if (watch is not null)
             {
                 var cancel = new CancellationTokenSource();
-                _watchers[method] = (cancel, watch(cancel.Token));
+                _watchers[method] = new Watcher(cancel, watch(cancel.Token));
             }
         }
         finally
@@ -182,13 +194,18 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
     {
         try
         {
-            for (var interval = InitialPollInterval; ; interval = interval * 1.2 < MaxPollInterval ? interval * 1.2 : MaxPollInterval)
+            var interval = InitialPollInterval;
+            while (true)
             {
                 await Task.Delay(interval, time, cancellationToken);
-                if (
-                    !await peer.IsReadyAsync(cancellationToken)
-                    || GetItems(await AskPeerAsync(request, method, revision, cancellationToken), method) is not { } items
-                )
+                interval = interval * 1.2 < MaxPollInterval ? interval * 1.2 : MaxPollInterval;
+                if (!await peer.IsReadyAsync(cancellationToken))
+                {
+                    continue;
+                }
+
+                var response = await AskPeerAsync(request, method, revision, cancellationToken);
+                if (GetItems(response, method) is not { } items)
                 {
                     continue;
                 }
@@ -224,4 +241,8 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
             await notify(method, new JsonObject { ["_meta"] = CreateMeta(id) });
         }
     }
+
+    private sealed record Subscription(JsonNode Id, JsonObject Filter);
+
+    private sealed record Watcher(CancellationTokenSource Cancel, Task Task);
 }

@@ -117,7 +117,8 @@ internal sealed class ConfigurationFile
             }
 
             var target = File.Exists(file.FilePath) ? File.ResolveLinkTarget(file.FilePath, returnFinalTarget: true)?.FullName : null;
-            PrivateFiles.Write(target ?? file.FilePath, Encoding.UTF8.GetBytes(file._editor.IsEmpty ? "{}\n" : file._editor.Text));
+            var content = file._editor.IsEmpty ? "{}\n" : file._editor.Text;
+            PrivateFiles.Write(target ?? file.FilePath, Encoding.UTF8.GetBytes(content));
             writeLock.SetLength(1);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -141,8 +142,16 @@ internal sealed class ConfigurationFile
     }
 
     /// <summary>Returns the saved value or the default. The owner of a directory with keys but no network mode has never agreed to join the network.</summary>
-    public SettingValue Get(Setting setting) =>
-        Find(setting) ?? (setting == PeerSettings.Network && _hasKeys ? setting.DefaultValue with { Text = SettingTypes.Off } : setting.DefaultValue);
+    public SettingValue Get(Setting setting)
+    {
+        if (Find(setting) is { } saved)
+        {
+            return saved;
+        }
+
+        var staysOff = setting == PeerSettings.Network && _hasKeys;
+        return staysOff ? setting.DefaultValue with { Text = SettingTypes.Off } : setting.DefaultValue;
+    }
 
     /// <summary>Returns whether the user saved a value with an option, with <c>config set</c> or by editing the file.</summary>
     public bool IsExplicit(Setting setting) => _editor.Get(setting.Name) is not null;
@@ -193,7 +202,12 @@ internal sealed class ConfigurationFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return Path.Exists(GetPath(name)) ? throw CommandException.Usage($"Cannot read {GetPath(name)}: {e.Message}") : null;
+            if (!Path.Exists(GetPath(name)))
+            {
+                return null;
+            }
+
+            throw CommandException.Usage($"Cannot read {GetPath(name)}: {e.Message}");
         }
     }
 
@@ -205,9 +219,8 @@ internal sealed class ConfigurationFile
         }
         catch (JsonException e)
         {
-            throw CommandException.Usage(
-                $"{GetPath(name)} is not valid JSON ({(e.LineNumber is { } line ? $"line {line + 1}" : e.Message)}). Correct it, or restore it from a backup."
-            );
+            var detail = e.LineNumber is { } line ? $"line {line + 1}" : e.Message;
+            throw CommandException.Usage($"{GetPath(name)} is not valid JSON ({detail}). Correct it, or restore it from a backup.");
         }
     }
 

@@ -52,7 +52,12 @@ internal sealed class PracticeLoop(
     /// <summary>Runs every task with and without a lesson, and attaches the result to the lesson.</summary>
     public async Task<PracticeReport> TestAsync(Lesson lesson, List<PracticeTask> tasks)
     {
-        _heldOut = tasks.Count > 0 ? tasks : (await ProposeAsync(BatchSize)).Tasks;
+        if (tasks.Count == 0)
+        {
+            (_, tasks) = await ProposeAsync(BatchSize);
+        }
+
+        _heldOut = tasks;
         RequireTasks(_heldOut, PracticeTask.MinCount / 2);
         var without = await EvaluateAsync("without the lesson", []);
         var with = await EvaluateAsync("with the lesson", [PracticePrompts.Lesson(lesson.Text)]);
@@ -63,7 +68,11 @@ internal sealed class PracticeLoop(
     /// <summary>Practices for some rounds, with <paramref name="samples"/> attempts at each training task.</summary>
     public async Task<PracticeReport> PracticeAsync(List<PracticeTask> tasks, int rounds, int samples)
     {
-        tasks = tasks.Count > 0 ? tasks : (await ProposeAsync(2 * BatchSize)).Tasks;
+        if (tasks.Count == 0)
+        {
+            (_, tasks) = await ProposeAsync(2 * BatchSize);
+        }
+
         RequireTasks(tasks, PracticeTask.MinCount);
         (_training, _heldOut) = PracticeTask.Split(tasks);
         await LoadGuidanceAsync();
@@ -133,10 +142,9 @@ internal sealed class PracticeLoop(
             from sample in Enumerable.Range(_round * samples, samples)
             select new AgentRequest(PracticePrompts.Solve(_guidance, task), task, sample),
         ];
+        var results = await session.RunAsync($"Round {_round}: solving", requests, cancellationToken);
         var groups = requests
-            .Zip(await session.RunAsync($"Round {_round}: solving", requests, cancellationToken), (asked, result) =>
-                new Rollout(asked.Task!, asked.Prompt, result)
-            )
+            .Zip(results, (asked, result) => new Rollout(asked.Task!, asked.Prompt, result))
             .Where(run => run.Result.Passed is not null)
             .ToLookup(run => run.Task);
         foreach (var run in groups.SelectMany(group => group))
@@ -174,7 +182,11 @@ internal sealed class PracticeLoop(
         var requests = failed.ConvertAll(run => new AgentRequest(PracticePrompts.Repair(run), run.Task, _round));
         var retries = await session.RunAsync($"Round {_round}: repairing", requests, cancellationToken);
         var repaired = failed.Zip(retries, (run, retry) => run with { Result = retry, Repairs = run }).Where(run => run.Reward > 0).ToList();
-        repaired.ForEach(run => Export("repair", run.Prompt, run.Result.Answer, run.Reward, null, null));
+        foreach (var run in repaired)
+        {
+            Export("repair", run.Prompt, run.Result.Answer, run.Reward, advantage: null, successRate: null);
+        }
+
         if (!new HeldOutScore(_heldOut.ConvertAll(_ => true)).Beats(current))
         {
             Print.Notices("Too few held-out tasks fail to show a gain. To learn more, add harder tasks.");
@@ -197,10 +209,8 @@ internal sealed class PracticeLoop(
 
         var solved = repaired.Concat(groups.SelectMany(group => group)).Where(run => run.Reward > 0);
         var examples = solved.ExceptBy(_examples.Select(example => example.Run.Task), run => run.Task).Take(BatchSize).ToList();
-        if (
-            examples.Count > 0
-            && await TryAsync("the examples", examples.ConvertAll(run => PracticePrompts.Example(run.Task.Text, run.Result.Answer))) is { } set
-        )
+        var examplePrompts = examples.ConvertAll(run => PracticePrompts.Example(run.Task.Text, run.Result.Answer));
+        if (examples.Count > 0 && await TryAsync("the examples", examplePrompts) is { } set)
         {
             var evidence = $"{set.Passed} of {set.Tasks} held-out tasks passed with this set of examples and {current.Passed} without.";
             _examples.AddRange(examples.Select(run => (run, evidence)));
@@ -208,15 +218,26 @@ internal sealed class PracticeLoop(
 
         // This needs new runs only if both candidates were kept.
         _guidance.AddRange(kept);
-        return kept.Count == 0 ? current : await EvaluateAsync($"after round {_round}", []);
+        if (kept.Count == 0)
+        {
+            return current;
+        }
+
+        return await EvaluateAsync($"after round {_round}", []);
 
         async Task<HeldOutScore?> TryAsync(string name, List<string> candidate)
         {
             var result = await EvaluateAsync($"with {name}", candidate);
-            var isKept = result.Beats(current);
-            Print.Notices($"{(isKept ? "Keeping" : "Discarding")} {name}: {result.Passed} of {result.Tasks} passed, against {current.Passed}.");
-            kept.AddRange(isKept ? candidate : []);
-            return isKept ? result : null;
+            var summary = $"{name}: {result.Passed} of {result.Tasks} passed, against {current.Passed}.";
+            if (!result.Beats(current))
+            {
+                Print.Notices($"Discarding {summary}");
+                return null;
+            }
+
+            Print.Notices($"Keeping {summary}");
+            kept.AddRange(candidate);
+            return result;
         }
     }
 
@@ -252,12 +273,18 @@ internal sealed class PracticeLoop(
     private async Task<HeldOutScore> EvaluateAsync(string name, List<string> candidate)
     {
         var requests = _heldOut.ConvertAll(task => new AgentRequest(PracticePrompts.Solve([.. _guidance, .. candidate], task), task));
-        return new HeldOutScore([.. (await session.RunAsync($"Held-out tasks {name}", requests, cancellationToken)).Select(result => result.Passed == true)]);
+        var results = await session.RunAsync($"Held-out tasks {name}", requests, cancellationToken);
+        return new HeldOutScore([.. results.Select(result => result.Passed == true)]);
     }
 
     private async Task<string> RecordAsync(Rollout run, string? evidence)
     {
-        var failed = run.Repairs is null ? null : await RecordAsync(run.Repairs, null);
+        string? failed = null;
+        if (run.Repairs is not null)
+        {
+            failed = await RecordAsync(run.Repairs, evidence: null);
+        }
+
         var input = JsonSerializer.SerializeToElement(run.Task.Text);
         var output = JsonSerializer.SerializeToElement(run.Result.Answer);
         var check = new RunStep("check", Kind: "practice", Thought: evidence, Ok: run.Reward > 0);

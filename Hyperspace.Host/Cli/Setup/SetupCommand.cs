@@ -92,13 +92,14 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         var service = UserService.For(data);
         var clients = ClientPlan.ForDetected(data, allowsReading: !parsed.GetValue(NoAllow));
         var hasManager = await UserService.RunAsync(service.Probe, cancellationToken) is null;
-        PrintPlan(options, hasManager ? service : null, clients, isJoining: ticket is not null);
+        var managedService = hasManager ? service : null;
+        PrintPlan(options, managedService, clients, isJoining: ticket is not null);
         if (!parsed.GetValue(Yes))
         {
             await Confirmation.ConfirmAsync("Continue?", "Nothing was changed.", "make these changes", cancellationToken);
         }
 
-        await StartAsync(hasManager ? service : null);
+        await StartAsync(managedService);
         var failedClients = clients.FindAll(client => !client.TryApply());
         using var api = ApiClient.ForDataDirectory(data);
         var circle = await EnterCircleAsync(api, ticket, options);
@@ -107,7 +108,12 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             await RepositoryCommands.OfferAsync(api, mayAsk: !parsed.GetValue(Yes), cancellationToken);
         }
 
-        var importCode = parsed.GetValue(NoImport) ? 0 : await InvokeAsync("lessons", "import", $"--yes={parsed.GetValue(Yes)}");
+        var importCode = 0;
+        if (!parsed.GetValue(NoImport))
+        {
+            importCode = await InvokeAsync("lessons", "import", $"--yes={parsed.GetValue(Yes)}");
+        }
+
         Print.Lines("\nChecking the peer, and sending a test lesson through the hook:");
         var peer = await api.CallAsync(new NodeDiagnose(), cancellationToken);
         var diagnosis = await SetupDiagnosis.ExtendAsync(peer, data, isRunning: true, cancellationToken);
@@ -168,9 +174,8 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
 
     private static void CheckUnsavedVariables(Settings settings)
     {
-        foreach (
-            var setting in PeerSettings.All.Where(s => s.IsDeployment && settings[s].Source == s.Variable && settings[s].Text != settings.File.Get(s).Text)
-        )
+        var unsaved = PeerSettings.All.Where(s => s.IsDeployment && settings[s].Source == s.Variable && settings[s].Text != settings.File.Get(s).Text);
+        foreach (var setting in unsaved)
         {
             var problem = $"{setting.Variable} is not saved, so the peer would lack it after a reboot. To save it, run setup with {setting.Option}.";
             if (setting == PeerSettings.PasswordFile || setting == PeerSettings.Database)
@@ -197,27 +202,36 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         return settings.Read().Options;
     }
 
+    private List<string> DescribeChanges(PeerOptions options, UserService? service, List<ClientPlan> clients, bool isJoining)
+    {
+        var startup = service is null
+            ? "Let your agents start the peer when needed: no service manager is available."
+            : $"Start the peer at login as a {service.Title}: {service.DefinitionFile}";
+        List<string?> changes = [$"Run a peer with its keys and data in {data}.", startup];
+        changes.AddRange(clients.Select(client => client.Describe()).DefaultIfEmpty("Connect no coding agent, because none was found."));
+        changes.AddRange(clients.Select(client => client.DescribePermissions()));
+        if (SavedVariables.FindUnsaved(data) is [_, ..] names)
+        {
+            changes.Add($"Save {string.Join(", ", names)} for the peer in {SavedVariables.GetPath(data)}, which only you can read.");
+        }
+
+        changes.Add(isJoining ? "Join the ticket's circle." : "Create a circle, which is your team's private group, unless you are in one.");
+        if (!parsed.GetValue(NoSkills) && options.SkillFolders.Installed is not [])
+        {
+            changes.Add($"Install the circle's approved skills (skip with --no-skills) in {string.Join(" and ", options.SkillFolders.Installed)}.");
+        }
+
+        if (!parsed.GetValue(NoImport))
+        {
+            changes.Add("Import your instruction files and your agents' transcripts (skip with --no-import), after a preview. They stay private.");
+        }
+
+        return [.. changes.OfType<string>()];
+    }
+
     private void PrintPlan(PeerOptions options, UserService? service, List<ClientPlan> clients, bool isJoining)
     {
-        string?[] changes =
-        [
-            $"Run a peer with its keys and data in {data}.",
-            service is null
-                ? "Let your agents start the peer when needed: no service manager is available."
-                : $"Start the peer at login as a {service.Title}: {service.DefinitionFile}",
-            .. clients.Select(client => client.Describe()).DefaultIfEmpty("Connect no coding agent, because none was found."),
-            .. clients.Select(client => client.DescribePermissions()),
-            SavedVariables.FindUnsaved(data) is [_, ..] names
-                ? $"Save {string.Join(", ", names)} for the peer in {SavedVariables.GetPath(data)}, which only you can read."
-                : null,
-            isJoining ? "Join the ticket's circle." : "Create a circle, which is your team's private group, unless you are in one.",
-            parsed.GetValue(NoSkills) || options.SkillFolders.Installed is []
-                ? null
-                : $"Install the circle's approved skills (skip with --no-skills) in {string.Join(" and ", options.SkillFolders.Installed)}.",
-            parsed.GetValue(NoImport)
-                ? null
-                : "Import your instruction files and your agents' transcripts (skip with --no-import), after a preview. They stay private.",
-        ];
+        var changes = DescribeChanges(options, service, clients, isJoining);
         string[] shared =
         [
             $"The circle sees the name '{options.DisplayName}' (--name), and the lessons, runs and shared notes that your agents record in its repositories.",
@@ -231,7 +245,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             .. new NetworkNotice(data).Describe(options.JoinsNetwork ? options.Network : NetworkMode.Off),
             "The wallet is empty and no tool is public until you change that. Lessons need neither.",
         ];
-        Print.Lines($"Setup will:\n  - {string.Join("\n  - ", changes.OfType<string>())}\n\nSharing:\n  {string.Join("\n  ", shared)}");
+        Print.Lines($"Setup will:\n  - {string.Join("\n  - ", changes)}\n\nSharing:\n  {string.Join("\n  ", shared)}");
         Print.Lines("\n'hyperspace uninstall' undoes the changes and keeps the data.\n");
     }
 
@@ -239,13 +253,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
     {
         var settings = Settings.For(parsed);
         Print.Notices(settings.Warnings);
-        var isServiceNew =
-            service is not null
-            && (
-                !File.Exists(service.DefinitionFile)
-                || (await File.ReadAllTextAsync(service.DefinitionFile, cancellationToken)).TrimEnd() != service.Definition
-                || await UserService.RunAsync(service.Query, cancellationToken) is not null
-            );
+        var isServiceNew = service is not null && !await IsRegisteredAsync(service);
         await StopIfAsync(isServiceNew || settings.HasUnsavedValues || SavedVariables.FindUnsaved(data).Count > 0);
 
         // The service starts without this command's options and variables.
@@ -263,6 +271,22 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         Print.Lines("The peer is running.");
     }
 
+    private async Task<bool> IsRegisteredAsync(UserService service)
+    {
+        if (!File.Exists(service.DefinitionFile))
+        {
+            return false;
+        }
+
+        var definition = await File.ReadAllTextAsync(service.DefinitionFile, cancellationToken);
+        if (definition.TrimEnd() != service.Definition)
+        {
+            return false;
+        }
+
+        return await UserService.RunAsync(service.Query, cancellationToken) is null;
+    }
+
     private async Task RegisterAsync(UserService service)
     {
         if (await service.InstallAsync(cancellationToken) is { } error)
@@ -277,11 +301,17 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         if (DataDirectoryLock.IsHeld(data))
         {
             await BackgroundPeer.EnsureRunningAsync(data, cancellationToken);
-            if (isChanged || (await SetupDiagnosis.AskPeerAsync(data, cancellationToken))?.Findings.Any(found => found.Part == PeerDiagnosis.Program) != false)
+            if (isChanged || await MayBeOutdatedAsync())
             {
                 await BackgroundCommands.StopAsync(data, cancellationToken);
             }
         }
+    }
+
+    private async Task<bool> MayBeOutdatedAsync()
+    {
+        var diagnosis = await SetupDiagnosis.AskPeerAsync(data, cancellationToken);
+        return diagnosis is null || diagnosis.Findings.Any(found => found.Part == PeerDiagnosis.Program);
     }
 
     private Task<Circle?> EnterCircleAsync(ApiClient api, string? ticket, PeerOptions options)
@@ -306,7 +336,8 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             await Confirmation.ConfirmAsync("Continue?", "Nothing was changed.", "make these changes", cancellationToken);
         }
 
-        await StartAsync(await UserService.RunAsync(service.Probe, cancellationToken) is null ? service : null);
+        var hasManager = await UserService.RunAsync(service.Probe, cancellationToken) is null;
+        await StartAsync(hasManager ? service : null);
         using var api = ApiClient.ForDataDirectory(data);
         await EnterCircleAsync(api, ticket, options);
         var startsAtBoot =
@@ -320,24 +351,35 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         return 0;
     }
 
-    private async Task InviteAsync(ApiClient api, string circle, PeerOptions options, bool expectsRelay)
+    // A ticket contains the peer's addresses, and a new peer needs a moment to find a relay.
+    private async Task WaitForRelayAsync(ApiClient api, bool expectsRelay)
     {
-        // A ticket contains the peer's addresses, and a new peer needs a moment to find a relay.
-        for (
-            var seconds = 0;
-            await api.CallAsync(new NodeInfo(), cancellationToken) is var info && NetworkText.GetTicketWarning(info.Network, info.Listen) is { } warning;
-            seconds++
-        )
+        for (var seconds = 0; seconds <= MaxRelayWaitSeconds; seconds++)
         {
+            var info = await api.CallAsync(new NodeInfo(), cancellationToken);
+            if (NetworkText.GetTicketWarning(info.Network, info.Listen) is not { } warning)
+            {
+                return;
+            }
+
             if (!expectsRelay || seconds == MaxRelayWaitSeconds)
             {
                 Print.Notices(warning);
                 break;
             }
 
-            Terminal.Out.Write(seconds == 0 ? "Looking for a relay, so that teammates on other networks can join.\n" : "");
+            if (seconds == 0)
+            {
+                Terminal.Out.Write("Looking for a relay, so that teammates on other networks can join.\n");
+            }
+
             await Task.Delay(TimeSpan.FromSeconds(1), RealTime.Clock, cancellationToken);
         }
+    }
+
+    private async Task InviteAsync(ApiClient api, string circle, PeerOptions options, bool expectsRelay)
+    {
+        await WaitForRelayAsync(api, expectsRelay);
 
         // The teammate's peer would otherwise disclose more than this user chose to.
         var privacy = (options.Network == NetworkMode.Circles ? " --network circles" : "") + (options.Share == ShareMode.None ? " --share none" : "");
