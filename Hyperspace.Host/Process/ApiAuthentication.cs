@@ -52,7 +52,13 @@ internal static class ApiAuthentication
         }
 
         RequestScope.Begin(isOwner ? ApiCaller.Owner : ApiCaller.Anonymous);
-        await (isOwner || isAnonymous ? next(context) : ServeScopedAsync(context, next, scopedSecret!));
+        if (isOwner || isAnonymous)
+        {
+            await next(context);
+            return;
+        }
+
+        await ServeScopedAsync(context, next, scopedSecret!);
     }
 
     /// <summary>Responds to a <see cref="ListenerProof"/> challenge, or returns 401 if this peer does not know the token.</summary>
@@ -61,7 +67,14 @@ internal static class ApiAuthentication
         var query = context.Request.Query;
         var connection = context.Connection;
         var id = query["id"].ToString();
-        if ((owner.FindHash(id) ?? (await tokens.FindAsync(id))?.SecretHash.ToByteArray()) is not { } hash)
+        var hash = owner.FindHash(id);
+        if (hash is null)
+        {
+            var scoped = await tokens.FindAsync(id);
+            hash = scoped?.SecretHash.ToByteArray();
+        }
+
+        if (hash is null)
         {
             await WriteUnauthorizedAsync(context);
             return;
@@ -119,22 +132,29 @@ internal static class ApiAuthentication
         return $"Create a token with 'hyperspace token create NAME --scope {scope}', and send 'Authorization: Bearer TOKEN'.";
     }
 
-    private static string[] GetSecrets(HttpContext context)
+    private static List<string> GetSecrets(HttpContext context)
     {
         var header = context.Request.Headers.Authorization.ToString();
         var path = context.Request.Path;
-        return
-        [
-            header.StartsWith("Bearer ", StringComparison.OrdinalIgnoreCase) ? header["Bearer ".Length..].Trim() : "",
-            // LangGraph and Anthropic clients use this header. Anthropic clients send both headers if both of their variables are set.
-            path.StartsWithSegments(AgentProtocolEndpoint.BasePath) || path.StartsWithSegments(ModelApiEndpoint.BasePath)
-                ? context.Request.Headers["X-Api-Key"].ToString()
-                : "",
-            // Browsers can't set headers on a WebSocket.
-            path == "/ws"
-                ? context.Request.Query["token"].ToString()
-                : "",
-        ];
+        List<string> secrets = [];
+        if (header.StartsWith("Bearer ", StringComparison.OrdinalIgnoreCase))
+        {
+            secrets.Add(header["Bearer ".Length..].Trim());
+        }
+
+        // LangGraph and Anthropic clients use this header. Anthropic clients send both headers if both of their variables are set.
+        if (path.StartsWithSegments(AgentProtocolEndpoint.BasePath) || path.StartsWithSegments(ModelApiEndpoint.BasePath))
+        {
+            secrets.Add(context.Request.Headers["X-Api-Key"].ToString());
+        }
+
+        // Browsers can't set headers on a WebSocket.
+        if (path == "/ws")
+        {
+            secrets.Add(context.Request.Query["token"].ToString());
+        }
+
+        return secrets;
     }
 
     private static bool IsLocal(string host) => host is "localhost" or "127.0.0.1" or "[::1]" or "::1";

@@ -64,18 +64,34 @@ internal sealed class PeerDiagnosis(
         var state = monitor.GetSnapshot();
         var failing = (await faults).Where(found => !SeparatelyChecked.Contains(found.Fault.Source)).ToList();
         var isStoreFailing = failing.Exists(found => found.Fault.IsStore);
-        string[] alwaysChecked = ["parts", "disk", "permission", "mcp", "keys", Program];
         var (disk, retention) = await report;
+
+        // List a check as performed only if it had data to evaluate.
+        List<string> performed = ["parts", "disk", "permission", "mcp", "keys", Program];
+        if (options.Database?.Cluster is not null)
+        {
+            performed.Add(ClusterFindings.Name);
+        }
+
+        if (clocks.Count > 0)
+        {
+            performed.Add("clock");
+        }
+
+        string[] bootstrap = options.Bootstrap.Count == 0 ? [] : ["bootstrap"];
+        performed.AddRange(ConnectivityFindings.ListPassed(state).Union(bootstrap));
+        if (monitor.Traffic.Budget.State.BytesPerDay is not null)
+        {
+            performed.Add("traffic");
+        }
+
+        if (chainSettings.All.Count > 0)
+        {
+            performed.AddRange(["chain", EarningsFindings.Name]);
+        }
+
         var diagnosis = Findings.ToDiagnosis(
-            [
-                .. alwaysChecked,
-                // List a check as performed only if it had data to evaluate.
-                .. options.Database?.Cluster is null ? [] : (string[])[ClusterFindings.Name],
-                .. clocks.Count == 0 ? [] : (string[])["clock"],
-                .. ConnectivityFindings.ListPassed(state).Union(options.Bootstrap.Count == 0 ? [] : ["bootstrap"]),
-                .. monitor.Traffic.Budget.State.BytesPerDay is null ? [] : (string[])["traffic"],
-                .. chainSettings.All.Count == 0 ? [] : (string[])["chain", EarningsFindings.Name],
-            ],
+            performed,
             [
                 DirectoryFindings.CheckDisk(options.DataDirectory, freeSpace(options.DataDirectory)),
                 DirectoryFindings.CheckWritable(options.DataDirectory),
@@ -83,9 +99,7 @@ internal sealed class PeerDiagnosis(
                 DirectoryFindings.CheckLostKeys(options.DataDirectory, stores),
                 .. DirectoryFindings.CheckDatabases(options.DataDirectory, stores, isStopped: false),
                 await notes,
-                SelfProcess.IdentifyInstalledBuild() == _build
-                    ? null
-                    : Findings.Broken(Program, "The program was upgraded or deleted after the peer started.", "Restart the peer, or run 'hyperspace setup'."),
+                CheckBuild(),
                 .. failing.Select(found => ToFinding(found.Component, found.Fault, isStoreFailing)),
                 NetworkFindings.CheckClockSkew([.. clocks.Values]),
                 .. NetworkFindings.CheckBootstrap(options, identity.PeerId, neighbours.ConnectedPeers, network.GetLastDialFailure),
@@ -166,6 +180,16 @@ internal sealed class PeerDiagnosis(
                     + "The peer then recovers automatically."
             )
             : Findings.Broken("parts", problem, "Check the log with 'hyperspace logs'. If the problem lasts more than a minute, restart the peer.");
+    }
+
+    private Finding? CheckBuild()
+    {
+        if (SelfProcess.IdentifyInstalledBuild() == _build)
+        {
+            return null;
+        }
+
+        return Findings.Broken(Program, "The program was upgraded or deleted after the peer started.", "Restart the peer, or run 'hyperspace setup'.");
     }
 
     private async Task<IEnumerable<Finding>> CheckChannelsAsync(CancellationToken cancellationToken)

@@ -32,29 +32,25 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
     public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create((Dto.RecursiveRun request, INotificationSink? client, CancellationToken ct) => RunAsync(request, client, ct)),
-            ApiMethod.Create(
-                async (Dto.RecursivePlan request, CancellationToken ct) =>
-                {
-                    var workers = request.Audience is null ? actors.Scope.Audience : directory.ResolveAudience(request.Audience);
-                    var plan = new TaskCommands.Plan(request.Task.GetRawText(), workers);
-                    var planned = await actors.AskAsync<ActorKeys.Tasks, TaskPlanned>(plan, PlanTimeout, ct);
-                    return JsonSerializer.Deserialize<Dto.TaskPlan>(planned.Plan, ApiJson.Options)!;
-                }
-            ),
+            ApiMethod.Create((Dto.RecursivePlan request, CancellationToken ct) => PlanAsync(request, ct)),
             ApiMethod.Create((Dto.RecursiveGet request, INotificationSink? client, CancellationToken ct) => GetAsync(request, client, ct)),
             ApiMethod.Create((Dto.RecursiveAnswer request, INotificationSink? client, CancellationToken ct) => AnswerAsync(request, client, ct)),
             ApiMethod.Create((Dto.RecursiveResume request, INotificationSink? client, CancellationToken ct) => ResumeAsync(request, client, ct)),
             ApiMethod.Create(
                 async (Dto.RecursiveList request, CancellationToken ct) =>
-                    ApiResults.MapAll(
-                        (
-                            await actors.AskAsync<ActorKeys.Tasks, TaskList>(
-                                new TaskCommands.List(ToSessionId(request.SessionId), request.Before is { } id ? new TaskId(id) : null, request.Limit),
-                                cancellationToken: ct
-                            )
-                        ).Tasks,
-                        t => new Dto.ListedTask(t.Id.Value, FormatStatus(t.Status), t.TaskType, t.SessionId?.Value, t.StartedAt, t.EndedAt)
-                    )
+                {
+                    TaskId? before = request.Before is { } id ? new TaskId(id) : null;
+                    var list = new TaskCommands.List(ToSessionId(request.SessionId), before, request.Limit);
+                    var listed = await actors.AskAsync<ActorKeys.Tasks, TaskList>(list, cancellationToken: ct);
+                    return ApiResults.MapAll(listed.Tasks, t => new Dto.ListedTask(
+                        t.Id.Value,
+                        FormatStatus(t.Status),
+                        t.TaskType,
+                        t.SessionId?.Value,
+                        t.StartedAt,
+                        t.EndedAt
+                    ));
+                }
             ),
             ApiMethod.Create(
                 async (Dto.RecursiveRate r, CancellationToken ct) =>
@@ -92,9 +88,14 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
     public static async Task<List<string>> RateSessionAsync(PeerActors actors, string? sessionId, double reward, RatedWork work, CancellationToken ct)
     {
         const int MaxTasks = 16;
+        if (sessionId is null)
+        {
+            return [];
+        }
+
         var list = new TaskCommands.List(ToSessionId(sessionId), Limit: MaxTasks);
-        var tasks = sessionId is null ? [] : (await actors.AskAsync<ActorKeys.Tasks, TaskList>(list, cancellationToken: ct)).Tasks;
-        var ratings = tasks.Where(task => task.Status == WorkStatus.Completed).Select(task => new TaskCommands.Rate(task.Id, reward) { Work = work });
+        var listed = await actors.AskAsync<ActorKeys.Tasks, TaskList>(list, cancellationToken: ct);
+        var ratings = listed.Tasks.Where(task => task.Status == WorkStatus.Completed).Select(task => new TaskCommands.Rate(task.Id, reward) { Work = work });
         var rated = await Task.WhenAll(ratings.Select(rate => actors.AskAsync<ActorKeys.Tasks, TaskView>(rate, cancellationToken: ct)));
         return [.. rated.SelectMany(task => task.Steps).Select(step => step.Worker?.Value.Split('/')[0]).OfType<string>().Distinct()];
     }
@@ -153,9 +154,23 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         return new TaskSharing(audience, includesResults, request.Reward);
     }
 
+    private async Task<Dto.TaskPlan> PlanAsync(Dto.RecursivePlan request, CancellationToken cancellationToken)
+    {
+        var workers = request.Audience is null ? actors.Scope.Audience : directory.ResolveAudience(request.Audience);
+        var plan = new TaskCommands.Plan(request.Task.GetRawText(), workers);
+        var planned = await actors.AskAsync<ActorKeys.Tasks, TaskPlanned>(plan, PlanTimeout, cancellationToken);
+        return JsonSerializer.Deserialize<Dto.TaskPlan>(planned.Plan, ApiJson.Options)!;
+    }
+
     private async Task<Dto.TaskResult> RunAsync(Dto.RecursiveRun request, INotificationSink? client, CancellationToken cancellationToken)
     {
-        var currency = request.SessionId is { } id ? (await actors.GetSessionAsync(id, cancellationToken)).Budget.Max.Currency.Code : null;
+        string? currency = null;
+        if (request.SessionId is { } id)
+        {
+            var session = await actors.GetSessionAsync(id, cancellationToken);
+            currency = session.Budget.Max.Currency.Code;
+        }
+
         var audience = request.Audience is null ? null : directory.ResolveAudience(request.Audience);
         var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs);
         var taskRequest = new TaskRequest(
@@ -173,8 +188,13 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             Traceparent = TraceContext.Current,
         };
         var taskId = request.IdempotencyKey is { } key ? new TaskId(DeriveTaskId(key)) : system.NewTaskId();
-        var started = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Run(taskId, taskRequest), BeginTimeout, cancellationToken);
-        return ToApi(request.Wait ? await WaitAsync(started, client, cancellationToken) : started);
+        var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Run(taskId, taskRequest), BeginTimeout, cancellationToken);
+        if (request.Wait)
+        {
+            task = await WaitAsync(task, client, cancellationToken);
+        }
+
+        return ToApi(task);
     }
 
     private async Task<Dto.TaskResult> GetAsync(Dto.RecursiveGet request, INotificationSink? client, CancellationToken cancellationToken)
@@ -195,8 +215,13 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         {
             CanApprove = actors.Scope.TokenId is null,
         };
-        var answered = await actors.AskAsync<ActorKeys.Tasks, TaskView>(answer, BeginTimeout, cancellationToken);
-        return ToApi(request.Wait ? await WaitAsync(answered, client, cancellationToken) : answered);
+        var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(answer, BeginTimeout, cancellationToken);
+        if (request.Wait)
+        {
+            task = await WaitAsync(task, client, cancellationToken);
+        }
+
+        return ToApi(task);
     }
 
     private async Task<Dto.TaskResult> ResumeAsync(Dto.RecursiveResume request, INotificationSink? client, CancellationToken cancellationToken)
@@ -207,7 +232,12 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             task = await StartSuccessorAsync(task, request, cancellationToken);
         }
 
-        return ToApi(request.Wait ? await WaitAsync(task, client, cancellationToken) : task);
+        if (request.Wait)
+        {
+            task = await WaitAsync(task, client, cancellationToken);
+        }
+
+        return ToApi(task);
     }
 
     private async Task<TaskView> StartSuccessorAsync(TaskView earlier, Dto.RecursiveResume request, CancellationToken cancellationToken)
@@ -219,9 +249,14 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
 
         var sessionId = ToSessionId(request.SessionId) ?? earlier.Request.SessionId;
         var budget = request.Budget?.ToLimit(earlier.Budget.Currency.Code) ?? earlier.Budget - earlier.Spent;
-        if (request.Budget is null && sessionId is { } payer && (await actors.GetSessionAsync(payer.Value, cancellationToken)).Budget.Remaining is var left)
+        if (request.Budget is null && sessionId is { } payer)
         {
-            budget = left.Currency == budget.Currency && left < budget ? left : budget;
+            var session = await actors.GetSessionAsync(payer.Value, cancellationToken);
+            var left = session.Budget.Remaining;
+            if (left.Currency == budget.Currency && left < budget)
+            {
+                budget = left;
+            }
         }
 
         var taskRequest = earlier.Request with

@@ -39,9 +39,7 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
             Webhook.Parse("", wanted);
         }
 
-        var task = parameters.FindMember("message")?.FindString("taskId") is { Length: > 0 } id
-            ? await AnswerAsync(parameters, await GetAsync(id, cancellationToken), cancellationToken)
-            : await RunAsync(A2aTaskSubmission.Parse(parameters, agent), cancellationToken);
+        var task = await StartOrAnswerAsync(parameters, agent, cancellationToken);
         if (webhook is { ValueKind: not JsonValueKind.Null } given)
         {
             webhooks.Add(task.Id, given);
@@ -84,12 +82,14 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
     /// <summary>Cancels a running task. Throws if the task has already ended.</summary>
     public async Task<TaskView> CancelAsync(string id, CancellationToken cancellationToken)
     {
-        if (
-            (await GetAsync(id, cancellationToken)).EndedAt is null
-            && await CancelIfRunningAsync(new TaskId(id), cancellationToken) is { Status: WorkStatus.Canceled } canceled
-        )
+        var task = await GetAsync(id, cancellationToken);
+        if (task.EndedAt is null)
         {
-            return canceled;
+            var ended = await CancelIfRunningAsync(new TaskId(id), cancellationToken);
+            if (ended.Status == WorkStatus.Canceled)
+            {
+                return ended;
+            }
         }
 
         throw new A2aException(A2aError.TaskNotCancelable, $"Task '{id}' cannot be canceled because it has already ended.");
@@ -144,10 +144,22 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
             _ => throw new A2aException(A2aError.InvalidParams, $"'{name}' must be an integer."),
         };
 
-    private async Task<TaskView> AnswerAsync(JsonElement parameters, TaskView task, CancellationToken cancellationToken) =>
-        _answers.IsResent(parameters.FindMember("message") ?? default, task)
-            ? task
-            : await AskAsync<TaskView>(A2aTaskSubmission.ParseAnswer(parameters, task), RequestTimeout, cancellationToken);
+    private async Task<TaskView> StartOrAnswerAsync(JsonElement parameters, ToolId? agent, CancellationToken cancellationToken)
+    {
+        var message = parameters.FindMember("message");
+        if (message?.FindString("taskId") is not { Length: > 0 } id)
+        {
+            return await RunAsync(A2aTaskSubmission.Parse(parameters, agent), cancellationToken);
+        }
+
+        var task = await GetAsync(id, cancellationToken);
+        if (_answers.IsResent(message.Value, task))
+        {
+            return task;
+        }
+
+        return await AskAsync<TaskView>(A2aTaskSubmission.ParseAnswer(parameters, task), RequestTimeout, cancellationToken);
+    }
 
     private static bool BelongsToContext(string contextId, TaskEntry task) =>
         task.Id.Value.StartsWith(A2aTaskSubmission.GetTaskIdPrefix(contextId), StringComparison.Ordinal)

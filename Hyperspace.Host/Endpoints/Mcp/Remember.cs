@@ -71,13 +71,14 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         var isShared = args.Shared ?? hasTrigger;
         if (!hasTrigger && Encoding.UTF8.GetByteCount(text) > PlaybookRules.MaxTextBytes)
         {
-            return await StoreAsync(run, text, isShared, replaced: null, cancellationToken)
-                + $" Only recall finds it. For a lesson that reaches agents unasked, save at most {PlaybookRules.MaxTextBytes} bytes.";
+            var stored = await StoreAsync(run, text, isShared, replaced: null, cancellationToken);
+            return stored + $" Only recall finds it. For a lesson that reaches agents unasked, save at most {PlaybookRules.MaxTextBytes} bytes.";
         }
 
         var audience = Caller.Directory.GetAudienceName(isShared ? Caller.Directory.DefaultAudience : Audience.Private);
         var add = new LessonsAdd(text, Tools: Caller.Lessons.FindNamedTools(text, []), Audience: audience, Before: args.Before);
-        var lesson = await (isShared ? Caller.Lessons.ShareAsync(run, add, cancellationToken) : run.Api.CallAsync(add, cancellationToken));
+        var saving = isShared ? Caller.Lessons.ShareAsync(run, add, cancellationToken) : run.Api.CallAsync(add, cancellationToken);
+        var lesson = await saving;
         run.MarkShown([lesson.Id]);
         var recipients = lesson switch
         {
@@ -99,7 +100,7 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
             Audience: Caller.Directory.GetAudienceName(audience)
         );
         var stored = await run.Api.CallAsync(note, cancellationToken);
-        var peers = $"{stored.Copies} trusted {(stored.Copies == 1 ? "peer" : "peers")}";
+        var peers = stored.Copies == 1 ? "1 trusted peer" : $"{stored.Copies} trusted peers";
         var result = audience.IsPrivate switch
         {
             _ when stored.Notice == OutsideText.HeldNotice => $"Stored the note. {stored.Notice}",
@@ -108,8 +109,9 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
             true when isShared => $"Stored a private note, encrypted, on {peers}. It was not shared. {RequestScope.ExplainPrivate(Caller.Scope)}",
             true => $"Stored a private note for this user's agents, encrypted, on {peers}.",
         };
-        return $"{result}{stored.Redacted?.Insert(0, " ")} Its ID is {LessonText.Shorten(stored.Id)}."
-            + (replaced is null ? "" : $" It replaces note {LessonText.Shorten(replaced.Id)}.");
+        var redaction = stored.Redacted is null ? "" : $" {stored.Redacted}";
+        var replacement = replaced is null ? "" : $" It replaces note {LessonText.Shorten(replaced.Id)}.";
+        return $"{result}{redaction} Its ID is {LessonText.Shorten(stored.Id)}.{replacement}";
     }
 
     private async Task<string> ReplaceAsync(AgentRun run, string id, string text, Arguments args, CancellationToken cancellationToken)

@@ -60,11 +60,16 @@ internal sealed partial class ToolMentionParser(IReadOnlyList<string> trustedIds
         var preferred = new List<string>();
         for (var i = 0; i < found.Count; i++)
         {
-            var before = text[(i == 0 ? 0 : found[i - 1].End)..found[i].Start];
-            var after = ClauseEnd().Split(text[found[i].End..(i + 1 < found.Count ? found[i + 1].Start : text.Length)], 2)[0];
+            var previousEnd = i == 0 ? 0 : found[i - 1].End;
+            var nextStart = i + 1 < found.Count ? found[i + 1].Start : text.Length;
+            var before = text[previousEnd..found[i].Start];
+            var after = ClauseEnd().Split(text[found[i].End..nextStart], 2)[0];
             if (AvoidCue().IsMatch(before))
             {
-                avoided.AddRange(Precondition().IsMatch(after) ? [] : found[i].Ids);
+                if (!Precondition().IsMatch(after))
+                {
+                    avoided.AddRange(found[i].Ids);
+                }
             }
             else if (InsteadCue().IsMatch(after))
             {
@@ -80,15 +85,30 @@ internal sealed partial class ToolMentionParser(IReadOnlyList<string> trustedIds
             }
         }
 
+        return Summarize(text, found, avoided, recommended, preferred);
+    }
+
+    private static ToolMentions Summarize(string text, List<Mention> found, List<string> avoided, List<string> recommended, List<string> preferred)
+    {
         List<string> tools = [.. found.SelectMany(mention => mention.Ids).Distinct()];
         var advised = preferred.Count > 0 ? preferred : recommended;
 
         // "A needs an ID; use B first" recommends B in addition to A.
         var isAlternative = preferred.Count > 0 || (recommended.Count > 0 && !Precondition().IsMatch(text) && !SequenceCue().IsMatch(text));
         var preceding = found.TakeWhile(mention => !mention.Ids.Exists(advised.Contains)).LastOrDefault()?.Ids ?? [];
-        List<string> discouraged = [.. avoided.Count > 0 || !isAlternative ? avoided.Distinct() : preceding];
+        var discouraged = avoided.Distinct().ToList();
+        if (discouraged.Count == 0 && isAlternative)
+        {
+            discouraged.AddRange(preceding);
+        }
+
+        if (discouraged.Count == 0)
+        {
+            return new ToolMentions(tools, discouraged, Substitutes: []);
+        }
+
         var alternatives = advised.Count > 0 ? advised : tools;
-        return new ToolMentions(tools, discouraged, discouraged.Count == 0 ? [] : [.. alternatives.Except(discouraged)]);
+        return new ToolMentions(tools, discouraged, [.. alternatives.Except(discouraged)]);
     }
 
     private List<Mention> FindMentions(string text, IReadOnlyList<string> usedIds)
