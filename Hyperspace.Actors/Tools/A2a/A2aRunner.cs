@@ -44,15 +44,16 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
 
     public Refusal? Validate(string configuration) => new(ErrorCodes.InvalidParams, "A2A agents cannot be registered directly. Use bridge.announceA2AAgent.");
 
-    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) =>
-        new(
-            A2aConfiguration.Parse(configuration).Interface is null
-                ? new Refusal(
-                    ErrorCodes.BridgeFailed,
-                    $"The agent '{definition.Name}' is discoverable but not callable, because its card declares no supported interface."
-                )
-                : null
-        );
+    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken)
+    {
+        if (A2aConfiguration.Parse(configuration).Interface is not null)
+        {
+            return ValueTask.FromResult<Refusal?>(null);
+        }
+
+        var message = $"The agent '{definition.Name}' is discoverable but not callable, because its card declares no supported interface.";
+        return ValueTask.FromResult<Refusal?>(new Refusal(ErrorCodes.BridgeFailed, message));
+    }
 
     public async Task<ToolRunResult> RunAsync(
         ToolDefinition definition,
@@ -102,8 +103,10 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
     public Task<bool> ProbeAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken)
     {
         var agent = A2aConfiguration.Parse(configuration);
-        return HttpRunner.ProbeAsync(agent.IsForeign ? http.PublicOnly : http.Unrestricted, new Uri(agent.Interface!.Url), cancellationToken);
+        return HttpRunner.ProbeAsync(GetHttpClient(agent), new Uri(agent.Interface!.Url), cancellationToken);
     }
+
+    private HttpClient GetHttpClient(A2aConfiguration agent) => agent.IsForeign ? http.PublicOnly : http.Unrestricted;
 
     private static bool IsValidFile(JsonElement file) =>
         file.GetStringOrNull("data") is { } data ? file.GetStringOrNull("uri") is null && Base64.IsValid(data) : file.GetStringOrNull("uri") is not null;
@@ -117,7 +120,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         var preferred = answeredId is not null && !agent.Interface!.IsLegacy ? agent.Interface with { Streams = false } : agent.Interface!;
         foreach (var variant in preferred.GetVariants())
         {
-            var client = new A2aClient(agent.IsForeign ? http.PublicOnly : http.Unrestricted, variant, agent.Headers);
+            var client = new A2aClient(GetHttpClient(agent), variant, agent.Headers);
             var task = new A2aTaskTracker();
             if (answeredId is not null)
             {
@@ -130,7 +133,12 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
                 if (response.Error is not { IsUnsupported: true } || task.Id is not null)
                 {
                     response = await PollUntilFinishedAsync(client, response, task, cancellationToken).ConfigureAwait(false);
-                    return response.LacksReply ? await AddEarlierMessagesAsync(client, response, task, cancellationToken).ConfigureAwait(false) : response;
+                    if (response.LacksReply)
+                    {
+                        return await AddEarlierMessagesAsync(client, response, task, cancellationToken).ConfigureAwait(false);
+                    }
+
+                    return response;
                 }
 
                 refused ??= response;
@@ -216,16 +224,20 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
             try
             {
                 var latest = await client.GetTaskAsync(task.Id, cancellationToken).ConfigureAwait(false);
-                if (latest.Error is not { IsTransient: true } || ++failedPolls >= MaxFailedPolls)
+                if (latest.Error is { IsTransient: true } && failedPolls + 1 < MaxFailedPolls)
                 {
-                    response = latest;
-                    failedPolls = 0;
-                    task.WasPolled = true;
-                    task.Apply(latest);
+                    failedPolls++;
+                    continue;
                 }
+
+                response = latest;
+                failedPolls = 0;
+                task.WasPolled = true;
+                task.Apply(latest);
             }
-            catch (Exception e) when (IsTransportFailure(e, cancellationToken) && ++failedPolls < MaxFailedPolls)
+            catch (Exception e) when (IsTransportFailure(e, cancellationToken) && failedPolls + 1 < MaxFailedPolls)
             {
+                failedPolls++;
                 await Task.Delay(MaxPollInterval, time, cancellationToken).ConfigureAwait(false);
             }
         }
@@ -252,8 +264,16 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         }
 
         // Only polls limit the history.
-        var whole = task.WasPolled ? await client.GetTaskAsync(task.Id!, cancellationToken, withHistory: true).ConfigureAwait(false) : response;
-        return whole with { EarlierMessages = whole.GetLastTurn() };
+        var whole = response;
+        if (task.WasPolled)
+        {
+            whole = await client.GetTaskAsync(task.Id!, cancellationToken, withHistory: true).ConfigureAwait(false);
+        }
+
+        return whole with
+        {
+            EarlierMessages = whole.GetLastTurn(),
+        };
     }
 
     /// <summary>Returns whether a request failed because of a network error or its own timeout, rather than cancellation by the caller.</summary>

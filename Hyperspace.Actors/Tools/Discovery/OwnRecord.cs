@@ -42,8 +42,8 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
 
     private readonly Lock _gate = new();
     private readonly Dictionary<Audience, Entry> _records = [];
-    private readonly Dictionary<Audience, (ulong Sequence, DateTimeOffset RenewedAt)> _published = [];
-    private (IReadOnlyList<IndexKey> Keys, DateTimeOffset SignedAt) _terms = ([], default);
+    private readonly Dictionary<Audience, Publication> _published = [];
+    private TermList? _terms;
     private ulong _sequence;
     private ulong _abandonedSequence;
 
@@ -73,19 +73,26 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
     {
         lock (_gate)
         {
-            if (!IsBroadcast || TakeUpdate(Audience.Public) is not { } update)
+            if (!IsBroadcast)
+            {
+                return [];
+            }
+
+            var update = TakeUpdate(Audience.Public);
+            if (update is null)
             {
                 return [];
             }
 
             var now = peer.Time.GetUtcNow();
             var terms = DiscoveryTerms.ForProvider(GetTools(Audience.Public), GetDescribed(Audience.Public), GetModels(Audience.Public));
-            if (terms.Count == 0 || (terms.SequenceEqual(_terms.Keys) && now - _terms.SignedAt < DiscoveryLimits.TermListInterval))
+            var isCurrent = _terms is not null && terms.SequenceEqual(_terms.Keys) && now - _terms.SignedAt < DiscoveryLimits.TermListInterval;
+            if (terms.Count == 0 || isCurrent)
             {
                 return [update];
             }
 
-            _terms = (terms, now);
+            _terms = new TermList(terms, now);
             return [update, ProviderIndex.SealTerms(peer.Identity.Keys, terms, peer.Clock.Next())];
         }
     }
@@ -130,7 +137,8 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
         if (record.IsEmpty)
         {
             // An empty record is published once, to withdraw the previous record.
-            return _published.Remove(audience) ? record.Envelope : null;
+            var wasPublished = _published.Remove(audience);
+            return wasPublished ? record.Envelope : null;
         }
 
         var isChanged = !_published.TryGetValue(audience, out var last) || last.Sequence != record.Sequence;
@@ -139,7 +147,7 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
             return null;
         }
 
-        _published[audience] = (record.Sequence, now);
+        _published[audience] = new Publication(record.Sequence, now);
         return isChanged ? record.Envelope : SealDigest(record);
     }
 
@@ -151,7 +159,7 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
         FollowClock(now);
         var listed = string.Join(' ', addresses);
         var listsPublic = ListsPublicInCircles;
-        var last = _records.GetValueOrDefault(audience) is { } entry && now - entry.Record.SignedAt < DiscoveryLimits.RecordLifetime / 2 ? entry : null;
+        var last = FindFreshEntry(audience, now);
         if (last is not null && ReferenceEquals(last.Tools, tools) && last.Addresses == listed && last.ListsPublic == listsPublic)
         {
             return last.Record;
@@ -172,17 +180,39 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
         return record;
     }
 
+    private Entry? FindFreshEntry(Audience audience, DateTimeOffset now)
+    {
+        if (!_records.TryGetValue(audience, out var entry))
+        {
+            return null;
+        }
+
+        var age = now - entry.Record.SignedAt;
+        return age < DiscoveryLimits.RecordLifetime / 2 ? entry : null;
+    }
+
     // Other peers reject a record from the future, so everything is signed again after the clock was set back. If it was set back by mistake, other peers
     // have the abandoned record and ignore lower numbers, so everything is also signed again when the clock passes that record.
     private void FollowClock(DateTimeOffset now)
     {
         var isSetBack = new HybridTime(_sequence, 0).IsInFuture(now);
-        if (isSetBack || (_abandonedSequence != 0 && _abandonedSequence < (ulong)now.ToUnixTimeMilliseconds()))
+        if (isSetBack)
         {
-            (_sequence, _abandonedSequence) = isSetBack ? (0, _sequence) : (_sequence, 0UL);
-            _records.Clear();
-            _terms = ([], default);
+            _abandonedSequence = _sequence;
+            _sequence = 0;
+            DiscardSignedRecords();
         }
+        else if (_abandonedSequence != 0 && _abandonedSequence < (ulong)now.ToUnixTimeMilliseconds())
+        {
+            _abandonedSequence = 0;
+            DiscardSignedRecords();
+        }
+    }
+
+    private void DiscardSignedRecords()
+    {
+        _records.Clear();
+        _terms = null;
     }
 
     private IEnumerable<ToolDefinition> GetTools(Audience audience) => State.Tools.Values.Select(t => t.Definition).Where(t => IsListed(t.Audience, audience));
@@ -197,12 +227,17 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
     {
         var time = peer.Clock.Next();
         var record = content.Clone();
-        record.Sequence = _sequence = Math.Max(_sequence + 1, time.WallMs);
+        _sequence = Math.Max(_sequence + 1, time.WallMs);
+        record.Sequence = _sequence;
         var envelope = audience.IsPublic
             ? CapabilityRecords.Seal(peer.Identity, record, time)
             : records.Sign(EnvelopeTypes.Capabilities, record.ToByteArray(), audience, CircleSlot, DiscoveryLimits.RecordLifetime);
         return new(content, record.Sequence, envelope, now);
     }
+
+    private readonly record struct Publication(ulong Sequence, DateTimeOffset RenewedAt);
+
+    private sealed record TermList(IReadOnlyList<IndexKey> Keys, DateTimeOffset SignedAt);
 
     private sealed record Entry(SignedCapabilities Record, ToolRegistryState Tools, string Addresses, bool ListsPublic);
 }

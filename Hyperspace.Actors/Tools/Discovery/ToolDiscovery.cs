@@ -79,11 +79,13 @@ internal sealed class ToolDiscovery(
             EndTier(DiscoveryTiers.Dht);
         }
 
-        return new DiscoveryResult(
-            best,
-            tiers,
-            best.Count > 0 ? null : plan.ExplainEmptyResult(matches, hasNoPeers: peer.Switch.ConnectedPeers.Count + peer.Switch.LimitedPeers.Count == 0)
-        );
+        if (best.Count > 0)
+        {
+            return new DiscoveryResult(best, tiers, null);
+        }
+
+        var hasNoPeers = peer.Switch.ConnectedPeers.Count + peer.Switch.LimitedPeers.Count == 0;
+        return new DiscoveryResult(best, tiers, plan.ExplainEmptyResult(matches, hasNoPeers));
 
         async Task WaitForToolsAsync(Task responses)
         {
@@ -113,9 +115,12 @@ internal sealed class ToolDiscovery(
 
         void AddRecords(string tier, IEnumerable<PeerCapabilities> records)
         {
-            foreach (var record in records.Where(record => record.Tools.Count > 0 && added.Add(record.Id)))
+            foreach (var record in records.Where(record => record.Tools.Count > 0))
             {
-                Add(tier, record.Peer, record.Tools);
+                if (added.Add(record.Id))
+                {
+                    Add(tier, record.Peer, record.Tools);
+                }
             }
         }
 
@@ -162,7 +167,9 @@ internal sealed class ToolDiscovery(
     /// <param name="cancellationToken">Ends the wait.</param>
     public async Task LoadAsync(IReadOnlyList<IndexKey> terms, CancellationToken cancellationToken)
     {
-        var loaded = Task.WhenAll(WaitForTrustedAsync(), providers.IsRecent(terms) ? Task.CompletedTask : LookUpAsync(terms));
+        var trusted = WaitForTrustedAsync();
+        var lookup = providers.IsRecent(terms) ? Task.CompletedTask : LookUpAsync(terms);
+        var loaded = Task.WhenAll(trusted, lookup);
         await loaded.WaitAsync(LoadTimeout, peer.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -208,11 +215,9 @@ internal sealed class ToolDiscovery(
 
         try
         {
-            return (
-                await matrix
-                    .AskAsync<MatrixMessages.Scores>(new MatrixMessages.Score(query) { Scope = scope }, RankingTimeout, cancellationToken)
-                    .ConfigureAwait(false)
-            ).ById;
+            var request = new MatrixMessages.Score(query) { Scope = scope };
+            var scores = await matrix.AskAsync<MatrixMessages.Scores>(request, RankingTimeout, cancellationToken).ConfigureAwait(false);
+            return scores.ById;
         }
         catch (AskTimeoutException)
         {

@@ -134,7 +134,12 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
         start.Environment["HOME"] = Home;
         start.Environment.Remove("TMPDIR");
         var isLimited = privateHome is null && Bubblewrap.CanLimitSize;
-        string[] devices = isLimited ? ["--dev", "/dev", "--remount-ro", "/dev", .. InMemory("/dev/shm", ToolLimits.MaxStrangerTempBytes)] : ["--dev", "/dev"];
+        List<string> devices = ["--dev", "/dev"];
+        if (isLimited)
+        {
+            devices.AddRange(["--remount-ro", "/dev", .. InMemory("/dev/shm", ToolLimits.MaxStrangerTempBytes)]);
+        }
+
         var folders = mounts.SelectMany(mount => ToArguments(mount, isLimited));
         Bubblewrap.Wrap(start, [.. folders, "--dir", current, "--chdir", current, "--proc", "/proc", .. devices, "--remount-ro", "/"]);
     }
@@ -158,8 +163,13 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
     // The server can plant links in its home directory. bubblewrap would follow them while it creates mount points.
     private static void RemoveLinks(string privateHome, string home, string mountPoint)
     {
+        if (!FilePaths.IsInside(home, mountPoint))
+        {
+            return;
+        }
+
         var path = privateHome;
-        foreach (var name in FilePaths.IsInside(home, mountPoint) ? Path.GetRelativePath(home, mountPoint).Split('/') : [])
+        foreach (var name in Path.GetRelativePath(home, mountPoint).Split('/'))
         {
             path = Path.Combine(path, name);
             if (name != "." && new FileInfo(path).LinkTarget is not null)
@@ -181,7 +191,8 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
 
             var source = CreateCache(key, cache);
             var original = Path.Combine(OwnersCaches, Path.GetFileName(cache));
-            if (cache.EndsWith(NpxPackages, StringComparison.Ordinal) ? isInstaller : isOwner)
+            var mayWrite = cache.EndsWith(NpxPackages, StringComparison.Ordinal) ? isInstaller : isOwner;
+            if (mayWrite)
             {
                 mounts.Add(new Mount(cache, source, Access.Write));
             }
@@ -246,12 +257,9 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
             .Where(path => Resolve(path) is var real && !FilePaths.IsInside(data, real) && !tooBroad.Any(folder => FilePaths.IsInside(real, folder)));
 
         // A path that leads through a writable folder is not mounted, because the server could have replaced a part of it with a link to a secret.
-        var wanted = SystemPaths
-            .Where(Path.Exists)
-            .Concat(program)
-            .Concat(settings.AllowRead)
-            .Select(path => new Mount(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)), Resolve(path), Access.Read))
-            .Concat(settings.AllowWrite.Select(path => new Mount(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)), Resolve(path), Access.Write)))
+        var readable = SystemPaths.Where(Path.Exists).Concat(program).Concat(settings.AllowRead);
+        var granted = readable.Select(path => CreateMount(path, Access.Read)).Concat(settings.AllowWrite.Select(path => CreateMount(path, Access.Write)));
+        var wanted = granted
             .Where(mount =>
                 !FilePaths.GetResolutionSteps(mount.Path).Exists(step => writable.Exists(folder => folder != step && FilePaths.IsInside(folder, step)))
             )
@@ -260,13 +268,21 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
             .Where(mount => mount.Access != Access.Link || mount.Path != mount.Source)
             .Concat(SystemSecrets.Where(Path.Exists).Select(Resolve).Append(data).Select(path => new Mount(path, path, Access.Hidden)));
 
+        return SelectEffectiveMounts(wanted, privateHome);
+    }
+
+    private static Mount CreateMount(string path, Access access) => new(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)), Resolve(path), access);
+
+    private static List<Mount> SelectEffectiveMounts(IEnumerable<Mount> wanted, string? privateHome)
+    {
         List<Mount> mounts = [new Mount(Temp, Temp, Access.Hidden)];
         foreach (var mount in wanted.OrderBy(mount => mount.Path.Length).ThenByDescending(mount => mount.Access))
         {
             // The closest mount above a path determines whether the path is visible so far.
             var above = mounts.FindLast(other => FilePaths.IsInside(other.Path, mount.Path))?.Access ?? Access.Hidden;
             var visible = above == Access.Private ? Access.Hidden : above;
-            if (mount.Access == Access.Hidden ? visible >= Access.Read : mount.Access > visible)
+            var changesAccess = mount.Access == Access.Hidden ? visible >= Access.Read : mount.Access > visible;
+            if (changesAccess)
             {
                 mounts.Add(mount.Access == Access.Private ? mount with { Source = privateHome ?? "" } : mount);
             }
