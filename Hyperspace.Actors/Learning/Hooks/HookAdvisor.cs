@@ -32,7 +32,8 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
         }
 
         var calls = new CallObserver(outcomes, context.Observed);
-        var session = Observe(context, await calls.RecognizeAsync(observed).ConfigureAwait(false));
+        var recognized = await calls.RecognizeAsync(observed).ConfigureAwait(false);
+        var session = Observe(context, recognized);
         var isResult = observed is HookEvent.ToolFinished && !context.IsProbe;
         if (isResult)
         {
@@ -42,7 +43,8 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
         if (observed.AcceptsContext)
         {
             await AdviseAsync(context, session, text, cancellationToken).ConfigureAwait(false);
-            text.Write(isResult ? calls.TakeRequest(session.Errors) : null);
+            var request = isResult ? calls.TakeRequest(session.Errors) : null;
+            text.Write(request);
         }
 
         return text.ToString();
@@ -112,7 +114,12 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
             return;
         }
 
-        var stopping = context.MayDeny ? await selector.SelectAsync(reader, new Occasion.Denial(action), cancellationToken).ConfigureAwait(false) : [];
+        IReadOnlyList<SelectedLesson> stopping = [];
+        if (context.MayDeny)
+        {
+            stopping = await selector.SelectAsync(reader, new Occasion.Denial(action), cancellationToken).ConfigureAwait(false);
+        }
+
         cancellationToken.ThrowIfCancellationRequested();
         Update(context, session =>
         {
@@ -157,7 +164,11 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
         {
             Has = lesson => reader.Has(lesson) || before.HasSeen(lesson.Id) || matches.Exists(match => match.Lesson.Entry.Id == lesson.Id),
         };
-        var opening = before.Opened.Contains(project) ? [] : await SelectOpeningAsync(informed, before, cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<SelectedLesson> opening = [];
+        if (!before.Opened.Contains(project))
+        {
+            opening = await SelectOpeningAsync(informed, before, cancellationToken).ConfigureAwait(false);
+        }
 
         // Lessons must not count as shown if the hook has timed out.
         cancellationToken.ThrowIfCancellationRequested();

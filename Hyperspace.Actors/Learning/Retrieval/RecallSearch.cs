@@ -120,11 +120,13 @@ public sealed class RecallSearch
         var runs = options.Mode == RecallMode.Failure ? [] : Find(_runs, VectorKind.Run, request with { Output = null });
         var lessons = options.IncludesLessons ? FindLessons(request, runs) : [];
         var minScore = isHook ? RecallGate.MinShareOfBest * lessons.Select(hit => hit.Score).DefaultIfEmpty().Max() : 0;
-        return lessons
-            .Where(hit => hit.Score >= minScore || IsAboutTool(hit.Entry, options))
-            .Concat(options.IncludesRuns && !isHook ? runs : [])
-            .Select(hit => hit with { Entry = hit.Entry!.In(options.Scope, _directory) })
-            .Where(hit => hit.Entry is not null);
+        var hits = lessons.Where(hit => hit.Score >= minScore || IsAboutTool(hit.Entry, options));
+        if (options.IncludesRuns && !isHook)
+        {
+            hits = hits.Concat(runs);
+        }
+
+        return hits.Select(hit => hit with { Entry = hit.Entry!.In(options.Scope, _directory) }).Where(hit => hit.Entry is not null);
     }
 
     private List<RecallHit> Find(TextIndex<string> index, VectorKind kind, Request request)
@@ -133,28 +135,30 @@ public sealed class RecallSearch
         var limit = kind == VectorKind.Run ? RecallLimits.MaxCandidates : RecallLimits.MaxLessons;
         var found = index.Search(query, limit, _vectors?.Compare(kind, summary), id => IsVisible(_entries[id], options));
         var quotes = output is null ? null : FailureText.MatchQuotes(output, found.ConvertAll(hit => _entries[hit.Key].Text), index.GetWeight);
-        return
-        [
-            .. from hit in found.Index()
-            let entry = _entries[hit.Item.Key]
-            let quote = quotes?[hit.Index] ?? 0
-            let factor = entry.TaskType == options.TaskType || IsAboutTool(entry, options) ? PreferredFactor : 1
-            let significance = factor * RecallGate.GetSignificance(options.Mode, query, hit.Item.Match, quote, index.Count)
-            where significance >= 1
-            select new RecallHit(entry, null, entry is RunEntry ? Passages.FindBest(query, [entry.Text])[0].Passage : entry.Text)
+        List<RecallHit> hits = [];
+        foreach (var (position, hit) in found.Index())
+        {
+            var entry = _entries[hit.Key];
+            var quote = quotes?[position] ?? 0;
+            var factor = entry.TaskType == options.TaskType || IsAboutTool(entry, options) ? PreferredFactor : 1;
+            var significance = factor * RecallGate.GetSignificance(options.Mode, query, hit.Match, quote, index.Count);
+            if (significance >= 1)
             {
-                Score = factor * (hit.Item.Match.Score + quote),
-                Significance = significance,
-            },
-        ];
+                var passage = entry is RunEntry ? Passages.FindBest(query, [entry.Text])[0].Passage : entry.Text;
+                hits.Add(new RecallHit(entry, null, passage) { Score = factor * (hit.Match.Score + quote), Significance = significance });
+            }
+        }
+
+        return hits;
     }
 
     // A lesson that was learned in a matching run scores like that run, because it often shares no word with the task.
     private List<RecallHit> FindLessons(Request request, List<RecallHit> runs)
     {
         var runsById = runs.ToDictionary(run => run.Id);
+        var candidates = runs.Count + request.Options.Tools.Count > 0 ? _entries.Values.OfType<LessonEntry>() : [];
         var linked =
-            from entry in runs.Count + request.Options.Tools.Count > 0 ? _entries.Values.OfType<LessonEntry>() : []
+            from entry in candidates
             let run = entry.Lesson.Sources.Select(runsById.GetValueOrDefault).MaxBy(run => run?.Score)
             where (run is not null || IsAboutTool(entry, request.Options)) && IsVisible(entry, request.Options)
             orderby run?.Score descending, entry.CreatedAt descending
@@ -216,7 +220,8 @@ public sealed class RecallSearch
         foreach (var entry in change.Upserted)
         {
             _changes.Enqueue((entry.Id, entry));
-            _vectors?.Put(entry is RunEntry ? VectorKind.Run : VectorKind.Lesson, entry.Id, GetTexts(entry), entry.Audience);
+            var kind = entry is RunEntry ? VectorKind.Run : VectorKind.Lesson;
+            _vectors?.Put(kind, entry.Id, GetTexts(entry), entry.Audience);
         }
 
         _unindexed += change.Removed.Count + change.Upserted.Count;
@@ -244,7 +249,8 @@ public sealed class RecallSearch
             _entries.Remove(id);
             if (entry is RunEntry or LessonEntry { Lesson.IsDelivered: true })
             {
-                var text = string.Join('\n', GetTexts(entry).Append(entry.TaskType == TaskTypes.Default ? "" : entry.TaskType));
+                var tag = entry.TaskType == TaskTypes.Default ? "" : entry.TaskType;
+                var text = string.Join('\n', GetTexts(entry).Append(tag));
                 var index = entry is RunEntry ? _runs : _lessons;
                 index.Put(id, SearchTokenizer.CountWords(text));
                 _entries[id] = entry;
