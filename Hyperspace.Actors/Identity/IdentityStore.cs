@@ -67,30 +67,41 @@ public static partial class IdentityStore
         }
 
         PrivateFiles.CreateDirectory(dataDirectory);
-        var keys = LoadKey(
-            Path.Combine(dataDirectory, KeyFile),
-            KeyPrefix,
-            static seed => KeyPair.FromSeed(seed),
-            static () =>
-            {
-                using var fresh = KeyPair.Generate();
-                return fresh.ExportSeed();
-            }
-        );
+        var keys = LoadKey(Path.Combine(dataDirectory, KeyFile), KeyPrefix, static seed => KeyPair.FromSeed(seed), GenerateSeed);
         var wallet = LoadWallet(dataDirectory, unlocked);
-        return new PeerIdentity(keys, wallet, LoadBinding(Path.Combine(dataDirectory, BindingFile), keys, wallet, time));
+        var binding = LoadBinding(Path.Combine(dataDirectory, BindingFile), keys, wallet, time);
+        return new PeerIdentity(keys, wallet, binding);
     }
 
     /// <summary>Returns whether a data directory contains an identity.</summary>
     public static bool Exists(string dataDirectory) => File.Exists(Path.Combine(dataDirectory, KeyFile));
 
     // The other files are checked first, because a concurrent start may be creating the keys.
-    private static string? DescribeLoss(string directory) =>
-        FilesAfterKeys.Any(name => File.Exists(Path.Combine(directory, name)))
-        && ((string[])[KeyFile, WalletFile]).FirstOrDefault(name => !File.Exists(Path.Combine(directory, name))) is { } missing
-            ? $"{directory} contains a peer's data, but {missing} is missing. Restore the file from a backup. "
-                + "Without this key, the peer's identity or funds are lost. To start as a new peer, specify another directory with --data."
-            : null;
+    private static string? DescribeLoss(string directory)
+    {
+        if (!FilesAfterKeys.Any(IsPresent))
+        {
+            return null;
+        }
+
+        string[] keyFiles = [KeyFile, WalletFile];
+        var missing = Array.Find(keyFiles, name => !IsPresent(name));
+        if (missing is null)
+        {
+            return null;
+        }
+
+        return $"{directory} contains a peer's data, but {missing} is missing. Restore the file from a backup. "
+            + "Without this key, the peer's identity or funds are lost. To start as a new peer, specify another directory with --data.";
+
+        bool IsPresent(string name) => File.Exists(Path.Combine(directory, name));
+    }
+
+    private static byte[] GenerateSeed()
+    {
+        using var fresh = KeyPair.Generate();
+        return fresh.ExportSeed();
+    }
 
     private static T LoadKey<T>(string path, string prefix, Func<byte[], T> read, Func<byte[]> generate)
     {
@@ -153,9 +164,10 @@ public static partial class IdentityStore
             return binding;
         }
 
+        var detail = reason.Length > 0 ? $" ({reason})" : "";
         throw new IdentityStoreException(
             $"The file {path} is not a valid binding: it does not prove that the keys in {KeyFile} and {WalletFile} belong to the same "
-                + $"peer{(reason.Length > 0 ? $" ({reason})" : "")}. If a key is corrupt, restore it from a backup. "
+                + $"peer{detail}. If a key is corrupt, restore it from a backup. "
                 + $"If you replaced a key intentionally, delete {BindingFile} so that a new one is created."
         );
     }
@@ -186,14 +198,7 @@ public static partial class IdentityStore
     {
         try
         {
-            PrivateFiles.Write(path, content, temporary =>
-            {
-                // On Unix, File.Move checks and then renames, so it could overwrite a wallet that was created in between. A hard link never overwrites.
-                if (OperatingSystem.IsWindows() || (Link(temporary, path) != 0 && !File.Exists(path)))
-                {
-                    File.Move(temporary, path, overwrite: false);
-                }
-            });
+            PrivateFiles.Write(path, content, temporary => MoveWithoutOverwriting(temporary, path));
         }
         catch (IOException) when (File.Exists(path))
         {
@@ -203,6 +208,21 @@ public static partial class IdentityStore
         {
             CryptographicOperations.ZeroMemory(content);
         }
+    }
+
+    private static void MoveWithoutOverwriting(string temporary, string path)
+    {
+        if (!OperatingSystem.IsWindows())
+        {
+            // On Unix, File.Move checks and then renames, so it could overwrite a wallet that was created in between. A hard link never overwrites.
+            var isLinked = Link(temporary, path) == 0;
+            if (isLinked || File.Exists(path))
+            {
+                return;
+            }
+        }
+
+        File.Move(temporary, path, overwrite: false);
     }
 
     [LibraryImport("libc", EntryPoint = "link", StringMarshalling = StringMarshalling.Utf8)]

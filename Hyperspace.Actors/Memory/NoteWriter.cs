@@ -146,7 +146,8 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
     /// <summary>Validates a command to delete notes, and returns the records to write.</summary>
     public MemoryDecision Decide(MemoryCommands.Forget command)
     {
-        if ((command.Id is null ? 0 : 1) + (command.SessionId is null ? 0 : 1) + (command.All ? 1 : 0) != 1)
+        bool[] selectors = [command.Id is not null, command.SessionId is not null, command.All];
+        if (selectors.Count(isGiven => isGiven) != 1)
         {
             return MemoryDecision.Refused(ErrorCodes.InvalidParams, "Specify exactly one of these: id, sessionId, or all: true.");
         }
@@ -202,21 +203,28 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
         notes.Find(NoteId.GetEnvelopeId(id)) is { } note && notes.IsMine(note) && scope.CanChange(note.Audience, note.Project) ? note : null;
 
     // This peer's circle notes need no such record, because the store deletes them. A linked device deletes its note when it receives the record.
-    private IEnumerable<MemoryRecord> Forget(List<NoteInfo> scope, bool isWholeScope) =>
-        isWholeScope && scope[0].Route != RecordRoute.Circle
-            ? [Forget(scope[0], new MemoryForget { ThroughSeq = notes.ReserveSeq(scope[0].Scope) })]
-            : scope
-                .Where(note => note.Route != RecordRoute.Circle || note.Scope.Author != _self)
-                .Select(note => Forget(note, new MemoryForget { Ids = { ToBytes(note.Id) } }));
+    private IEnumerable<MemoryRecord> Forget(List<NoteInfo> scope, bool isWholeScope)
+    {
+        if (isWholeScope && scope[0].Route != RecordRoute.Circle)
+        {
+            var throughSeq = notes.ReserveSeq(scope[0].Scope);
+            return [Forget(scope[0], new MemoryForget { ThroughSeq = throughSeq })];
+        }
+
+        return scope
+            .Where(note => note.Route != RecordRoute.Circle || note.Scope.Author != _self)
+            .Select(note => Forget(note, new MemoryForget { Ids = { ToBytes(note.Id) } }));
+    }
 
     private MemoryRecord Forget(NoteInfo note, MemoryForget forget) =>
         Amend(note, EnvelopeTypes.MemoryForget, new MemoryForget(forget) { Scope = ToBytes(note.Scope.Key), Published = note.Route == RecordRoute.Ring });
 
-    private MemoryRecord Amend(NoteInfo note, string type, IMessage payload) =>
-        MemoryRecord.Read(
-            SignedEnvelope.Seal(keys, type, payload.ToByteArray(), clock.Next(), null, note.Route == RecordRoute.Circle ? note.Audience : null),
-            out _
-        )!;
+    private MemoryRecord Amend(NoteInfo note, string type, IMessage payload)
+    {
+        var audience = note.Route == RecordRoute.Circle ? note.Audience : null;
+        var envelope = SignedEnvelope.Seal(keys, type, payload.ToByteArray(), clock.Next(), null, audience);
+        return MemoryRecord.Read(envelope, out _)!;
+    }
 
     private static MemoryScope GetScope(string author, NoteEncryption encryption, MemoryContent content, Audience audience) =>
         audience.IsPrivate

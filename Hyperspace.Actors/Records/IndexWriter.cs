@@ -33,7 +33,11 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
                 return;
             }
 
-            subject.Hold = subject.Pending.Count == 0 || subject.Hold.IsBacklog ? (network.Now, kind.PublishDelay, false) : subject.Hold;
+            if (subject.Pending.Count == 0 || subject.Hold.IsBacklog)
+            {
+                subject.Hold = new Hold(network.Now, kind.PublishDelay, IsBacklog: false);
+            }
+
             subject.Queue(entry, ExchangeLimits.MaxPendingRecords);
         }
 
@@ -47,13 +51,15 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
         var unsentMs = entries.Max(entry => (double?)entry.Envelope.Time.WallMs) - MaxBackoff.TotalMilliseconds;
         lock (_gate)
         {
-            foreach (var (rank, group) in entries.OrderByDescending(entry => entry.Envelope.Time).GroupBy(entry => entry.Placement.Subject).Index())
+            var newestFirst = entries.OrderByDescending(entry => entry.Envelope.Time).GroupBy(entry => entry.Placement.Subject);
+            foreach (var (rank, group) in newestFirst.Index())
             {
                 var subject = GetSubject(group.Key);
-                var delay = MaxBackoff * Math.Max(0, rank + 1 - ExchangeLimits.RepublishedSubjects);
+                var mayBeUnsent = group.First().Envelope.Time.WallMs >= unsentMs;
+                var delay = mayBeUnsent ? TimeSpan.Zero : MaxBackoff * Math.Max(0, rank + 1 - ExchangeLimits.RepublishedSubjects);
                 if (subject.Pending.Count == 0)
                 {
-                    subject.Hold = (network.Now, group.First().Envelope.Time.WallMs >= unsentMs ? TimeSpan.Zero : delay, true);
+                    subject.Hold = new Hold(network.Now, delay, IsBacklog: true);
                 }
 
                 foreach (var entry in group)
@@ -83,12 +89,20 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
 
     private Subject GetSubject(string name)
     {
-        if (!_subjects.ContainsKey(name) && _subjects.Count >= ExchangeLimits.MaxSubjects)
+        if (_subjects.TryGetValue(name, out var known))
         {
-            _subjects.Remove(_subjects.MinBy(pair => (pair.Value.Pending.Count > 0, pair.Value.Hold.Since)).Key);
+            return known;
         }
 
-        return _subjects.TryGetValue(name, out var subject) ? subject : _subjects[name] = new Subject(name);
+        if (_subjects.Count >= ExchangeLimits.MaxSubjects)
+        {
+            var idleFirst = _subjects.Values.OrderBy(other => other.Pending.Count > 0).ThenBy(other => other.Hold.Since);
+            _subjects.Remove(idleFirst.First().Name);
+        }
+
+        var subject = new Subject(name);
+        _subjects[name] = subject;
+        return subject;
     }
 
     private void Flush()
@@ -98,8 +112,7 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
         lock (_gate)
         {
             var now = network.Now;
-            var waiting = _subjects.Values.Where(subject => subject.Pending.Count > 0 && !subject.IsProbing);
-            while (!stopping.IsCancellationRequested && waiting.Where(s => GetWait(s, now) <= TimeSpan.Zero).MinBy(s => (s.Hold.IsBacklog, s.Last)) is { } due)
+            while (!stopping.IsCancellationRequested && FindNextDue(now) is { } due)
             {
                 due.Count = IsRepeat(due, now) ? due.Count + 1 : 1;
                 due.Last = now;
@@ -115,16 +128,36 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
                 }
             }
 
-            _timer?.Dispose();
-            if (!stopping.IsCancellationRequested && waiting.Min(subject => (TimeSpan?)GetWait(subject, now)) is { } wait)
-            {
-                // A timer rounds down to milliseconds, and would otherwise fire before the wait has ended.
-                var rounded = TimeSpan.FromMilliseconds(Math.Ceiling(Math.Min(wait.TotalMilliseconds, TimeSpan.MillisecondsPerDay)));
-                _timer = network.Time.CreateTimer(_ => Flush(), null, rounded, Timeout.InfiniteTimeSpan);
-            }
+            ScheduleFlush(now);
         }
 
-        probes.ForEach(subject => ProbeAsync(subject).LogFailure(network.Logger, "publish public records"));
+        foreach (var subject in probes)
+        {
+            ProbeAsync(subject).LogFailure(network.Logger, "publish public records");
+        }
+    }
+
+    private IEnumerable<Subject> GetWaiting() => _subjects.Values.Where(subject => subject.Pending.Count > 0 && !subject.IsProbing);
+
+    // New records go before the backlog.
+    private Subject? FindNextDue(DateTimeOffset now)
+    {
+        var due = GetWaiting().Where(subject => GetWait(subject, now) <= TimeSpan.Zero);
+        return due.OrderBy(subject => subject.Hold.IsBacklog).ThenBy(subject => subject.Last).FirstOrDefault();
+    }
+
+    private void ScheduleFlush(DateTimeOffset now)
+    {
+        _timer?.Dispose();
+        if (stopping.IsCancellationRequested || !GetWaiting().Any())
+        {
+            return;
+        }
+
+        // A timer rounds down to milliseconds, and would otherwise fire before the wait has ended.
+        var wait = GetWaiting().Min(subject => GetWait(subject, now));
+        var waitMs = Math.Ceiling(Math.Min(wait.TotalMilliseconds, TimeSpan.MillisecondsPerDay));
+        _timer = network.Time.CreateTimer(_ => Flush(), null, TimeSpan.FromMilliseconds(waitMs), Timeout.InfiniteTimeSpan);
     }
 
     // The read shows whether the subject is saturated. The publication then reuses its connections.
@@ -188,15 +221,19 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
 
     private static bool IsOptional(IndexEntry entry) => entry.Placement.Urgency == Urgency.Optional;
 
+    private readonly record struct Hold(DateTimeOffset Since, TimeSpan Delay, bool IsBacklog);
+
+    private readonly record struct Rival(IndexKey Key, PeerId Author, double Priority);
+
     private sealed class Subject(string name)
     {
-        private List<(IndexKey Key, PeerId Author, double Priority)> _rivals = [];
+        private List<Rival> _rivals = [];
 
         public string Name => name;
 
         public List<IndexEntry> Pending { get; } = [];
 
-        public (DateTimeOffset Since, TimeSpan Delay, bool IsBacklog) Hold { get; set; }
+        public Hold Hold { get; set; }
 
         public int Count { get; set; }
 
@@ -209,9 +246,14 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
         public void Queue(IndexEntry entry, int maxOptional)
         {
             Pending.RemoveAll(other => other.Identity == entry.Identity && other.Envelope.Time.CompareTo(entry.Envelope.Time) < 0);
-            Pending.AddRange(IsSaturated(entry) || Pending.Exists(other => other.Identity == entry.Identity) ? [] : [entry]);
+            if (!IsSaturated(entry) && !Pending.Exists(other => other.Identity == entry.Identity))
+            {
+                Pending.Add(entry);
+            }
+
             var alike = Pending.FindAll(other => other.Placement.Key == entry.Placement.Key && IsOptional(other) == IsOptional(entry));
-            if (alike.Count > (IsOptional(entry) ? maxOptional : entry.Kind.MaxRecordsPerKey))
+            var limit = IsOptional(entry) ? maxOptional : entry.Kind.MaxRecordsPerKey;
+            if (alike.Count > limit)
             {
                 Pending.Remove(alike.MinBy(other => other.Placement.Priority)!);
             }
@@ -220,7 +262,7 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
         // Each author counts once, so a single identity cannot suppress this peer's records.
         public void AddRivals(IEnumerable<IndexEntry> entries, DateTimeOffset now)
         {
-            var all = _rivals.Concat(entries.Select(entry => (entry.Placement.Key, entry.Envelope.Author, entry.Placement.Priority)));
+            var all = _rivals.Concat(entries.Select(entry => new Rival(entry.Placement.Key, entry.Envelope.Author, entry.Placement.Priority)));
             var best = all.OrderByDescending(rival => rival.Priority).DistinctBy(rival => (rival.Key, rival.Author)).GroupBy(rival => rival.Key);
             _rivals = [.. best.SelectMany(ofKey => ofKey.Take(ExchangeLimits.SaturationAuthors))];
             ReadAt = now;

@@ -58,7 +58,11 @@ internal sealed partial class RecordFeed(
     public void Notify(RecordCommit commit)
     {
         var deleted = commit.Deleted.FindAll(row => row.Position <= Volatile.Read(ref _position) && types.Contains(row.Type));
-        deleted.ForEach(row => _stale.Enqueue(row.Id));
+        foreach (var row in deleted)
+        {
+            _stale.Enqueue(row.Id);
+        }
+
         if (deleted.Count > 0 || commit.Added.Exists(row => types.Contains(row.Type)))
         {
             _signal.Writer.TryWrite(true);
@@ -108,8 +112,16 @@ internal sealed partial class RecordFeed(
                 CompareWith(await GetKnownAsync().ConfigureAwait(false));
             }
 
-            await RetryAsync(retriesFailed ? [.. _failed] : []).ConfigureAwait(false);
-            while (!IsStopped && _failed.Count < MaxFailedRecords && await DeliverBatchAsync().ConfigureAwait(false)) { }
+            if (retriesFailed)
+            {
+                await RetryAsync([.. _failed]).ConfigureAwait(false);
+            }
+
+            var hasMore = true;
+            while (hasMore && !IsStopped && _failed.Count < MaxFailedRecords)
+            {
+                hasMore = await DeliverBatchAsync().ConfigureAwait(false);
+            }
 
             return _failed.Count == 0 && !IsStopped;
         }
@@ -126,7 +138,12 @@ internal sealed partial class RecordFeed(
         Volatile.Write(ref _position, long.MaxValue);
         var stored = store.List(types);
         var different = stored.Where(row => known.GetValueOrDefault(row.Id) != row.Audience).Select(row => row.Id);
-        known.Keys.Except(stored.Select(row => row.Id)).Concat(different).ToList().ForEach(_stale.Enqueue);
+        var deleted = known.Keys.Except(stored.Select(row => row.Id));
+        foreach (var id in deleted.Concat(different).ToList())
+        {
+            _stale.Enqueue(id);
+        }
+
         _position = stored.LastOrDefault()?.Position ?? 0;
         GetKnownAsync = null;
     }
@@ -141,9 +158,13 @@ internal sealed partial class RecordFeed(
             stale.Add(id);
         }
 
-        if (stale.Count + added.Count > 0 && await TryHandleAsync(stale, added).ConfigureAwait(false) is not null)
+        if (stale.Count + added.Count > 0)
         {
-            await RetryAsync([.. stale.Union(added.Select(record => record.Id))]).ConfigureAwait(false);
+            var error = await TryHandleAsync(stale, added).ConfigureAwait(false);
+            if (error is not null)
+            {
+                await RetryAsync([.. stale.Union(added.Select(record => record.Id))]).ConfigureAwait(false);
+            }
         }
 
         return stale.Count > 0 || _position > start;
@@ -163,9 +184,8 @@ internal sealed partial class RecordFeed(
             else
             {
                 _failed.Add(id);
+                last = error;
             }
-
-            last = error ?? last;
         }
 
         if (last is not null)

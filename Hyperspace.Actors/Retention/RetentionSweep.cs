@@ -15,7 +15,7 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
     private readonly JournalTables _payments = JournalAccess.OpenTables(system, storage.Options, Journals.Payments);
 
     // Events are deleted one sweep after their snapshot was seen, because a recovering actor may have loaded the previous snapshot.
-    private readonly List<(JournalTables Tables, string Id, long First, long Last)> _superseded = [];
+    private readonly List<EventRange> _superseded = [];
     private readonly HashSet<JournalTables> _shrunk = [];
     private string? _error;
 
@@ -104,11 +104,13 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
         var rules = storage.Stores.GetRetentionRules().Where(rule => rule.Journal == journal).OrderByDescending(rule => rule.Prefix.Length).ToList();
         foreach (var checkpoint in rules.Where(rule => rule.CheckpointAsync is not null))
         {
-            cutoff = Math.Min(cutoff, await checkpoint.CheckpointAsync!(registry, cutoff, cancellationToken).ConfigureAwait(false));
+            var allowed = await checkpoint.CheckpointAsync!(registry, cutoff, cancellationToken).ConfigureAwait(false);
+            cutoff = Math.Min(cutoff, allowed);
         }
 
+        var entities = await tables.FindOldAsync(cutoff, RetentionLimits.MaxEntitiesPerSweep).ConfigureAwait(false);
         var found =
-            from old in await tables.FindOldAsync(cutoff, RetentionLimits.MaxEntitiesPerSweep).ConfigureAwait(false)
+            from old in entities
             let rule = rules.Find(rule => old.PersistenceId.StartsWith(rule.Prefix, StringComparison.Ordinal))
             where rule is not null
             orderby rule.GetOwner is null
@@ -140,10 +142,15 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
             }
 
             var needsSnapshot = rule.Apply is not null && old.LastOld - old.FirstDeletable + 1 >= rule.MinEvents;
-            var included = needsSnapshot ? await SaveSnapshotAsync(tables, old, rule, cancellationToken).ConfigureAwait(false) : old.Snapshot;
+            var included = old.Snapshot;
+            if (needsSnapshot)
+            {
+                included = await SaveSnapshotAsync(tables, old, rule, cancellationToken).ConfigureAwait(false);
+            }
+
             if (included >= old.FirstDeletable)
             {
-                _superseded.Add((tables, id, old.FirstDeletable, Math.Min(included, old.LastOld)));
+                _superseded.Add(new EventRange(tables, id, old.FirstDeletable, Math.Min(included, old.LastOld)));
             }
         }
     }
@@ -197,4 +204,6 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
         await tables.SaveSnapshotAsync(old.PersistenceId, included, kept, time.GetUtcNow()).ConfigureAwait(false);
         return included;
     }
+
+    private sealed record EventRange(JournalTables Tables, string Id, long First, long Last);
 }

@@ -65,13 +65,16 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
                 return new StepRouted(tool, CreateParameters(state, step, input));
             }
 
-            return new Refusal(IsBusy(step.Error) ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed, step.Error?.ToErrorText() ?? "The tool is unreachable.");
+            return new Refusal(GetDeclineCode(step.Error), step.Error?.ToErrorText() ?? "The tool is unreachable.");
         }
 
         var limit = GetCostLimit(state, step);
-        var found = await workers
-            .FindAsync(step, input, available is { } rest && rest < limit ? rest : limit, declined, state.Begun.Request)
-            .ConfigureAwait(false);
+        if (available is { } rest && rest < limit)
+        {
+            limit = rest;
+        }
+
+        var found = await workers.FindAsync(step, input, limit, declined, state.Begun.Request).ConfigureAwait(false);
         if (found.IsRefused)
         {
             return found.Refusal;
@@ -91,9 +94,12 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var session = await services
             .AskSessionAsync<SessionView>(new SessionCommands.Get(TaskServices.GetSessionId(state.Begun.Id)) { Scope = ProjectScope.Unrestricted })
             .ConfigureAwait(false);
-        return session.IsRefused
-            ? session.Refusal
-            : await RouteToLiveWorkerAsync(state, search.Step, search.Excluded, session.Value.Budget.Remaining).ConfigureAwait(false);
+        if (session.IsRefused)
+        {
+            return session.Refusal;
+        }
+
+        return await RouteToLiveWorkerAsync(state, search.Step, search.Excluded, session.Value.Budget.Remaining).ConfigureAwait(false);
     }
 
     /// <summary>Selects a worker that responds to a heartbeat.</summary>
@@ -221,8 +227,8 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             return refusal!;
         }
 
-        var (earlier, unreadable) =
-            step.Attempt == 1 ? await FindEarlierSubtaskAsync(state.Begun.Request.ResumedFrom, step.Step.Id).ConfigureAwait(false) : default;
+        var resumedFrom = step.Attempt == 1 ? state.Begun.Request.ResumedFrom : null;
+        var (earlier, unreadable) = await FindEarlierSubtaskAsync(resumedFrom, step.Step.Id).ConfigureAwait(false);
         if (unreadable is not null)
         {
             return unreadable;
@@ -242,9 +248,13 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         };
         var run = new TaskCommands.Run(subtaskId, request) { EarlierSteps = earlier?.Steps ?? [] };
         var wait = new TaskMessages.WaitForQuestions(subtaskId, step.SubtaskQuestions?.Version ?? 0);
-        return await services.AskAsync<ActorKeys.Tasks, TaskView>(run, GracePeriod).ConfigureAwait(false) is { IsRefused: true } refused
-            ? refused
-            : await services.AskAsync<ActorKeys.Tasks, TaskView>(wait, GetTimeToDeadline(state) + TaskLimits.DeadlineGracePeriod).ConfigureAwait(false);
+        var started = await services.AskAsync<ActorKeys.Tasks, TaskView>(run, GracePeriod).ConfigureAwait(false);
+        if (started.IsRefused)
+        {
+            return started;
+        }
+
+        return await services.AskAsync<ActorKeys.Tasks, TaskView>(wait, GetTimeToDeadline(state) + TaskLimits.DeadlineGracePeriod).ConfigureAwait(false);
     }
 
     /// <summary>Sends an answer to the subtask that asked.</summary>
@@ -257,7 +267,12 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         {
             var task = await GetAsync(id).ConfigureAwait(false);
             var step = task.Value?.Steps.First(s => s.Id == stepId);
-            var found = step?.Subtask is { } subtaskId ? await GetAsync(subtaskId).ConfigureAwait(false) : task;
+            var found = task;
+            if (step?.Subtask is { } subtaskId)
+            {
+                found = await GetAsync(subtaskId).ConfigureAwait(false);
+            }
+
             if (found.Refusal is { Code: not ErrorCodes.NotFound } refusal)
             {
                 return (null, refusal);
@@ -266,7 +281,8 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             if (step?.Subtask is not null && found.Value is { } subtask)
             {
                 // An output that the step's schema rejected would be rejected again.
-                return (step.Status == WorkStatus.Failed && subtask.Status == WorkStatus.Completed ? null : subtask, null);
+                var wasRejected = step.Status == WorkStatus.Failed && subtask.Status == WorkStatus.Completed;
+                return (wasRejected ? null : subtask, null);
             }
 
             resumed = task.Value?.Request.ResumedFrom;
@@ -282,17 +298,12 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     {
         if (declined.Contains(asker))
         {
-            return new Refusal(
-                IsBusy(step.Error) ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed,
-                $"The worker declined the answer. {step.Error?.ToErrorText()}"
-            );
+            return new Refusal(GetDeclineCode(step.Error), $"The worker declined the answer. {step.Error?.ToErrorText()}");
         }
 
-        return new StepRouted(
-            asker,
-            WorkerInput.WithWorkId(step.Input!, TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt + 1).Value),
-            step.PriceMicro is { } price ? new Amount(price, step.Cost.Currency) : null
-        );
+        var workId = TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt + 1);
+        Amount? price = step.PriceMicro is { } micro ? new Amount(micro, step.Cost.Currency) : null;
+        return new StepRouted(asker, WorkerInput.WithWorkId(step.Input!, workId.Value), price);
     }
 
     private static string GetIdempotencyKey(string stepId, int attempt) => $"{stepId}.{attempt}";
@@ -302,7 +313,8 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     private PeerId? GetRemotePeer(ToolId worker) => PeerId.TryParse(worker.Value.Split('/')[0], out var peer) && peer != network.LocalPeerId ? peer : null;
 
     // The step names one tool, so there is no alternative. Waiting helps if the tool is busy, but not if it is too expensive.
-    private static bool IsBusy(Refusal? error) => error?.Code is ErrorCodes.RateLimited or ErrorCodes.BridgeStarting;
+    private static string GetDeclineCode(Refusal? error) =>
+        error?.Code is ErrorCodes.RateLimited or ErrorCodes.BridgeStarting ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed;
 
     // Resolve the plan only if it is itself a reference to another step's output. References inside a plan point to that plan's own steps.
     private static (string? Plan, Refusal? Refusal) ResolvePlan(TaskState state, StepState step) =>
@@ -339,11 +351,8 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             return input;
         }
 
-        return WorkerInput.CreateParameters(
-            step.Step.Work.Contains("/" + WorkerTags.TypePrefix, StringComparison.Ordinal) ? WorkerInput.Schema : "{}",
-            input,
-            CreateOrigin(state, step)
-        );
+        var schema = step.Step.Work.Contains("/" + WorkerTags.TypePrefix, StringComparison.Ordinal) ? WorkerInput.Schema : "{}";
+        return WorkerInput.CreateParameters(schema, input, CreateOrigin(state, step));
     }
 
     private WorkOrigin CreateOrigin(TaskState state, StepState step) =>

@@ -65,11 +65,14 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
         PipeReader? reader = null;
         try
         {
-            for (var hasMore = error is null; hasMore; events.Clear())
+            var path = IsOllama ? "api/chat" : "v1/chat/completions";
+            var hasMore = error is null;
+            while (hasMore)
             {
+                events.Clear();
                 try
                 {
-                    response ??= await SendAsync(IsOllama ? "api/chat" : "v1/chat/completions", body, idle.Token).ConfigureAwait(false);
+                    response ??= await SendAsync(path, body, idle.Token).ConfigureAwait(false);
                     if (!response.IsSuccessStatusCode)
                     {
                         error = BackendErrors.From((int)response.StatusCode, await ReadJsonAsync(response, idle.Token).ConfigureAwait(false), address);
@@ -77,7 +80,9 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
                     }
 
                     reader ??= PipeReader.Create(await response.Content.ReadAsStreamAsync(idle.Token).ConfigureAwait(false));
-                    hasMore = ReadLines(reader, await reader.ReadAsync(idle.Token).ConfigureAwait(false), parser, events) && parser.Error is null;
+                    var read = await reader.ReadAsync(idle.Token).ConfigureAwait(false);
+                    var isOpen = ReadLines(reader, read, parser, events);
+                    hasMore = isOpen && parser.Error is null;
                     idle.Restart(BackendLimits.IdleTimeout);
                 }
                 catch (Exception e) when (IsBroken(e, cancellationToken))
@@ -110,14 +115,22 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
     public async Task<EmbeddingResult> EmbedAsync(EmbeddingRequest request, CancellationToken cancellationToken)
     {
         var body = new JsonObject { ["model"] = request.Model, ["input"] = new JsonArray([.. request.Inputs.Select(text => (JsonNode)text)]) };
-        body[IsOllama ? "truncate" : "encoding_format"] = IsOllama ? false : "float";
+        if (IsOllama)
+        {
+            body["truncate"] = false;
+        }
+        else
+        {
+            body["encoding_format"] = "float";
+        }
+
         if (request.Dimensions is { } dimensions)
         {
             body["dimensions"] = dimensions;
         }
 
-        var (status, json) = await QueryAsync(IsOllama ? "api/embed" : "v1/embeddings", body, cancellationToken, BackendLimits.IdleTimeout)
-            .ConfigureAwait(false);
+        var path = IsOllama ? "api/embed" : "v1/embeddings";
+        var (status, json) = await QueryAsync(path, body, cancellationToken, BackendLimits.IdleTimeout).ConfigureAwait(false);
         if (status != 200)
         {
             return new EmbeddingResult.Failed(status == 0 ? BackendErrors.Broken : BackendErrors.From(status, json, address));
@@ -126,13 +139,13 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
         var arrays = IsOllama
             ? json.At("embeddings").Items()
             : json.At("data").Items().OrderBy(item => item.At("index").Count()).Select(item => item.At("embedding"));
-        var vectors = arrays
-            .Select(array => array.Items().Select(value => value.ValueKind == JsonValueKind.Number ? (float)value.GetDouble() : float.NaN).ToArray())
-            .ToList();
+        var vectors = arrays.Select(array => array.Items().Select(ReadComponent).ToArray()).ToList();
         var error = ValidateVectors(vectors, request);
         var tokens = (IsOllama ? json.At("prompt_eval_count") : json.At("usage").At("prompt_tokens")).Count();
         return error is null ? new EmbeddingResult.Completed(request.Model, vectors, tokens) : new EmbeddingResult.Failed(error);
     }
+
+    private static float ReadComponent(JsonElement value) => value.ValueKind == JsonValueKind.Number ? (float)value.GetDouble() : float.NaN;
 
     private static ModelError? ValidateVectors(List<float[]> vectors, EmbeddingRequest request)
     {
@@ -199,10 +212,9 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
     private async Task<HttpResponseMessage> SendAsync(string path, JsonObject? body, CancellationToken cancellationToken)
     {
         // Only an OpenAI-compatible server has its API version in its URL, which need not be /v1.
-        using var request = new HttpRequestMessage(
-            body is null ? HttpMethod.Get : HttpMethod.Post,
-            new Uri(address.Url, address.Kind == BackendKind.OpenAiCompatible ? path[3..] : path)
-        );
+        var relativePath = address.Kind == BackendKind.OpenAiCompatible ? path["v1/".Length..] : path;
+        var method = body is null ? HttpMethod.Get : HttpMethod.Post;
+        using var request = new HttpRequestMessage(method, new Uri(address.Url, relativePath));
         request.Headers.Authorization = address.ApiKey is null ? null : new AuthenticationHeaderValue("Bearer", address.ApiKey);
         request.Content = body is null ? null : new StringContent(body.ToJsonString(), new MediaTypeHeaderValue("application/json"));
 

@@ -70,25 +70,28 @@ internal sealed class LedgerQueries(LedgerFile file)
     {
         var firstLine = LedgerPage.GetFirstLineId(ordering + 1);
         var id = file.QueryInt64($"SELECT id FROM lines WHERE {LedgerFile.IsChannelLine} AND id >= $id ORDER BY id LIMIT 1", ("$id", firstLine));
-        return id > 0
-            ? DateTimeOffset.FromUnixTimeMilliseconds(file.QueryInt64("SELECT time_ms FROM entries WHERE number = $number", ("$number", id / Entry.MaxLines)))
-            : null;
+        if (id <= 0)
+        {
+            return null;
+        }
+
+        var timeMs = file.QueryInt64("SELECT time_ms FROM entries WHERE number = $number", ("$number", id / Entry.MaxLines));
+        return DateTimeOffset.FromUnixTimeMilliseconds(timeMs);
     }
 
     /// <summary>
     /// Returns the journal position at which a period ends. This is the position just before the first ledger entry dated <paramref name="endMs"/> or later.
     /// Only entries after position <paramref name="ordering"/> are considered. If there is no such entry, returns the ledger's current position.
     /// </summary>
-    public long GetLastOrderingBefore(long ordering, long endMs) =>
-        file.QueryInt64(
+    public long GetLastOrderingBefore(long ordering, long endMs)
+    {
+        var first = file.QueryInt64(
             "SELECT min(number) FROM entries WHERE number >= $number AND time_ms >= $end",
             ("$number", LedgerPage.GetFirstEntryNumber(ordering + 1)),
             ("$end", endMs)
-        )
-            is var first
-                and > 0
-            ? (first / LedgerPage.MaxParts) - 1
-            : file.GetPosition().Ordering;
+        );
+        return first > 0 ? (first / LedgerPage.MaxParts) - 1 : file.GetPosition().Ordering;
+    }
 
     /// <summary>Computes the net amount for each counterparty by summing the channel payments that lie between two journal positions.</summary>
     /// <param name="after">The position where the previous round ended (exclusive).</param>
@@ -96,37 +99,38 @@ internal sealed class LedgerQueries(LedgerFile file)
     /// <param name="getPosition">A function that returns a counterparty's net debt in a currency over all earlier rounds, in micro-units.</param>
     public IReadOnlyList<RoundLine> ComputeRound(long after, long through, Func<string, string, long> getPosition)
     {
-        var nets = new Dictionary<(string Who, string Currency), Int128>();
-        using (
-            var command = file.CreateCommand(
-                $"SELECT account, currency, amount FROM lines WHERE {LedgerFile.IsChannelLine} "
-                    + "AND id >= $from AND id < $to AND account >= $peers AND account < $end",
-                ("$from", LedgerPage.GetFirstLineId(after + 1)),
-                ("$to", LedgerPage.GetFirstLineId(through + 1)),
-                ("$peers", Account.PeerPrefix),
-                ("$end", Account.PeerPrefix + MaxCodePoint)
-            )
-        )
+        var nets = SumChannelPayments(after, through);
+        var ordered = nets.OrderBy(net => net.Key.Who, StringComparer.Ordinal).ThenBy(net => net.Key.Currency, StringComparer.Ordinal);
+        var lines = new List<RoundLine>();
+        foreach (var ((who, currency), sum) in ordered)
         {
-            using var reader = command.ExecuteReader();
-            while (reader.Read())
-            {
-                var key = (reader.GetString(0)[Account.PeerPrefix.Length..], reader.GetString(1));
-                nets[key] = nets.GetValueOrDefault(key) + LedgerPage.ParseAmount(reader.GetString(2));
-            }
+            var amount = checked((long)sum);
+            var position = checked((long)(getPosition(who, currency) + sum));
+            lines.Add(new RoundLine(who, currency, amount, position));
         }
 
-        return
-        [
-            .. nets.OrderBy(net => net.Key.Who, StringComparer.Ordinal)
-                .ThenBy(net => net.Key.Currency, StringComparer.Ordinal)
-                .Select(net => new RoundLine(
-                    net.Key.Who,
-                    net.Key.Currency,
-                    checked((long)net.Value),
-                    checked((long)(getPosition(net.Key.Who, net.Key.Currency) + net.Value))
-                )),
-        ];
+        return lines;
+    }
+
+    private Dictionary<(string Who, string Currency), Int128> SumChannelPayments(long after, long through)
+    {
+        var nets = new Dictionary<(string Who, string Currency), Int128>();
+        using var command = file.CreateCommand(
+            $"SELECT account, currency, amount FROM lines WHERE {LedgerFile.IsChannelLine} "
+                + "AND id >= $from AND id < $to AND account >= $peers AND account < $end",
+            ("$from", LedgerPage.GetFirstLineId(after + 1)),
+            ("$to", LedgerPage.GetFirstLineId(through + 1)),
+            ("$peers", Account.PeerPrefix),
+            ("$end", Account.PeerPrefix + MaxCodePoint)
+        );
+        using var reader = command.ExecuteReader();
+        while (reader.Read())
+        {
+            var key = (reader.GetString(0)[Account.PeerPrefix.Length..], reader.GetString(1));
+            nets[key] = nets.GetValueOrDefault(key) + LedgerPage.ParseAmount(reader.GetString(2));
+        }
+
+        return nets;
     }
 
     /// <summary>Returns a counterparty's net debt, summed over all closed settlement rounds, in micro-units.</summary>
@@ -187,27 +191,42 @@ internal sealed class LedgerQueries(LedgerFile file)
         var lines = new List<LedgerLine>();
         while (reader.Read())
         {
-            var code = reader.GetString(8);
-            lines.Add(
-                new LedgerLine(
-                    reader.GetInt64(0),
-                    FormatEntryId(reader.GetString(1), reader.GetInt64(2), reader.GetInt64(9)),
-                    DateTimeOffset.FromUnixTimeMilliseconds(reader.GetInt64(3)),
-                    ((LineKind)reader.GetInt32(4)).ToString().ToLowerInvariant(),
-                    reader.GetString(5),
-                    new LedgerAmount(reader.GetString(6), code),
-                    new LedgerAmount(reader.GetString(7), code),
-                    reader.GetString(10),
-                    reader.IsDBNull(12) ? null : new LedgerTransaction(ulong.Parse(reader.GetString(11), CultureInfo.InvariantCulture), reader.GetString(12))
-                )
-            );
+            lines.Add(ReadLine(reader));
         }
 
         return lines;
     }
 
-    private static string FormatEntryId(string persistenceId, long sequenceNr, long part) =>
-        string.Create(CultureInfo.InvariantCulture, $"{persistenceId}#{sequenceNr}{(part > 0 ? $".{part}" : "")}");
+    private static LedgerLine ReadLine(SqliteDataReader reader)
+    {
+        var cursor = reader.GetInt64(0);
+        var entryId = FormatEntryId(persistenceId: reader.GetString(1), sequenceNr: reader.GetInt64(2), part: reader.GetInt64(9));
+        var time = DateTimeOffset.FromUnixTimeMilliseconds(reader.GetInt64(3));
+        var kind = (LineKind)reader.GetInt32(4);
+        var memo = reader.GetString(5);
+        var currency = reader.GetString(8);
+        var amount = new LedgerAmount(reader.GetString(6), currency);
+        var balance = new LedgerAmount(reader.GetString(7), currency);
+        var account = reader.GetString(10);
+        return new LedgerLine(cursor, entryId, time, kind.ToString().ToLowerInvariant(), memo, amount, balance, account, ReadTransaction(reader));
+    }
+
+    private static LedgerTransaction? ReadTransaction(SqliteDataReader reader)
+    {
+        if (reader.IsDBNull(12))
+        {
+            return null;
+        }
+
+        var chainId = ulong.Parse(reader.GetString(11), CultureInfo.InvariantCulture);
+        return new LedgerTransaction(chainId, reader.GetString(12));
+    }
+
+    private static string FormatEntryId(string persistenceId, long sequenceNr, long part)
+    {
+        var suffix = part > 0 ? $".{part}" : "";
+        return string.Create(CultureInfo.InvariantCulture, $"{persistenceId}#{sequenceNr}{suffix}");
+    }
 
     private static LedgerBalance ReadBalance(SqliteDataReader reader)
     {
