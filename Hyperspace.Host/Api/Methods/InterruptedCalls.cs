@@ -28,7 +28,7 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
     private readonly HashSet<Call> _waiting = [];
 
     // A cancellation uses another connection, so it can overtake its call.
-    private readonly List<((SessionId, string) Id, long At)> _earlyCancellations = [];
+    private readonly List<EarlyCancellation> _earlyCancellations = [];
 
     /// <summary>The number of interrupted calls that are waiting for a retry.</summary>
     public int Count
@@ -83,7 +83,7 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
             found = _waiting.Concat(_interrupted).FirstOrDefault(call => call.Id == (session, key));
             if (found is null)
             {
-                _earlyCancellations.Add(((session, key), time.GetTimestamp()));
+                _earlyCancellations.Add(new EarlyCancellation((session, key), time.GetTimestamp()));
                 _earlyCancellations.RemoveRange(0, Math.Max(0, _earlyCancellations.Count - ApiLimits.MaxInterruptedCalls));
             }
         }
@@ -107,10 +107,8 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
         lock (_gate)
         {
             _waiting.Add(call);
-            invoke = invoke with
-            {
-                CancelsEarlierCall = _earlyCancellations.RemoveAll(early => early.Id == call.Id && time.GetElapsedTime(early.At) < OvertakingWindow) > 0,
-            };
+            var overtaking = _earlyCancellations.RemoveAll(early => early.Id == call.Id && time.GetElapsedTime(early.At) < OvertakingWindow);
+            invoke = invoke with { CancelsEarlierCall = overtaking > 0 };
         }
 
         try
@@ -225,7 +223,8 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
     {
         if (call.IdempotencyKey is not { } key)
         {
-            (await actors.GetAsync<ActorKeys.Tools>(Stopping)).Tell(new ToolCommands.Abort(call.SessionId, call.CallId!), ActorRefs.NoSender);
+            var tools = await actors.GetAsync<ActorKeys.Tools>(Stopping);
+            tools.Tell(new ToolCommands.Abort(call.SessionId, call.CallId!), ActorRefs.NoSender);
         }
         else
         {
@@ -233,10 +232,13 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
             await cancel.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (cancel.Exception?.InnerException is JsonRpcException e && IsUnresolved(e) && !repeated.IsCompleted)
             {
-                (await actors.GetAsync<ActorKeys.Sessions>(Stopping)).Tell(new SessionCommands.Abandon(call.SessionId, key), ActorRefs.Nobody);
+                var sessions = await actors.GetAsync<ActorKeys.Sessions>(Stopping);
+                sessions.Tell(new SessionCommands.Abandon(call.SessionId, key), ActorRefs.Nobody);
             }
         }
     }
+
+    private readonly record struct EarlyCancellation((SessionId Session, string Key) Id, long At);
 
     /// <param name="command">The command that started the call.</param>
     /// <param name="result">The pending result, or null if the call has an idempotency key, in which case the session stores the result.</param>
