@@ -61,9 +61,8 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
     {
         if (framing == McpFraming.None)
         {
-            var passed = await Inner
-                .ReadAsync(buffer[..(int)Math.Min(buffer.Length, MaxMessageBytes - _passedThroughBytes)], cancellationToken)
-                .ConfigureAwait(false);
+            var allowed = (int)Math.Min(buffer.Length, MaxMessageBytes - _passedThroughBytes);
+            var passed = await Inner.ReadAsync(buffer[..allowed], cancellationToken).ConfigureAwait(false);
             _passedThroughBytes += passed;
             return passed;
         }
@@ -77,7 +76,8 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
                 _ended = read == 0;
             }
 
-            if (ConsumeChunk() || _ended)
+            var isMessageComplete = ConsumeChunk();
+            if (isMessageComplete || _ended)
             {
                 Complete();
             }
@@ -166,7 +166,8 @@ internal sealed class McpMessageStream(Stream inner, McpFraming framing) : ReadO
     private ReadOnlyMemory<byte> Sanitize(Memory<byte> message)
     {
         SurrogatePairs.ReplaceUnpaired(message.Span);
-        var json = (framing == McpFraming.Events ? ServerSentEvent.GetData(message) : message).Span.Trim(" \t\r\n"u8);
+        var payload = framing == McpFraming.Events ? ServerSentEvent.GetData(message) : message;
+        var json = payload.Span.Trim(" \t\r\n"u8);
         if (json.IsEmpty || GetParseError(json) is not { } fault)
         {
             return message;
