@@ -115,7 +115,8 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     {
         foreach (var fact in facts)
         {
-            var known = (await FindLessonsAsync(source, [fact.Tool]).ConfigureAwait(false)).FindAll(lesson => lesson.Section == PlaybookSections.Observations);
+            var lessons = await FindLessonsAsync(source, [fact.Tool]).ConfigureAwait(false);
+            var known = lessons.FindAll(lesson => lesson.Section == PlaybookSections.Observations);
             var same = known.FindAll(lesson => fact.HasErrorOf(lesson.Text));
             if (known.Count - same.Count < ReflectionLimits.MaxFactsPerTool && same.TrueForAll(lesson => fact.Completes(lesson.Text)))
             {
@@ -145,7 +146,8 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         }
 
         var tools = runs.SelectMany(recent => recent.Run.Failures).Select(failure => failure.Call.Tool).Distinct().ToList();
-        var lessons = (await FindLessonsAsync(first, tools).ConfigureAwait(false))
+        var known = await FindLessonsAsync(first, tools).ConfigureAwait(false);
+        var lessons = known
             .Where(lesson => lesson.Section != PlaybookSections.Observations)
             .Take(ReflectionLimits.MaxKnownLessons)
             .Select(lesson => new CurrentLesson(lesson.Id, lesson.Text, lesson is { IsGenerated: true, Origin: not TextOrigin.Person }));

@@ -130,12 +130,9 @@ internal static class TrajectoryMapper
             return null;
         }
 
-        return new TrajectoryPreview(
-            ToView("", self, sharing.Audience, run!),
-            redactor.Replacements,
-            bytes,
-            RunCompaction.Compact(run!, sharing.Audience).Body is not null
-        )
+        var view = ToView("", self, sharing.Audience, run!);
+        var hasBody = RunCompaction.Compact(run!, sharing.Audience).Body is not null;
+        return new TrajectoryPreview(view, redactor.Replacements, bytes, hasBody)
         {
             Outline = RunOutline.Create(run!, sharing, access.Tools) is { } outline ? ToView("", self, Audience.Public, outline) : null,
         };
@@ -145,7 +142,19 @@ internal static class TrajectoryMapper
     public static IReadOnlyList<TrajectoryView> ToViews(IEnumerable<StoredTrajectory> runs)
     {
         var bytes = 0;
-        return [.. runs.TakeWhile(run => (bytes += run.Size) <= MaxReplyBytes).Select(ToView)];
+        List<TrajectoryView> views = [];
+        foreach (var run in runs)
+        {
+            bytes += run.Size;
+            if (bytes > MaxReplyBytes)
+            {
+                break;
+            }
+
+            views.Add(ToView(run));
+        }
+
+        return views;
     }
 
     private static TrajectoryView ToView(string id, string author, Audience audience, Trajectory run) =>
