@@ -26,6 +26,9 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan RoundTimeout = TimeSpan.FromMinutes(2);
 
+    // The error messages that nodes return for a transaction that is already in the mempool or was already mined.
+    private static readonly string[] AlreadyKnownErrors = ["already known", "known transaction", "already imported", "already in mempool", "nonce too low"];
+
     private readonly IChains _chains;
     private readonly IEvmNodes _nodes;
     private readonly IWallet _wallet;
@@ -279,7 +282,8 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
 
         var problem = failed.Cause is IOException ? failed.Cause.Message : "The chain could not be queried. See the log for details.";
         _state = _state.WithError(failed.ChainId, problem);
-        var failures = _failures[failed.ChainId] = _failures.GetValueOrDefault(failed.ChainId) + 1;
+        var failures = _failures.GetValueOrDefault(failed.ChainId) + 1;
+        _failures[failed.ChainId] = failures;
         if (failures == 1)
         {
             Log.Warning("{0} Pending transactions will be retried.", problem);
@@ -312,11 +316,8 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         }
     }
 
-    // The error messages that nodes return for a transaction that is already in the mempool or was already mined.
     private static bool IsAlreadyKnown(EvmRpcException e) =>
-        ((string[])["already known", "known transaction", "already imported", "already in mempool", "nonce too low"]).Any(fragment =>
-            e.Message.Contains(fragment, StringComparison.OrdinalIgnoreCase)
-        );
+        AlreadyKnownErrors.Any(fragment => e.Message.Contains(fragment, StringComparison.OrdinalIgnoreCase));
 
     private static Refusal IntentNotFound(string intentId) => new(ErrorCodes.NotFound, $"No transaction was submitted with intent ID '{intentId}'.");
 

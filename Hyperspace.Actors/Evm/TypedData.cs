@@ -68,7 +68,8 @@ internal sealed class TypedData
         }
 
         var encoded = new byte[Word * (fields.Count + 1)];
-        _typeHashes.GetOrAdd(type, static (name, self) => Keccak256.Hash(Encoding.UTF8.GetBytes(self.EncodeType(name))), this).CopyTo(encoded, 0);
+        var typeHash = _typeHashes.GetOrAdd(type, static (name, self) => Keccak256.Hash(Encoding.UTF8.GetBytes(self.EncodeType(name))), this);
+        typeHash.CopyTo(encoded, 0);
         for (var i = 0; i < fields.Count; i++)
         {
             if (!value.TryGetValue(fields[i].Name, out var member))
@@ -92,9 +93,13 @@ internal sealed class TypedData
         var found = new Stack<string>([type]);
         while (found.TryPop(out var next))
         {
-            foreach (var inner in GetFields(next).Select(f => TypedDataTypes.GetElementType(f.Type)).Where(t => _types.ContainsKey(t) && referenced.Add(t)))
+            var structs = GetFields(next).Select(field => TypedDataTypes.GetElementType(field.Type)).Where(_types.ContainsKey);
+            foreach (var inner in structs)
             {
-                found.Push(inner);
+                if (referenced.Add(inner))
+                {
+                    found.Push(inner);
+                }
             }
         }
 

@@ -112,16 +112,7 @@ internal sealed class IndexNode(IIndexRouting routing, Func<ByteString, DateTime
                 reply.Postings.Add(postings.Select(posting => ((ulong)posting.Term.Value << 32) | posting.Key.Value));
                 break;
             case RpcMethods.IndexPut:
-                var shard = GetShard();
-                reply.Found.Add(keys.Where(shard).Select(key => key.Value));
-                foreach (var bytes in reply.Found.Count > 0 ? request.Envelopes : [])
-                {
-                    if (open(bytes, now) is { } entry && entry.Envelope.Author == caller)
-                    {
-                        Accept(entry, source, shard);
-                    }
-                }
-
+                Put(request, keys, reply, caller, source, now);
                 break;
         }
 
@@ -142,6 +133,24 @@ internal sealed class IndexNode(IIndexRouting routing, Func<ByteString, DateTime
         }
 
         return reply;
+    }
+
+    private void Put(IndexRequest request, List<IndexKey> keys, IndexReply reply, PeerId caller, object source, DateTimeOffset now)
+    {
+        var shard = GetShard();
+        reply.Found.Add(keys.Where(shard).Select(key => key.Value));
+        if (reply.Found.Count == 0)
+        {
+            return;
+        }
+
+        foreach (var bytes in request.Envelopes)
+        {
+            if (open(bytes, now) is { } entry && entry.Envelope.Author == caller)
+            {
+                Accept(entry, source, shard);
+            }
+        }
     }
 
     private void AddRecords(IndexSyncReply reply, IEnumerable<ulong> ids)

@@ -23,38 +23,34 @@ internal sealed partial class MemoryActor
         Receive<MemoryCommands.Recall>(OnRecall);
         Receive<QueryEmbedded>(OnQueryEmbedded);
         Receive<RecallFailed>(OnRecallFailed);
-        Receive<MemoryCommands.List>(list =>
-        {
-            var before = _notes.FindCursor(NoteId.GetEnvelopeId(list.Before));
-            if (list.Before is not null && before is null)
-            {
-                Sender.Tell(new Refusal(ErrorCodes.NotFound, "Invalid value for 'before': the note is unknown. List again without 'before'."));
-                return;
-            }
-
-            var after = _notes.GetNewest(NoteFilter.Create(list.SessionId, list.Tags) with { Scope = list.Scope }, _services.Time.GetUtcNow(), before);
-            Sender.Tell(
-                new MemoriesFound([
-                    .. after.Where(note => note.IsUnapproved || !list.IsUnapproved).Take(list.Limit).Select(note => ReadLocal(note.Id)).OfType<MemoryNote>(),
-                ])
-            );
-        });
+        Receive<MemoryCommands.List>(OnList);
         Receive<MemoryCommands.Get>(OnGet);
         Receive<Recalled>(recalled => ReplyToRecall(recalled.RecallQuery, recalled.Result));
         Receive<FetchCompleted>(OnFetchCompleted);
-        Receive<MemoryCommands.GetStatus>(_ =>
+        Receive<MemoryCommands.GetStatus>(_ => OnGetStatus());
+    }
+
+    private void OnList(MemoryCommands.List list)
+    {
+        var before = _notes.FindCursor(NoteId.GetEnvelopeId(list.Before));
+        if (list.Before is not null && before is null)
         {
-            var held = _services.LocalReplicas.GetVnodes().Select(vnode => vnode.Records.Count).Where(count => count > 0).ToList();
-            Sender.Tell(
-                new MemoryStatus(
-                    _notes.Mine.Count(note => !note.IsExpired(_services.Time.GetUtcNow())),
-                    held.Sum(),
-                    held.Count,
-                    _services.Ring.Refresh().Ring.Members.Count,
-                    _notes.All.Count(note => !note.IsReadable)
-                )
-            );
-        });
+            Sender.Tell(new Refusal(ErrorCodes.NotFound, "Invalid value for 'before': the note is unknown. List again without 'before'."));
+            return;
+        }
+
+        var after = _notes.GetNewest(NoteFilter.Create(list.SessionId, list.Tags) with { Scope = list.Scope }, _services.Time.GetUtcNow(), before);
+        var page = after.Where(note => note.IsUnapproved || !list.IsUnapproved).Take(list.Limit);
+        Sender.Tell(new MemoriesFound([.. page.Select(note => ReadLocal(note.Id)).OfType<MemoryNote>()]));
+    }
+
+    private void OnGetStatus()
+    {
+        var held = _services.LocalReplicas.GetVnodes().Select(vnode => vnode.Records.Count).Where(count => count > 0).ToList();
+        var mine = _notes.Mine.Count(note => !note.IsExpired(_services.Time.GetUtcNow()));
+        var ringMembers = _services.Ring.Refresh().Ring.Members.Count;
+        var unreadable = _notes.All.Count(note => !note.IsReadable);
+        Sender.Tell(new MemoryStatus(mine, held.Sum(), held.Count, ringMembers, unreadable));
     }
 
     private void OnRecallFailed(RecallFailed failed)
@@ -82,17 +78,11 @@ internal sealed partial class MemoryActor
             return;
         }
 
-        var query = new RecallQuery(
-            recall.Query,
-            SearchTokenizer.GetQueryTerms(recall.Query),
-            NoteFilter.Create(recall.SessionId, recall.Tags, recall.Since, recall.Until) with
-            {
-                Scope = recall.Scope,
-            },
-            Math.Clamp(recall.Limit, 1, MemoryLimits.MaxResults),
-            recall.Source is MemoryScopes.Circles or MemoryScopes.Network,
-            recall.Source == MemoryScopes.Network || _services.Vectors is { Model.IsLocal: true } ? _services.Vectors : null
-        );
+        var terms = SearchTokenizer.GetQueryTerms(recall.Query);
+        var filter = NoteFilter.Create(recall.SessionId, recall.Tags, recall.Since, recall.Until) with { Scope = recall.Scope };
+        var includesMembers = recall.Source is MemoryScopes.Circles or MemoryScopes.Network;
+        var vectors = recall.Source == MemoryScopes.Network || _services.Vectors is { Model.IsLocal: true } ? _services.Vectors : null;
+        var query = new RecallQuery(recall.Query, terms, filter, Math.Clamp(recall.Limit, 1, MemoryLimits.MaxResults), includesMembers, vectors);
 
         // Request extra candidates, because some may prove invalid when they are read.
         var limit = 2 * query.CandidateCount;
@@ -162,7 +152,12 @@ internal sealed partial class MemoryActor
         var notes = new List<MemoryNote>();
         foreach (var (candidate, score) in result.Ranked)
         {
-            var note = ReadLocal(candidate.Id) ?? (result.Records.TryGetValue(candidate.Id, out var record) ? ReadShared(record, candidate.ReplacedBy) : null);
+            var note = ReadLocal(candidate.Id);
+            if (note is null && result.Records.TryGetValue(candidate.Id, out var record))
+            {
+                note = ReadShared(record, candidate.ReplacedBy);
+            }
+
             if (note is not null && notes.Count < limit)
             {
                 notes.Add(note with { Score = Math.Round(score, 4) });
@@ -219,37 +214,57 @@ internal sealed partial class MemoryActor
         _network.FindAsync(vnode, id, _stopping.Token).PipeTo(_self, Sender, success: record => new FetchCompleted(record));
     }
 
-    private void OnFetchCompleted(FetchCompleted fetch) =>
+    private void OnFetchCompleted(FetchCompleted fetch)
+    {
+        if (fetch.Record is { } record && ReadShared(record, null) is { } note)
+        {
+            Sender.Tell(note);
+            return;
+        }
+
         Sender.Tell(
-            fetch.Record is { } record && ReadShared(record, null) is { } note
-                ? note
-                : new Refusal(
-                    ErrorCodes.NotFound,
-                    "No reachable peer has a shared note with this id. "
-                        + "The note may have been forgotten, may have expired, may be another peer's private note, or may belong to another circle."
-                )
+            new Refusal(
+                ErrorCodes.NotFound,
+                "No reachable peer has a shared note with this id. "
+                    + "The note may have been forgotten, may have expired, may be another peer's private note, or may belong to another circle."
+            )
         );
+    }
 
     /// <summary>Reads a note of this peer or its circles by envelope ID. Returns null if there is no such note.</summary>
-    private MemoryNote? ReadLocal(string id) =>
-        _notes.Find(id) is { } note
-        && _services.Find([id]) is [ItemRecord item]
-        && !item.IsExpired(_services.Time.GetUtcNow())
-        && _notes.Read(item) is { } content
-            ? ToMemoryNote(item, content, _notes.GetReplacementId(note))
-            : null;
+    private MemoryNote? ReadLocal(string id)
+    {
+        if (_notes.Find(id) is not { } note || _services.Find([id]) is not [ItemRecord item])
+        {
+            return null;
+        }
+
+        if (item.IsExpired(_services.Time.GetUtcNow()) || _notes.Read(item) is not { } content)
+        {
+            return null;
+        }
+
+        return ToMemoryNote(item, content, _notes.GetReplacementId(note));
+    }
 
     /// <summary>
     /// Reads a shared note by any author. Returns null if the note is private, has expired, has a blocked author or was deleted by this peer. The deletion
     /// is checked here because the replica that returned the note may not have received it yet.
     /// </summary>
-    private MemoryNote? ReadShared(ItemRecord item, string? replacedBy) =>
-        item.Item.Open is { } content
-        && !item.IsExpired(_services.Time.GetUtcNow())
-        && !_notes.IsForgotten(NoteInfo.From(item, null))
-        && _services.Directory.GetRelation(item.Scope.Author) != PeerRelation.Blocked
-            ? ToMemoryNote(item, content, replacedBy)
-            : null;
+    private MemoryNote? ReadShared(ItemRecord item, string? replacedBy)
+    {
+        if (item.Item.Open is not { } content || item.IsExpired(_services.Time.GetUtcNow()))
+        {
+            return null;
+        }
+
+        if (_notes.IsForgotten(NoteInfo.From(item, null)) || _services.Directory.GetRelation(item.Scope.Author) == PeerRelation.Blocked)
+        {
+            return null;
+        }
+
+        return ToMemoryNote(item, content, replacedBy);
+    }
 
     private MemoryNote ToMemoryNote(ItemRecord item, MemoryContent content, string? replacedBy)
     {

@@ -113,14 +113,12 @@ internal sealed class SkillLibrary(PeerIdentity identity, RecordStore store, Rec
     }
 
     /// <summary>Deletes this peer's versions and files of a skill, here and at the members of its audience.</summary>
-    public Task RemoveAsync(Skill skill) =>
-        PublishAsync([
-            .. ListOwn(skill.Key)
-                .Where(row => row.Audience == skill.Audience)
-                .Select(row => records.Find(row.Id))
-                .OfType<SignedEnvelope>()
-                .Select(records.SignDeletion),
-        ]);
+    public Task RemoveAsync(Skill skill)
+    {
+        var rows = ListOwn(skill.Key).Where(row => row.Audience == skill.Audience);
+        var stored = rows.Select(row => records.Find(row.Id)).OfType<SignedEnvelope>();
+        return PublishAsync([.. stored.Select(records.SignDeletion)]);
+    }
 
     /// <summary>Returns whether an admin took an installed version of a circle's skill down.</summary>
     public bool IsTakenDown(SkillInstallation state) => store.GetPolicy(state.Audience).GetRuling($"{state.Version}#{state.RecordId}") == false;
@@ -147,10 +145,16 @@ internal sealed class SkillLibrary(PeerIdentity identity, RecordStore store, Rec
         var files = new List<SkillFile>();
         foreach (var entry in skill.Manifest.Files.Where(entry => only is null || entry.Path == only || entry.Path == SkillFormat.MainFile))
         {
-            var bytes =
-                skill.Audience.IsPublic && skill.Author != Self
-                    ? await RequestAsync(skill.Author, new() { Name = skill.Name, Sha256 = entry.Sha256 }, cancellationToken).ConfigureAwait(false)
-                    : ReadStored(skill, entry);
+            byte[] bytes;
+            if (skill.Audience.IsPublic && skill.Author != Self)
+            {
+                bytes = await RequestAsync(skill.Author, new() { Name = skill.Name, Sha256 = entry.Sha256 }, cancellationToken).ConfigureAwait(false);
+            }
+            else
+            {
+                bytes = ReadStored(skill, entry);
+            }
+
             var file = new SkillFile(entry.Path, bytes, entry.IsExecutable);
             if (file.Entry.Sha256 != entry.Sha256 || bytes.Length != entry.Size)
             {
@@ -183,7 +187,8 @@ internal sealed class SkillLibrary(PeerIdentity identity, RecordStore store, Rec
 
     private async Task PublishAsync(List<SignedEnvelope> signed)
     {
-        if ((await records.PublishAsync(signed).ConfigureAwait(false)).Refusal is { } refusal)
+        var published = await records.PublishAsync(signed).ConfigureAwait(false);
+        if (published.Refusal is { } refusal)
         {
             throw new SkillException(refusal.Code, refusal.Message);
         }

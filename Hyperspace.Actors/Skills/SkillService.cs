@@ -80,7 +80,16 @@ public sealed class SkillService(IServiceProvider services, PeerOptions options,
     /// <summary>Returns one file of a version, and the paths of all its files.</summary>
     public async Task<(SkillFile File, IReadOnlyList<string> Paths)> ReadAsync(Skill skill, string path, CancellationToken cancellationToken)
     {
-        var files = skill.Folder is null ? await _library.ReadAsync(skill, path, cancellationToken).ConfigureAwait(false) : SkillFolder.Read(skill.Folder);
+        List<SkillFile> files;
+        if (skill.Folder is null)
+        {
+            files = await _library.ReadAsync(skill, path, cancellationToken).ConfigureAwait(false);
+        }
+        else
+        {
+            files = SkillFolder.Read(skill.Folder);
+        }
+
         var wanted = files.Find(file => file.Path == path)
             ?? throw new SkillException(ErrorCodes.NotFound, $"The skill has no file '{path}'. Omit the file to list all.");
         var listed = skill.Manifest.Files.Select(file => file.Path);

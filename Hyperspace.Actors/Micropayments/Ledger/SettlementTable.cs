@@ -51,10 +51,8 @@ internal sealed class SettlementTable(LedgerFile file, string self)
                 else if (received.Content.CalculateSize() <= MaxStrangerBytes / 2)
                 {
                     hasStrangers = true;
-                    Insert(
-                        received,
-                        file.QueryInt64("SELECT count(*) FROM balances WHERE account = $account", ("$account", Account.Peer(received.Author).Name)) > 0
-                    );
+                    var balances = file.QueryInt64("SELECT count(*) FROM balances WHERE account = $account", ("$account", Account.Peer(received.Author).Name));
+                    Insert(received, isKnown: balances > 0);
                     EvictStrangers();
                 }
             }
@@ -85,10 +83,8 @@ internal sealed class SettlementTable(LedgerFile file, string self)
             orderby record.Content.RoundMs descending, record.Envelope.Author, record.Content.Part
             select ToView(record.Author, record.Content);
         var others = ReadReceived(startMs, peerId);
-        List<SettlementView> received =
-        [
-            .. members.Take(Math.Max(MaxReceivedParts / 2, MaxReceivedParts - others.Count)).Concat(others).Take(MaxReceivedParts),
-        ];
+        var maxFromMembers = Math.Max(MaxReceivedParts / 2, MaxReceivedParts - others.Count);
+        var received = members.Take(maxFromMembers).Concat(others).Take(MaxReceivedParts).ToList();
         return new LedgerSettlements(local, received, Compare([.. local, .. received]));
     }
 
@@ -102,9 +98,9 @@ internal sealed class SettlementTable(LedgerFile file, string self)
     /// </summary>
     public static IReadOnlyList<SettlementPair> Compare(IReadOnlyList<SettlementView> settlements)
     {
-        var lines = new Dictionary<(string Round, string Author, string Counterparty, string Currency), SettlementLineView>();
+        var lines = new Dictionary<LineKey, SettlementLineView>();
         var rounds = new HashSet<(string Round, string Author)>();
-        var order = new List<(string Round, string Author, string Counterparty, string Currency)>();
+        var order = new List<LineKey>();
         foreach (var settlement in settlements)
         {
             // A line that is missing from an excerpt is not a disagreement.
@@ -115,7 +111,7 @@ internal sealed class SettlementTable(LedgerFile file, string self)
 
             foreach (var line in settlement.Lines)
             {
-                var key = (settlement.Round, settlement.PeerId, line.Counterparty, line.Net.Currency);
+                var key = new LineKey(settlement.Round, settlement.PeerId, line.Counterparty, line.Net.Currency);
                 if (lines.TryAdd(key, line))
                 {
                     order.Add(key);
@@ -124,11 +120,12 @@ internal sealed class SettlementTable(LedgerFile file, string self)
         }
 
         var pairs = new List<SettlementPair>();
-        var paired = new HashSet<(string, string, string, string)>();
+        var paired = new HashSet<LineKey>();
         foreach (var key in order)
         {
-            var mirror = (key.Round, key.Counterparty, key.Author, key.Currency);
-            if (paired.Contains(mirror) || !(lines.ContainsKey(mirror) || rounds.Contains((key.Round, key.Counterparty))))
+            var mirror = key with { Author = key.Counterparty, Counterparty = key.Author };
+            var hasOtherSide = lines.ContainsKey(mirror) || rounds.Contains((key.Round, key.Counterparty));
+            if (paired.Contains(mirror) || !hasOtherSide)
             {
                 continue;
             }
@@ -241,4 +238,6 @@ internal sealed class SettlementTable(LedgerFile file, string self)
             new LedgerAmount(netMicro.ToString(CultureInfo.InvariantCulture), currency),
             new LedgerAmount(positionMicro.ToString(CultureInfo.InvariantCulture), currency)
         );
+
+    private readonly record struct LineKey(string Round, string Author, string Counterparty, string Currency);
 }
