@@ -143,7 +143,8 @@ public sealed class RpcService : IRpc, IAsyncDisposable
     private async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
         var isStranger = _switch.IsStranger(stream.RemotePeer);
-        var call = new InboundCall(stream, _switch, isStranger ? _receivedFromStrangers : _received, _options, _traces, _time, _logger);
+        var received = isStranger ? _receivedFromStrangers : _received;
+        var call = new InboundCall(stream, _switch, received, _options, _traces, _time, _logger);
         var refusal = Admit(stream.RemotePeer, isStranger);
         if (refusal is not null)
         {
@@ -177,7 +178,11 @@ public sealed class RpcService : IRpc, IAsyncDisposable
             }
 
             _calls++;
-            _trustedCalls += isStranger ? 0 : 1;
+            if (!isStranger)
+            {
+                _trustedCalls++;
+            }
+
             _callsByPeer[peer] = peerCalls + 1;
             return null;
         }
@@ -187,13 +192,19 @@ public sealed class RpcService : IRpc, IAsyncDisposable
     {
         lock (_gate)
         {
-            _trustedCalls -= isStranger ? 0 : 1;
-            if (--_callsByPeer[peer] == 0)
+            if (!isStranger)
+            {
+                _trustedCalls--;
+            }
+
+            _callsByPeer[peer]--;
+            if (_callsByPeer[peer] == 0)
             {
                 _callsByPeer.Remove(peer);
             }
 
-            if (--_calls == 0 && _stopped)
+            _calls--;
+            if (_calls == 0 && _stopped)
             {
                 _drained.TrySetResult();
             }
