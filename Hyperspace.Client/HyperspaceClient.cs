@@ -116,7 +116,12 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     /// <exception cref="HyperspaceException">The tool was not found, the peer rejected the call, or the tool failed.</exception>
     public async Task<ToolResult> CallToolAsync(string tool, object? parameters = null, decimal? maxPrice = null, CancellationToken cancellationToken = default)
     {
-        var id = tool.Contains('/', StringComparison.Ordinal) ? tool : await FindToolAsync(tool, cancellationToken).ConfigureAwait(false);
+        var id = tool;
+        if (!tool.Contains('/', StringComparison.Ordinal))
+        {
+            id = await FindToolAsync(tool, cancellationToken).ConfigureAwait(false);
+        }
+
         var session = _sessionId ?? await BeginSessionAsync(cancellationToken).ConfigureAwait(false);
         JsonElement? json = parameters is null ? null : JsonSerializer.SerializeToElement(parameters, ApiJson.Options);
         var invoke = new ToolInvoke(id, session, json, maxPrice, IdempotencyKey: PreparedCall.NewCallKey());
@@ -132,8 +137,18 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
             result = await CallAsync(invoke, cancellationToken).ConfigureAwait(false);
         }
 
-        var error = result.Error?.StartsWith(ToolFailedPrefix, StringComparison.Ordinal) == true ? result.Error[ToolFailedPrefix.Length..] : result.Error;
-        return result.Ok ? result : throw new HyperspaceException($"{error} {result.Content}".Trim(), "TOOL_FAILED");
+        if (result.Ok)
+        {
+            return result;
+        }
+
+        var error = result.Error ?? "";
+        if (error.StartsWith(ToolFailedPrefix, StringComparison.Ordinal))
+        {
+            error = error[ToolFailedPrefix.Length..];
+        }
+
+        throw new HyperspaceException($"{error} {result.Content}".Trim(), "TOOL_FAILED");
     }
 
     /// <summary>Offers a function as a tool until the returned offer is disposed. The function's parameters become the tool's parameters.</summary>
@@ -194,15 +209,21 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     }
 
     // The idempotency key determines the session's ID, so concurrent calls share one session.
-    private async Task<string> BeginSessionAsync(CancellationToken cancellationToken) =>
-        _sessionId = (await CallAsync(new StateBegin(_options.Budget, IdempotencyKey: _sessionKey), cancellationToken).ConfigureAwait(false)).Id;
+    private async Task<string> BeginSessionAsync(CancellationToken cancellationToken)
+    {
+        var session = await CallAsync(new StateBegin(_options.Budget, IdempotencyKey: _sessionKey), cancellationToken).ConfigureAwait(false);
+        _sessionId = session.Id;
+        return session.Id;
+    }
 
     // Any stranger can register any name, so a name never selects a stranger's tool.
-    private async Task<string> FindToolAsync(string name, CancellationToken cancellationToken) =>
-        (await CallAsync(new ToolDiscover(name, MinScore: 0, Limit: 100), cancellationToken).ConfigureAwait(false))
-            .List!.FirstOrDefault(tool => tool.Name == name && tool.Trust != "stranger")
-            ?.Id
-        ?? throw new HyperspaceException($"No trusted peer offers a tool named '{name}'. Pass a tool ID from tool.discover.", "TOOL_NOT_FOUND");
+    private async Task<string> FindToolAsync(string name, CancellationToken cancellationToken)
+    {
+        var found = await CallAsync(new ToolDiscover(name, MinScore: 0, Limit: 100), cancellationToken).ConfigureAwait(false);
+        var trusted = found.List!.FirstOrDefault(tool => tool.Name == name && tool.Trust != "stranger");
+        return trusted?.Id
+            ?? throw new HyperspaceException($"No trusted peer offers a tool named '{name}'. Pass a tool ID from tool.discover.", "TOOL_NOT_FOUND");
+    }
 
     private async Task<JsonObject> SendAsync(PeerLocation peer, PreparedCall call, CancellationToken cancellationToken)
     {
