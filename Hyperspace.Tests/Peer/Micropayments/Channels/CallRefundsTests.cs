@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;

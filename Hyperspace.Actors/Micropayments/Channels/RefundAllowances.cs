@@ -1,7 +1,6 @@
-using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Micropayments.Quotas;
+namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
 /// Counts refunds against separate daily allowances. A restart resets them. When the table is full, the least used allowance is forgotten, so that new
