@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
@@ -240,7 +239,7 @@ internal sealed partial record TaskExecution
             Text = result.Text,
             Blocks = result.Blocks,
         };
-        var exceeded = CheckLimits(step, ended);
+        var exceeded = TaskEndings.CheckLimits(State!, step, ended, IsOverdue);
         if (exceeded is not null)
         {
             ended = new TaskEvents.StepEnded(step.Step.Id, step.Attempt, StepOutcome.Fatal, null, exceeded, result.Cost, now);
@@ -257,29 +256,6 @@ internal sealed partial record TaskExecution
         return next.DecideEnd(now) is { } taskEnded
             ? task.Emit(new TaskEffects.Persist([ended, taskEnded]) { StepsToCancel = [.. next.GetRunningSteps()] })
             : task.Persist(ended);
-    }
-
-    private Refusal? CheckLimits(StepState step, TaskEvents.StepEnded ended)
-    {
-        if (State!.Steps.Sum(other => other.OutputBytes) - step.OutputBytes + TaskState.GetOutputBytes(ended) > TaskLimits.MaxTotalOutputBytes)
-        {
-            return new Refusal(
-                ErrorCodes.TooLarge,
-                $"The outputs of the task's steps exceed {TaskLimits.MaxTotalOutputBytes} bytes in total. Split the plan, or have steps return links."
-            );
-        }
-
-        if (ended.End == StepOutcome.Asked && step.QuestionCount >= TaskLimits.MaxQuestions)
-        {
-            return new Refusal(ErrorCodes.ToolFailed, $"The worker asked more than {TaskLimits.MaxQuestions} questions. Put the missing details in the task.");
-        }
-
-        if (ended.End == StepOutcome.Asked && (IsOverdue || State.GetRemainingTime(ended.At) <= TimeSpan.Zero))
-        {
-            return new Refusal(ErrorCodes.Timeout, "The worker's question arrived after the task's deadline. Resume the task with a longer timeout.");
-        }
-
-        return null;
     }
 
     private TaskExecution Route(StepState step, ActiveStep active) => WithActive(step.Step.Id, active).Emit(new TaskEffects.Route(step, active.Declined));
@@ -312,26 +288,4 @@ internal sealed partial record TaskExecution
     private TaskExecution WithActive(string stepId, ActiveStep active) => this with { ActiveSteps = ActiveSteps.SetItem(stepId, active) };
 
     private TaskExecution WithoutActive(string stepId) => this with { ActiveSteps = ActiveSteps.Remove(stepId) };
-
-    /// <summary>The retry and progress state of a step.</summary>
-    private sealed record ActiveStep
-    {
-        public TimeSpan Backoff { get; init; } = StepRetryPolicy.InitialBackoff;
-
-        public ImmutableHashSet<ToolId> Declined { get; init; } = [];
-
-        public string? Progress { get; init; }
-
-        /// <summary>The number of the attempt that reported progress since the timeout was last extended, or 0 if no progress was reported.</summary>
-        public int ProgressedAttempt { get; init; }
-
-        /// <summary>The number of the timed-out attempt whose call is being ended, or 0 if there is none.</summary>
-        public int EndingAttempt { get; init; }
-
-        /// <summary>The time at which the search for a worker first failed, or null if a worker was found.</summary>
-        public DateTimeOffset? SearchingSince { get; init; }
-
-        /// <summary>The time at which the current attempt started.</summary>
-        public DateTimeOffset StartedAt { get; init; }
-    }
 }

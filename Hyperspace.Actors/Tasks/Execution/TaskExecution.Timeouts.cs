@@ -28,7 +28,7 @@ internal sealed partial record TaskExecution
     {
         if (IsOverdue || State!.Ended is not null || !State.GetRunningSteps().Any())
         {
-            return End(CreateTimeout(now));
+            return End(TaskEndings.CreateTimeout(State!, now));
         }
 
         var overdue = Emit(new TaskEffects.ScheduleDeadline(TaskLimits.DeadlineGracePeriod)) with { IsOverdue = true };
@@ -96,7 +96,7 @@ internal sealed partial record TaskExecution
             return EndStep(step, result, now);
         }
 
-        var error = IsOverdue ? CreateTimeout(now).Error : StepRetryPolicy.CreateStepTimeout(step, now - ActiveSteps[stepId].StartedAt);
+        var error = IsOverdue ? TaskEndings.CreateTimeout(State!, now).Error : StepRetryPolicy.CreateStepTimeout(step, now - ActiveSteps[stepId].StartedAt);
         var failed = new StepResult(StepOutcome.Failed, null, error, result.Cost) { IsUndeliverable = result.End is null || result.IsUndeliverable };
         var isUnsent = reply.Refusal is { Code: ErrorCodes.NotFound };
         if (isUnsent)
@@ -105,16 +105,6 @@ internal sealed partial record TaskExecution
         }
 
         return Emit(new TaskEffects.ReportUnresponsive(step.Worker!.Value)).EndStep(step, failed, now);
-    }
-
-    private TaskEvents.Ended CreateTimeout(DateTimeOffset now)
-    {
-        var timeout = State!.Begun.Request.Timeout.TotalMilliseconds;
-        var cause = State.Questions is [var question, ..]
-            ? $"The task timed out while step '{question.StepId}' was waiting for an answer."
-            : $"The task did not complete within {timeout:0} ms.";
-        var message = $"{cause} Its output contains the results of the completed steps.";
-        return new TaskEvents.Ended(WorkStatus.Failed, new Refusal(ErrorCodes.Timeout, message), now);
     }
 
     // By default, an attempt gets half of the task's remaining time, so that the next worker has as much time as this one.

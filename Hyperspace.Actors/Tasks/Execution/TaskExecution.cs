@@ -143,21 +143,7 @@ internal sealed partial record TaskExecution(TaskId Id)
     {
         // Persist and fund concurrently. If a crash interrupts this, the paying session resolves its open reservation by querying this task.
         var begun = new TaskEvents.Begun(Id, request, request.Budget!.Value, now);
-        var reused = EarlierSteps
-            .Where(step => step.Status == WorkStatus.Completed || step.IsDenied)
-            .Select(step => new TaskEvents.StepEnded(
-                step.Id,
-                0,
-                step.IsDenied ? StepOutcome.Denied : StepOutcome.Done,
-                step.Output,
-                step.Error is { } error ? ErrorText.Parse(error) : null,
-                Amount.Zero(begun.Budget.Currency),
-                now
-            )
-            {
-                Text = step.Text,
-                Blocks = step.Blocks,
-            });
+        var reused = TaskEndings.Reuse(EarlierSteps, begun.Budget.Currency, now);
         return (this with { EarlierSteps = [] }).Fund(begun).Persist([begun, .. reused]);
     }
 
@@ -227,7 +213,7 @@ internal sealed partial record TaskExecution(TaskId Id)
 
         if (IsOverdue && !State.GetRunningSteps().Any())
         {
-            return next.End(CreateTimeout(now));
+            return next.End(TaskEndings.CreateTimeout(State, now));
         }
 
         return next;

@@ -1,0 +1,26 @@
+using System.Collections.Immutable;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Actors.Tasks.Execution;
+
+/// <summary>The retry and progress state of a step.</summary>
+internal sealed record ActiveStep
+{
+    public TimeSpan Backoff { get; init; } = StepRetryPolicy.InitialBackoff;
+
+    public ImmutableHashSet<ToolId> Declined { get; init; } = [];
+
+    public string? Progress { get; init; }
+
+    /// <summary>The number of the attempt that reported progress since the timeout was last extended, or 0 if no progress was reported.</summary>
+    public int ProgressedAttempt { get; init; }
+
+    /// <summary>The number of the timed-out attempt whose call is being ended, or 0 if there is none.</summary>
+    public int EndingAttempt { get; init; }
+
+    /// <summary>The time at which the search for a worker first failed, or null if a worker was found.</summary>
+    public DateTimeOffset? SearchingSince { get; init; }
+
+    /// <summary>The time at which the current attempt started.</summary>
+    public DateTimeOffset StartedAt { get; init; }
+}

@@ -1,0 +1,63 @@
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
+
+namespace Hyperspace.Actors.Tasks.Execution;
+
+/// <summary>The ends of steps and tasks that no worker decides: exceeded limits, timeouts and reused results.</summary>
+internal static class TaskEndings
+{
+    /// <summary>Returns the error for a step's result that exceeds a limit of its task, or null.</summary>
+    public static Refusal? CheckLimits(TaskState state, StepState step, TaskEvents.StepEnded ended, bool isOverdue)
+    {
+        if (state.Steps.Sum(other => other.OutputBytes) - step.OutputBytes + TaskState.GetOutputBytes(ended) > TaskLimits.MaxTotalOutputBytes)
+        {
+            return new Refusal(
+                ErrorCodes.TooLarge,
+                $"The outputs of the task's steps exceed {TaskLimits.MaxTotalOutputBytes} bytes in total. Split the plan, or have steps return links."
+            );
+        }
+
+        if (ended.End == StepOutcome.Asked && step.QuestionCount >= TaskLimits.MaxQuestions)
+        {
+            return new Refusal(ErrorCodes.ToolFailed, $"The worker asked more than {TaskLimits.MaxQuestions} questions. Put the missing details in the task.");
+        }
+
+        if (ended.End == StepOutcome.Asked && (isOverdue || state.GetRemainingTime(ended.At) <= TimeSpan.Zero))
+        {
+            return new Refusal(ErrorCodes.Timeout, "The worker's question arrived after the task's deadline. Resume the task with a longer timeout.");
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns the event that ends a task after its deadline.</summary>
+    public static TaskEvents.Ended CreateTimeout(TaskState state, DateTimeOffset now)
+    {
+        var timeout = state.Begun.Request.Timeout.TotalMilliseconds;
+        var cause = state.Questions is [var question, ..]
+            ? $"The task timed out while step '{question.StepId}' was waiting for an answer."
+            : $"The task did not complete within {timeout:0} ms.";
+        var message = $"{cause} Its output contains the results of the completed steps.";
+        return new TaskEvents.Ended(WorkStatus.Failed, new Refusal(ErrorCodes.Timeout, message), now);
+    }
+
+    /// <summary>Returns the events that carry an earlier task's completed and denied steps over, at no cost.</summary>
+    public static IEnumerable<TaskEvents.StepEnded> Reuse(IEnumerable<TaskStepView> earlier, Currency currency, DateTimeOffset now) =>
+        earlier
+            .Where(step => step.Status == WorkStatus.Completed || step.IsDenied)
+            .Select(step => new TaskEvents.StepEnded(
+                step.Id,
+                0,
+                step.IsDenied ? StepOutcome.Denied : StepOutcome.Done,
+                step.Output,
+                step.Error is { } error ? ErrorText.Parse(error) : null,
+                Amount.Zero(currency),
+                now
+            )
+            {
+                Text = step.Text,
+                Blocks = step.Blocks,
+            });
+}
