@@ -66,7 +66,7 @@ public static class ClusterMemberExtensions
                 .WithChannels(new PayerTimeouts(), (system, _) => GatewayRpcProxy.CreateClient(system))
                 .WithDirectoryCopy()
                 .WithTrustCopy()
-                .WithMemberTools()
+                .WithMemberTools(SalesListener.ListenAsync)
         );
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.ObjectModel;
 using System.Net;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Ping;
@@ -19,9 +20,6 @@ namespace Hyperspace.Actors.Transport;
 /// <param name="time">The time provider.</param>
 internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? members, TimeProvider time) : ISwitch
 {
-    /// <summary>The agent version of a cluster member's listener, which only sells and is nobody's neighbor.</summary>
-    public const string SalesAgent = "hyperspace-sales";
-
     // The two sides of a new membership learn about it at different times, so a stranger's stream waits before it is rejected.
     private static readonly TimeSpan AdmissionTimeout = TimeSpan.FromSeconds(30);
 
@@ -59,7 +57,7 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
 
     /// <summary>Returns whether a peer reported a Hyperspace protocol in Identify.</summary>
     public static bool RunsHyperspace(PeerRecord peer) =>
-        peer.AgentVersion != SalesAgent && peer.Protocols.Any(protocol => protocol.StartsWith("/hyperspace/", StringComparison.Ordinal));
+        peer.AgentVersion != PeerCluster.SalesAgent && peer.Protocols.Any(protocol => protocol.StartsWith("/hyperspace/", StringComparison.Ordinal));
 
     /// <summary>Returns whether this peer serves another peer.</summary>
     public bool IsAdmitted(PeerId peer) => members is null || members.IsKnown(peer.ToString());

@@ -11,6 +11,9 @@ namespace Hyperspace.Actors.Cluster.Sharding;
 /// </summary>
 internal sealed class PeerCluster : Setup
 {
+    /// <summary>The agent version of a member's libp2p listener, which only sells and is no peer's neighbor.</summary>
+    public const string SalesAgent = "hyperspace-sales";
+
     private TaskCompletionSource _removal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public PeerCluster(Address? gateway, TimeProvider time)

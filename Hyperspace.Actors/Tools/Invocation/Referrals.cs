@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Transport;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
@@ -19,7 +19,7 @@ internal sealed class Referrals(ISwitch network, TimeProvider time)
     public PeerId? Find(PeerId seller, string tool) =>
         FindCurrent(seller, tool) is { } member
         && IsConnected(member)
-        && network.Find(member)?.AgentVersion == NeighborSwitch.SalesAgent
+        && network.Find(member)?.AgentVersion == PeerCluster.SalesAgent
         && !network.IsUnresponsive(member)
             ? member
             : null;

@@ -95,6 +95,9 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
         }
     }
 
+    /// <summary>Returns what this member offers to strangers.</summary>
+    public PublicOffers GetOffers() => new() { HasTools = catalog.State.Tools.Values.Any(tool => tool.Definition.Audience.IsPublic) };
+
     /// <summary>Counts a call for <c>hyperspace cluster status</c>.</summary>
     public void CountServedCall() => peer.Options.Database?.Status.IncrementServedCalls();
 

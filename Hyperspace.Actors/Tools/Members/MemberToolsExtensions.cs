@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Cluster;
+using Akka.DependencyInjection;
 using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
@@ -17,7 +18,7 @@ using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Actors.Tools.Schemas;
-using Microsoft.Extensions.Logging;
+using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Members;
 
@@ -28,7 +29,10 @@ internal static class MemberToolsExtensions
     /// Configures a cluster member to serve the calls of buyers and of the leader. Requires the services <see cref="PeerIdentity"/>,
     /// <see cref="PeerOptions"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/> and <see cref="IPeerDirectory"/>.
     /// </summary>
-    public static AkkaConfigurationBuilder WithMemberTools(this AkkaConfigurationBuilder builder) =>
+    public static AkkaConfigurationBuilder WithMemberTools(
+        this AkkaConfigurationBuilder builder,
+        Func<ActorSystem, IDependencyResolver, RpcHandler, PublicOffersSource, Task> listen
+    ) =>
         builder.WithActors(
             async (system, _, resolver) =>
             {
@@ -68,23 +72,7 @@ internal static class MemberToolsExtensions
                         await (isLeaving ? stopped : Task.CompletedTask).ConfigureAwait(false);
                         return Akka.Done.Instance;
                     });
-                await ListenAsync(system, cluster, new SalesListener(seller, server.SellAsync, resolver.GetService<ILoggerFactory>())).ConfigureAwait(false);
+                await listen(system, resolver, server.SellAsync, _ => Task.FromResult(server.GetOffers())).ConfigureAwait(false);
             }
         );
-
-    private static async Task ListenAsync(ActorSystem system, PeerCluster cluster, SalesListener listener)
-    {
-        await listener.StartAsync().ConfigureAwait(false);
-        var lease = system.StartChild(Primitive.Cluster, ActorProps.Create(() => new SalesLeaseActor(cluster, listener.GetAddresses)), "sales-lease");
-        CoordinatedShutdown
-            .Get(system)
-            .AddTask(CoordinatedShutdown.PhaseServiceStop, "stop-selling", () =>
-            {
-                lease.Tell(new ReleaseSalesLease());
-
-                // A failover must not wait for buyers to disconnect.
-                listener.DisposeAsync().AsTask().LogFailure(system.Log, "close the buyers' connections");
-                return Task.FromResult(Akka.Done.Instance);
-            });
-    }
 }
