@@ -74,12 +74,13 @@ internal static class McpEndpoint
 
     public static void MapMcpEndpoint(this WebApplication app)
     {
-        var requests = app.Services.GetRequiredService<CanceledRequests>();
         app.MapDelete(RunPath, CloseRunAsync);
         app.MapMcp("/mcp")
             .AddEndpointFilter(
                 async (call, next) =>
                 {
+                    // Resolving this service any earlier would create the actor system before the server can report that it is starting.
+                    var requests = app.Services.GetRequiredService<CanceledRequests>();
                     await requests.InspectAsync(call.HttpContext.Request, IdentifyClient(call.HttpContext));
                     return await next(call);
                 }
