@@ -62,7 +62,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     private string Parameters => order.Parameters.Length == 0 ? "{}" : order.Parameters;
     private TimeProvider Time => seller.Peer.Time;
     private string AllowanceKey => $"{payment.Account} {order.Name}";
-    private double RefundWeight => seller.IsStranger(payment.Account) ? 1 : ChannelLimits.MinRefundWeight;
+    private double RefundWeight => order.Caller is null || seller.IsStranger(payment.Account) ? 1 : ChannelLimits.MinRefundWeight;
 
     /// <summary>Starts the sale and waits for its result. Cancellation stops only the wait for a paid run.</summary>
     public async Task<Reply<ToolOutcome>> RunAsync(CancellationToken cancellationToken) =>
