@@ -53,6 +53,7 @@ public static class EntityAskExtensions
                 or PayeeChannelCommands.Accept
                 or PayeeChannelCommands.Delivered
                 or PayeeChannelCommands.Refund
+                or PayeeChannelCommands.Resolve
                 or PayerChannelCommands.Get
                 or PayerChannelCommands.GetHistory
                 or PayerChannelCommands.Pay
