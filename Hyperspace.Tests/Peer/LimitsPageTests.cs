@@ -77,7 +77,7 @@ public partial class LimitsPageTests
         };
 
     private static string TextOf(object value) =>
-        value is TimeSpan time ? time.ToString("c", CultureInfo.InvariantCulture) : string.Create(CultureInfo.InvariantCulture, $"{value:N0}");
+        value is TimeSpan time ? time.ToString("c", CultureInfo.InvariantCulture) : string.Create(CultureInfo.InvariantCulture, $"{value:#,0.###}");
 
     [GeneratedRegex(@"(?:Max\w+|\w+Per(?:Second|Minute)\w*) \{ get; init; \} = \d.*")]
     private static partial Regex NumberAsLimit();

@@ -275,7 +275,7 @@ internal static class PeerSettings
             "no-refunds",
             DenyFlag,
             "false",
-            "Do not refund calls whose tool failed (default: refund them, up to a limit per payer)",
+            "Do not refund calls whose tool failed (default: refund them)",
             (o, v) => o with { RefundsFailedCalls = !v },
             shared: o => !o.RefundsFailedCalls
         ),
