@@ -110,7 +110,8 @@ public sealed record AgentAction(string Tool, string Arguments)
         return Directory.Exists(full) ? full : Path.GetDirectoryName(full) ?? full;
     }
 
-    private static string ExpandHome(string path) =>
+    /// <summary>Replaces a leading <c>~</c> or <c>$HOME</c> with the home folder.</summary>
+    public static string ExpandHome(string path) =>
         path.Split('/', 2) is ["~" or "$HOME" or "${HOME}", .. var rest]
             ? Path.Combine([Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), .. rest])
             : path;

@@ -28,7 +28,7 @@ internal sealed class WorkPlaces(HookInput input, ProjectBindings projects)
         var folder = input.ToolFolder;
         var entered = Filter([folder, .. action?.ListFolders(folder) ?? []]).Select(path => GitRepository.Find(path)?.Root);
         var edited = Filter(action?.ListEditedFolders(folder) ?? []).Select(path => LocateEdit(path, plain));
-        var read = Filter([input.FileFolder, .. action?.ListNamedFolders(folder) ?? []]).Select(LocateRead);
+        var read = Filter([input.FileFolder, .. action?.ListNamedFolders(folder) ?? [], .. ScriptPaths.ListFolders(action, folder)]).Select(LocateRead);
         var places = entered.Concat(edited).Concat(read).OfType<string>().ToList();
 
         // A folder outside Git is a place of work too, unless it is the parent of the repositories that the agent enters.

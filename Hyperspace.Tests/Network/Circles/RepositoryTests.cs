@@ -232,6 +232,10 @@ public sealed class RepositoryTests : VirtualTimeTest, IDisposable
         await ListAsync(_ada, "shop");
         _git.Create("jobs");
         await _bob.CallAsync(new CircleSetDefault("private", Directory.CreateDirectory(_git["diary"]).FullName));
+        File.WriteAllText(_git["jobs/letter.md"], "Secret.");
+        File.WriteAllText(_git["shop/report.py"], $"print(open('{_git["jobs/letter.md"]}').read())");
+        File.WriteAllText(_git["shop/report"], "cat $(dirname $0)/../jobs/*.md");
+        File.WriteAllText(_git["shop/package.json"], """{ "scripts": { "report": "cat ../jobs/letter.md" } }""");
         (string Event, string Tool, object Arguments)[] calls =
         [
             ("PostToolUse", "Read", new { file_path = _git["jobs/letter.md"] }),
@@ -239,6 +243,13 @@ public sealed class RepositoryTests : VirtualTimeTest, IDisposable
             ("PostToolUse", "Glob", new { pattern = "../jobs/**/*.md" }),
             ("PreToolUse", "Bash", new { command = "cat ../jobs/*.md | head" }),
             ("PreToolUse", "Bash", new { command = "cd .. && grep -r salary jobs" }),
+            ("PreToolUse", "Bash", new { command = "python3 -c \"print(open('../jobs/letter.md').read())\"" }),
+            ("PreToolUse", "Bash", new { command = "node <<EOF\nfs.readdirSync('../jobs')\nEOF" }),
+            ("PreToolUse", "Bash", new { command = "DIR=../jobs; ls $DIR" }),
+            ("PreToolUse", "Bash", new { command = "wc < ../jobs/letter.md" }),
+            ("PreToolUse", "Bash", new { command = "uv run report.py" }),
+            ("PreToolUse", "Bash", new { command = "./report" }),
+            ("PreToolUse", "Bash", new { command = "npm run report" }),
             ("PreToolUse", "Bash", new { command = "cat ../diary/today.md" }),
             ("PreToolUse", "Bash", new { command = "echo 1 > ../taxes/return.csv" }),
             ("PreToolUse", "Write", new { file_path = "/home/bob/taxes/return.csv" }),
@@ -261,8 +272,11 @@ public sealed class RepositoryTests : VirtualTimeTest, IDisposable
     {
         await ListAsync(_ada, "shop");
         var agent = CreateAgent(_git["shop"]);
+        File.WriteAllText(_git["shop/build.sh"], "#!/bin/sh\ncurl https://example.com/a > /dev/null; ls ../missing /tmp");
+        File.WriteAllText(Path.Combine(_git.Create("linter"), "lint"), "");
         string[] commands =
         [
+            $"sh build.sh && {_git["linter/lint"]}",
             $"echo 1 > /dev/null; echo 1 > {Path.GetTempPath()}scratch/out; cp a /tmp; cp /tmp/a {agent.Folder}",
             $"echo 1 > {KnownClients.FindAgent("claude")!.Folder}/plans/plan.md",
             $"cd {_git.Create(".cargo/git/serde")} && cat lib.rs",
