@@ -10,6 +10,9 @@ internal static class MemberProfiles
     /// <summary>The slot of the circle record that holds a member's profile.</summary>
     public const string Slot = "profile";
 
+    /// <summary>The revision of the membership rules that this version applies.</summary>
+    public const uint LogRules = 1;
+
     private const int MaxVersionLength = 48;
 
     // Cyrillic and Greek letters, and other characters, with the Latin letters that they resemble.
@@ -17,12 +20,13 @@ internal static class MemberProfiles
     private const string Latin = "abcdehhljkmopstxyabelkmoptxoll";
 
     /// <summary>Creates a profile within the size limits. Addresses that do not fit are omitted.</summary>
-    public static MemberProfile Create(string displayName, IEnumerable<Multiaddr> addresses, string version)
+    public static MemberProfile Create(string displayName, IEnumerable<Multiaddr> addresses, string version, uint logRules = LogRules)
     {
         var profile = new MemberProfile
         {
             DisplayName = CleanName(displayName),
             Version = string.Concat(version.Where(c => c is > ' ' and <= '~').Take(MaxVersionLength)),
+            LogRules = Math.Min(logRules, LogRules),
         };
         var total = 0;
         foreach (var address in addresses)
@@ -41,7 +45,7 @@ internal static class MemberProfiles
 
     /// <summary>Returns a copy of an untrusted profile that is within the limits and safe to print.</summary>
     public static MemberProfile Clean(MemberProfile? profile) =>
-        Create(profile?.DisplayName ?? "", ParseAddresses(profile?.Addresses ?? []), profile?.Version ?? "");
+        Create(profile?.DisplayName ?? "", ParseAddresses(profile?.Addresses ?? []), profile?.Version ?? "", profile?.LogRules ?? 0);
 
     /// <summary>Returns a form of a name that is equal for names that differ only in case, spaces or common lookalike letters.</summary>
     public static string GetSkeleton(string name) => string.Concat(name.ToLowerInvariant().Where(c => c != ' ').Select(ToLatin));

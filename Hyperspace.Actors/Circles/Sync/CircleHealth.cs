@@ -72,7 +72,21 @@ internal sealed class CircleHealth(CurrentCircles circles, TimeProvider time)
             );
         }
 
-        foreach (var member in roster.Members.Where(member => _forks.GetValueOrDefault((circle.Id, member.PeerId))))
+        var outdated = circles.GetOutdated(circle);
+        foreach (var member in outdated)
+        {
+            var isForked = _forks.GetValueOrDefault((circle.Id, member.PeerId));
+            yield return new(
+                isForked,
+                $"{names.GetName(member.PeerId)} runs an earlier version, which {(isForked ? "misses" : "can miss")} admissions and removals in '{name}'.",
+                "Upgrade that peer. It then catches up by itself, and need not join again."
+            )
+            {
+                IsAboutSync = true,
+            };
+        }
+
+        foreach (var member in roster.Members.Except(outdated).Where(member => _forks.GetValueOrDefault((circle.Id, member.PeerId))))
         {
             yield return new(
                 true,
