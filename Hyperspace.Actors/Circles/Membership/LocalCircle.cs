@@ -50,13 +50,12 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
     /// <summary>Returns the number of the log's first entries that are final.</summary>
     public int GetCheckpoint(DateTimeOffset now) => Arrivals.TakeWhile(arrival => now - arrival.At >= CircleLimits.CheckpointAge).LastOrDefault().Count;
 
-    /// <summary>Returns the number of the log's first entries that a member has, given the time up to which it has received this peer's log.</summary>
-    public int CountKnownTo(string peerId, DateTimeOffset? syncedAt)
+    /// <summary>Returns the number of the log's first entries that a member has, given the ID of the latest entry that it has confirmed.</summary>
+    public int CountKnownTo(string peerId, string? confirmedId)
     {
         var latest = Log.Entries.FindLast(entry => entry.Author == peerId || (entry.IsAdmission && entry.Subject == peerId))!;
-        var knownAtLatest = Log.Entries.TakeWhile(latest.Includes).Count();
-        var knownAtSync = Arrivals.TakeWhile(arrival => arrival.At < syncedAt).LastOrDefault().Count;
-        return Math.Max(knownAtLatest, knownAtSync);
+        var confirmed = Log.Entries.FindLast(entry => entry.Id == confirmedId) ?? latest;
+        return Log.Entries.TakeWhile(entry => latest.Includes(entry) || confirmed.Includes(entry)).Count();
     }
 
     /// <summary>Returns a peer that is a member now, according to the log or to the guest pass that it has presented. Otherwise, returns null.</summary>

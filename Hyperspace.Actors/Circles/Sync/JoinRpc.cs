@@ -26,6 +26,7 @@ internal sealed class JoinRpc(
     IRpc rpc,
     ISwitch network,
     IRendezvous rendezvous,
+    PeerIdentity identity,
     TimeProvider time
 )
 {
@@ -33,9 +34,6 @@ internal sealed class JoinRpc(
     private const int EntriesPerReply = MembershipRpc.MaxBatchBytes / CircleLimits.MaxEntryBytes;
     private const int MaxReplies = 256;
     private static readonly TimeSpan NextContactDelay = TimeSpan.FromSeconds(2);
-
-    // A sync ends some time after its logs were compared.
-    private static readonly TimeSpan SyncMargin = TimeSpan.FromMinutes(1);
 
     /// <summary>Registers the RPC handler.</summary>
     public void Serve() => rpc.Handle(RpcMethods.CircleJoin, ServeAsync);
@@ -48,11 +46,8 @@ internal sealed class JoinRpc(
     {
         var log = circle.Log;
         var offline = log.Roster.Members.Select(member => member.PeerId).Except([circles.State.Self, .. informed]);
-        var backlogs = offline
-            .GroupBy(id => circle.CountKnownTo(id, syncs.Find(circle.Id, id) - SyncMargin))
-            .OrderBy(members => members.Key)
-            .Select(members => (Members: members, Packed: TicketBacklog.Pack(log, members.Key)))
-            .ToList();
+        var known = offline.ToLookup(id => circle.CountKnownTo(id, syncs.FindEntry(circle.Id, id)));
+        var backlogs = known.OrderBy(members => members.Key).Select(members => TicketBacklog.Pack(log, members.Key, known)).ToList();
         var bytes = 0;
         var contacts = GetContacts(circle, CircleRole.Reader).Prepend(ToContact(network.LocalPeer, network.ListenAddresses));
         var ticket = new CircleTicket
@@ -61,11 +56,11 @@ internal sealed class JoinRpc(
             Circle = MembershipLog.ToBytes(circle.Id[..(2 * Tickets.CircleIdBytes)]),
             CircleSuffix = MembershipLog.ToBytes(circle.Id[(2 * Tickets.CircleIdBytes)..]),
             Secret = secret,
-            Backlog = backlogs.Find(backlog => backlog.Packed is not null).Packed,
+            Backlog = backlogs.Find(backlog => backlog is not null),
         };
         var terms = log.Entries[^1].Content.Ticket;
         var names = circles.GetNames(circle);
-        var outdated = backlogs.TakeWhile(backlog => backlog.Packed is null).SelectMany(backlog => backlog.Members);
+        var outdated = known.OrderBy(members => members.Key).TakeWhile((_, index) => backlogs[index] is null).SelectMany(members => members);
         return new(Tickets.Format(ticket), Tickets.ToTime(terms.ExpiresS), Tickets.GetId(terms.Key), [.. outdated.Select(id => names.GetName(id)!)]);
     }
 
@@ -317,7 +312,7 @@ internal sealed class JoinRpc(
 
         foreach (var circle in state.Active)
         {
-            await membership.MergeAsync(circle.Id, caller, TicketBacklog.Unpack(circle.Log, request.Backlog)).ConfigureAwait(false);
+            await membership.MergeAsync(circle.Id, caller, TicketBacklog.Unpack(circle.Log, request.Backlog, identity.Keys)).ConfigureAwait(false);
         }
     }
 

@@ -23,6 +23,7 @@ internal sealed class MembershipRpc(
     ISwitch network,
     CircleHealth health,
     CircleRecords records,
+    SyncTimes syncs,
     ActorRegistry registry,
     PeerOptions options,
     TimeProvider time
@@ -77,21 +78,31 @@ internal sealed class MembershipRpc(
                 continue;
             }
 
+            if (reply.IsComplete)
+            {
+                syncs.MarkEntry(circleId, id, circle.Log.Entries[^1].Id);
+            }
+
             if (reply.IsMember && circle.HasLeft)
             {
                 await PersistAsync(new CircleMessages.Forget(circleId)).ConfigureAwait(false);
             }
             else if (reply.IsMember && HasSeat(circle, id) && HasSeat(circle, circles.State.Self))
             {
-                health.ReportFork(circleId, id, rejected.Count > 0 || !reply.IsComplete);
-                health.ObserveInstance(id, reply.Instance);
-                if (reply.IsDuplicate)
-                {
-                    health.ReportDuplicate(circles.State.Self);
-                }
+                ReportHealth(circleId, id, reply, hasRejected: rejected.Count > 0);
             }
 
             return;
+        }
+    }
+
+    private void ReportHealth(string circleId, string peerId, CircleLogReply reply, bool hasRejected)
+    {
+        health.ReportFork(circleId, peerId, hasRejected || !reply.IsComplete);
+        health.ObserveInstance(peerId, reply.Instance);
+        if (reply.IsDuplicate)
+        {
+            health.ReportDuplicate(circles.State.Self);
         }
     }
 

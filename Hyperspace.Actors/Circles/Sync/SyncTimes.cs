@@ -6,10 +6,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Circles.Sync;
 
-/// <summary>The time at which this peer last exchanged records with each member. The times survive a restart. This type is thread-safe.</summary>
+/// <summary>Each member's last exchange of records and last confirmed log entry. Both survive a restart. This type is thread-safe.</summary>
 internal sealed partial class SyncTimes(CurrentCircles circles, PeerOptions options, TimeProvider time, ILogger<SyncTimes> logger)
 {
-    /// <summary>The name of the file in the data directory. Each line holds a circle's ID, a peer ID and a time.</summary>
+    /// <summary>The name of the file in the data directory. Each line holds a circle's ID, a peer ID, a time and an entry's ID.</summary>
     public const string FileName = "circle-sync";
 
     private readonly Lock _gate = new();
@@ -17,14 +17,14 @@ internal sealed partial class SyncTimes(CurrentCircles circles, PeerOptions opti
     private bool _isChanged;
     private DateTimeOffset _nextSave;
 
-    private Dictionary<(string CircleId, string PeerId), DateTimeOffset> Times => field ??= Load();
+    private Dictionary<(string CircleId, string PeerId), LastSync> Times => field ??= Load();
 
     /// <summary>Returns the time of the last exchange with a member, or null if none is known.</summary>
     public DateTimeOffset? Find(string circleId, string peerId)
     {
         lock (_gate)
         {
-            return Times.TryGetValue((circleId, peerId), out var at) ? at : null;
+            return Times.GetValueOrDefault((circleId, peerId)).At;
         }
     }
 
@@ -33,7 +33,26 @@ internal sealed partial class SyncTimes(CurrentCircles circles, PeerOptions opti
     {
         lock (_gate)
         {
-            Times[(circleId, peerId)] = time.GetUtcNow();
+            Times[(circleId, peerId)] = Times.GetValueOrDefault((circleId, peerId)) with { At = time.GetUtcNow() };
+            _isChanged = true;
+        }
+    }
+
+    /// <summary>Returns the ID of the latest log entry that a member has confirmed, if one is known.</summary>
+    public string? FindEntry(string circleId, string peerId)
+    {
+        lock (_gate)
+        {
+            return Times.GetValueOrDefault((circleId, peerId)).EntryId;
+        }
+    }
+
+    /// <summary>Records that a member has a log entry and its ancestors.</summary>
+    public void MarkEntry(string circleId, string peerId, string entryId)
+    {
+        lock (_gate)
+        {
+            Times[(circleId, peerId)] = Times.GetValueOrDefault((circleId, peerId)) with { EntryId = entryId };
             _isChanged = true;
         }
     }
@@ -72,7 +91,7 @@ internal sealed partial class SyncTimes(CurrentCircles circles, PeerOptions opti
             try
             {
                 PrivateFiles.Touch(_path);
-                File.WriteAllLines(_path, Times.Select(pair => $"{pair.Key.CircleId} {pair.Key.PeerId} {pair.Value:O}"));
+                File.WriteAllLines(_path, Times.Select(pair => $"{pair.Key.CircleId} {pair.Key.PeerId} {pair.Value.At:O} {pair.Value.EntryId}"));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -81,19 +100,17 @@ internal sealed partial class SyncTimes(CurrentCircles circles, PeerOptions opti
         }
     }
 
-    private Dictionary<(string CircleId, string PeerId), DateTimeOffset> Load()
+    private Dictionary<(string CircleId, string PeerId), LastSync> Load()
     {
-        var times = new Dictionary<(string CircleId, string PeerId), DateTimeOffset>();
+        var times = new Dictionary<(string CircleId, string PeerId), LastSync>();
         try
         {
             foreach (var line in File.Exists(_path) ? File.ReadLines(_path) : [])
             {
-                if (
-                    line.Split(' ') is [var circle, var peer, var text]
-                    && DateTimeOffset.TryParseExact(text, "O", CultureInfo.InvariantCulture, default, out var at)
-                )
+                if (line.Split(' ') is [var circle, var peer, var text, var entry])
                 {
-                    times[(circle, peer)] = at;
+                    var hasTime = DateTimeOffset.TryParseExact(text, "O", CultureInfo.InvariantCulture, default, out var at);
+                    times[(circle, peer)] = new LastSync(hasTime ? at : null, entry);
                 }
             }
         }
@@ -107,4 +124,6 @@ internal sealed partial class SyncTimes(CurrentCircles circles, PeerOptions opti
 
     [LoggerMessage(EventId = 3109, Level = LogLevel.Warning, Message = "Failed to {Action} the times of the last syncs: {Error}")]
     private static partial void LogFailed(ILogger logger, string action, string error);
+
+    private readonly record struct LastSync(DateTimeOffset? At, string? EntryId);
 }

@@ -1,6 +1,11 @@
 using Hyperspace.Actors.Circles.Membership;
+using Hyperspace.Actors.Circles.Sync;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Circles;
@@ -67,7 +72,7 @@ public sealed class RoutineMembershipTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Member_that_missed_an_admission_and_a_removal_learns_of_both_from_a_newer_ticket()
+    public async Task Member_that_missed_an_admission_and_a_removal_learns_of_both_from_a_ticket_that_the_removed_peer_cannot_read()
     {
         var eve = await JoinAsync("eve", await _ada.CallAsync(Colleague));
         await ExpectMembersAsync(_bob, _ada, _bob, eve);
@@ -76,12 +81,61 @@ public sealed class RoutineMembershipTests : VirtualTimeTest
         await _ada.CallAsync(new CircleRemove(Team, "eve"));
         await Network.PassAsync(TimeSpan.FromMinutes(2));
         var ticket = await _ada.CallAsync(Colleague);
+        var backlog = Tickets.Parse(ticket.Ticket)!.Backlog;
+        Assert.Empty(TicketBacklog.Unpack(eve.Get<CurrentCircles>().State.Circles[0].Log, backlog, eve.Get<PeerIdentity>().Keys));
         await Task.WhenAll(_ada.StopAsync(), carol.StopAsync(), eve.StopAsync());
         await _bob.StartAsync();
 
         var dan = await JoinAsync("dan", ticket);
 
         await ExpectMembersAsync(_bob, _ada, _bob, carol, dan);
+    }
+
+    [Fact]
+    public async Task Member_that_received_a_record_after_a_failed_log_sync_honors_a_later_ticket()
+    {
+        foreach (var peer in Network.Peers)
+        {
+            peer.Rpc.Replace(RpcMethods.CircleLog, (_, _) => throw new RpcException(RpcStatus.Unavailable, "The disk is full."));
+        }
+
+        await _ada.CallAsync(Jobs);
+        await Network.PassAsync(TimeSpan.FromMinutes(2));
+        await _ada.CallAsync(new LessonsAdd(First));
+        await ExpectLessonsAsync([_bob], First);
+        await _bob.StopAsync();
+        var ticket = await _ada.CallAsync(Colleague);
+        await _ada.StopAsync();
+        await _bob.StartAsync();
+
+        await ExpectMembersAsync(_bob, _ada, _bob, await JoinAsync("carol", ticket));
+    }
+
+    [Fact]
+    public async Task Ticket_omits_the_entries_that_a_member_confirmed_before_a_restart()
+    {
+        await _ada.CallAsync(Jobs);
+        await _bob.StopAsync();
+        await _ada.RestartAsync();
+
+        var backlog = Tickets.Parse((await _ada.CallAsync(Colleague)).Ticket)!.Backlog;
+
+        Assert.Single(TicketBacklog.Unpack(_ada.Get<CurrentCircles>().State.Circles[0].Log, backlog, _ada.Get<PeerIdentity>().Keys));
+    }
+
+    [Fact]
+    public async Task Member_on_an_earlier_version_is_named_by_the_status_and_by_a_removal_until_it_is_upgraded()
+    {
+        await JoinAsync("eve", await _ada.CallAsync(Colleague));
+        await Network.PassAsync(TimeSpan.FromSeconds(5));
+        var circles = _ada.Get<CurrentCircles>();
+        circles.Update(circles.State.Circles[0].Id, _bob.Id, new MemberProfile { DisplayName = "bob" });
+
+        Assert.StartsWith("bob runs an earlier version", await GetSyncProblemsAsync(_ada), StringComparison.Ordinal);
+        await AssertEffectAsync(_ada, new CircleRemove(Team, "eve"), "bob runs an earlier version");
+
+        await _bob.RestartAsync();
+        await Network.PollAsync(() => GetSyncProblemsAsync(_ada), problems => problems.Length == 0);
     }
 
     [Fact]
