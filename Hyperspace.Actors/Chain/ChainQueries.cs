@@ -21,14 +21,8 @@ internal static class ChainQueries
             }
         }
 
-        return new ChainQueryResult(
-            head,
-            latest,
-            Math.Max(latest, pending),
-            price,
-            minedTransactions,
-            query.Next is { } next ? await EstimateAsync(node, wallet, next, price, cancellationToken) : null
-        );
+        var estimate = query.Next is { } next ? await EstimateAsync(node, wallet, next, price, cancellationToken) : null;
+        return new ChainQueryResult(head, latest, Math.Max(latest, pending), price, minedTransactions, estimate);
     }
 
     private static async Task<MinedTransaction?> FindAsync(IEvmNode node, ChainIntent intent, CancellationToken cancellationToken)
@@ -38,7 +32,8 @@ internal static class ChainQueries
             if (await node.GetReceiptAsync(signed.Hash, cancellationToken) is { } receipt)
             {
                 var hash = await node.GetBlockHashAsync(receipt.BlockNumber, cancellationToken);
-                return new MinedTransaction(signed.Hash, receipt, hash is not null && receipt.BlockHash.Span.SequenceEqual(hash));
+                var isCanonical = hash is not null && receipt.BlockHash.Span.SequenceEqual(hash);
+                return new MinedTransaction(signed.Hash, receipt, isCanonical);
             }
         }
 
@@ -63,9 +58,8 @@ internal static class ChainQueries
             }
 
             // A signed transaction holds its nonce and has its fee raised while it waits, so nothing is signed until the wallet can pay.
-            return await GasFunds.CheckAsync(node, wallet, request.ChainId, gas, price, cancellationToken) is { } shortage
-                ? new GasEstimate(next.Id, null, Error: shortage)
-                : new GasEstimate(next.Id, gas);
+            var shortage = await GasFunds.CheckAsync(node, wallet, request.ChainId, gas, price, cancellationToken);
+            return shortage is not null ? new GasEstimate(next.Id, null, Error: shortage) : new GasEstimate(next.Id, gas);
         }
         catch (EvmRpcException refused)
         {

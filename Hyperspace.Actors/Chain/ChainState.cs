@@ -60,14 +60,9 @@ internal sealed record ChainState
             || data.Length > MaxDataBytes
         )
         {
-            return (
-                null,
-                new Refusal(
-                    ErrorCodes.InvalidParams,
-                    $"Invalid transaction: expected a recipient address (0x and 40 hex digits) and call data (0x and at most {MaxDataBytes} "
-                        + $"hex-encoded bytes)."
-                )
-            );
+            var message =
+                $"Invalid transaction: expected a recipient address (0x and 40 hex digits) and call data (0x and at most {MaxDataBytes} hex-encoded bytes).";
+            return (null, new Refusal(ErrorCodes.InvalidParams, message));
         }
 
         if (chains.Find(submit.ChainId) is null)
@@ -82,15 +77,13 @@ internal sealed record ChainState
                 : (null, new Refusal(ErrorCodes.Conflict, $"Intent ID '{submit.IntentId}' was already used for a different transaction. Use a new intent ID."));
         }
 
-        return Open.Count >= ChainLimits.MaxPendingTransactions
-            ? (
-                null,
-                new Refusal(
-                    ErrorCodes.RateLimited,
-                    $"Too many transactions are pending (maximum {ChainLimits.MaxPendingTransactions}). Try again after some of them have completed."
-                )
-            )
-            : (new ChainEvents.Submitted(submit.IntentId, submit.ChainId, to, data, now), null);
+        if (Open.Count >= ChainLimits.MaxPendingTransactions)
+        {
+            var message = $"Too many transactions are pending (maximum {ChainLimits.MaxPendingTransactions}). Try again after some of them have completed.";
+            return (null, new Refusal(ErrorCodes.RateLimited, message));
+        }
+
+        return (new ChainEvents.Submitted(submit.IntentId, submit.ChainId, to, data, now), null);
     }
 
     /// <summary>Creates the query for a chain's node, or returns null if the chain has no pending transaction requests.</summary>
@@ -143,7 +136,7 @@ internal sealed record ChainState
                 events.Add(poll.Sign(next, nonce, gas));
                 send.Add(next.Id);
             }
-            else if (estimate.Revert is not null && !Open.Any(id => Intents[id].IsInFlight && Intents[id].TransactionRequest.ChainId == chain.ChainId))
+            else if (estimate.Revert is not null && !HasInFlight(chain.ChainId))
             {
                 // Reject only if nothing is in flight. Otherwise the call may succeed after the earlier transactions are mined.
                 events.Add(new ChainEvents.Rejected(next.Id, estimate.Revert, now));
@@ -169,13 +162,7 @@ internal sealed record ChainState
                 Intents = Intents.Add(e.IntentId, new ChainIntent(e) { ContentHash = HashContent(e.ChainId, e.To.Span, e.Data.Span) }),
                 Open = Open.Add(e.IntentId),
             },
-            ChainEvents.Signed e => With(e.IntentId, i => i with { Signed = i.Signed.Add(e) }) with
-            {
-                NextNonces = NextNonces.SetItem(
-                    (Intents[e.IntentId].TransactionRequest.ChainId, Hex.Encode(e.From.Span)),
-                    Math.Max(NextNonces.GetValueOrDefault((Intents[e.IntentId].TransactionRequest.ChainId, Hex.Encode(e.From.Span))), e.Nonce + 1)
-                ),
-            },
+            ChainEvents.Signed e => ApplySigned(e),
             ChainEvents.Executed e => Close(e.IntentId, i => i with { Executed = e }),
             ChainEvents.Rejected e => Close(e.IntentId, i => i with { RejectionReason = e.Reason }),
             _ => throw new InvalidOperationException($"Unexpected event type {evt.GetType()} in the journal of blockchain transactions."),
@@ -192,6 +179,16 @@ internal sealed record ChainState
     private static byte[] HashContent(ulong chainId, ReadOnlySpan<byte> to, ReadOnlySpan<byte> data) =>
         Keccak256.Hash([.. BitConverter.GetBytes(chainId), .. to, .. data]);
 
+    private bool HasInFlight(ulong chainId) => Open.Select(id => Intents[id]).Any(intent => intent.IsInFlight && intent.TransactionRequest.ChainId == chainId);
+
+    private ChainState ApplySigned(ChainEvents.Signed signed)
+    {
+        var account = (Intents[signed.IntentId].TransactionRequest.ChainId, Hex.Encode(signed.From.Span));
+        var nextNonce = Math.Max(NextNonces.GetValueOrDefault(account), signed.Nonce + 1);
+        var state = With(signed.IntentId, intent => intent with { Signed = intent.Signed.Add(signed) });
+        return state with { NextNonces = NextNonces.SetItem(account, nextNonce) };
+    }
+
     private ChainState With(string intentId, Func<ChainIntent, ChainIntent> change) =>
         this with
         {
@@ -200,17 +197,13 @@ internal sealed record ChainState
 
     private ChainState Close(string intentId, Func<ChainIntent, ChainIntent> change)
     {
-        var data = Intents[intentId].TransactionRequest.Data;
+        var intent = Intents[intentId];
+        var data = intent.TransactionRequest.Data;
         var isClaim = Array.Exists(ClaimSelectors, selector => data.Span.StartsWith(selector));
         var final = (isClaim ? FinalClaims : FinalOthers).Add(intentId);
-        var intents = With(intentId, i =>
-            change(i) with
-            {
-                TransactionRequest = i.TransactionRequest with { Data = default },
-                Signed = [],
-                Error = null,
-            }
-        ).Intents;
+
+        var closed = change(intent) with { TransactionRequest = intent.TransactionRequest with { Data = default }, Signed = [], Error = null };
+        var intents = Intents.SetItem(intentId, closed);
         if (final.Count > ChainLimits.MaxFinalTransactions)
         {
             intents = intents.Remove(final[0]);

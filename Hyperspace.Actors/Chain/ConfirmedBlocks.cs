@@ -28,10 +28,16 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
     {
         var known = GetKnown();
         var head = await GetHeadAsync(node, "node", known, cancellationToken);
-        var height = second is null ? head.Number : Math.Min(head.Number, (await GetHeadAsync(second, "second node", known, cancellationToken)).Number);
+        var height = head.Number;
+        if (second is not null)
+        {
+            var secondHead = await GetHeadAsync(second, "second node", known, cancellationToken);
+            height = Math.Min(height, secondHead.Number);
+        }
 
         // The servers behind one URL often differ by a block or two, so a head that is slightly lower than before is not an error.
-        var number = Math.Max(height - Math.Min(height, (ulong)chain.Confirmations), known?.Number ?? 0);
+        var confirmedHeight = height - Math.Min(height, (ulong)chain.Confirmations);
+        var number = Math.Max(confirmedHeight, known?.Number ?? 0);
         var block = head;
         if (number != head.Number)
         {
@@ -45,7 +51,11 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
 
         lock (_gate)
         {
-            (_newest, _newestAt) = _newest?.Number >= block.Number ? (_newest, _newestAt) : (block, time.GetUtcNow());
+            if (_newest is null || block.Number > _newest.Number)
+            {
+                _newest = block;
+                _newestAt = time.GetUtcNow();
+            }
         }
 
         return block;
@@ -70,7 +80,12 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
     {
         lock (_gate)
         {
-            return _newest = time.GetUtcNow() - _newestAt > ChainLimits.MaxHeadAge ? null : _newest;
+            if (time.GetUtcNow() - _newestAt > ChainLimits.MaxHeadAge)
+            {
+                _newest = null;
+            }
+
+            return _newest;
         }
     }
 

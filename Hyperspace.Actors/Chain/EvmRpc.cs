@@ -18,6 +18,9 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
     private const int MinSecretLength = 4;
     private const int MaxConcurrent = 16;
     private const int ExecutionReverted = 3;
+    private const int HashBytes = 32;
+    private const int AddressBytes = 20;
+    private const ulong SuccessStatus = 1;
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(15);
 
     private readonly HttpClient _http;
@@ -88,7 +91,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
 
     /// <inheritdoc/>
     public async Task SendRawTransactionAsync(ReadOnlyMemory<byte> raw, CancellationToken cancellationToken) =>
-        RpcValue.ReadData(await InvokeAsync("eth_sendRawTransaction", cancellationToken, Hex.Encode(raw.Span)), 32);
+        RpcValue.ReadData(await InvokeAsync("eth_sendRawTransaction", cancellationToken, Hex.Encode(raw.Span)), HashBytes);
 
     /// <inheritdoc/>
     public async Task<EvmReceipt?> GetReceiptAsync(ReadOnlyMemory<byte> transactionHash, CancellationToken cancellationToken)
@@ -102,13 +105,13 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
         ReadOnlyMemory<byte>? contract = null;
         if (FindMember(receipt, "contractAddress", JsonValueKind.String) is { } created)
         {
-            contract = RpcValue.ReadData(created, 20);
+            contract = RpcValue.ReadData(created, AddressBytes);
         }
 
         return new EvmReceipt(
             RpcValue.ReadUInt64(receipt.ReadMember("blockNumber")),
-            RpcValue.ReadData(receipt.ReadMember("blockHash"), 32),
-            RpcValue.ReadUInt64(receipt.ReadMember("status")) == 1,
+            RpcValue.ReadData(receipt.ReadMember("blockHash"), HashBytes),
+            RpcValue.ReadUInt64(receipt.ReadMember("status")) == SuccessStatus,
             RpcValue.ReadUInt64(receipt.ReadMember("gasUsed")),
             RpcValue.ReadQuantity(receipt.ReadMember("effectiveGasPrice")),
             contract
@@ -123,7 +126,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
     public async Task<byte[]?> GetBlockHashAsync(ulong number, CancellationToken cancellationToken)
     {
         var block = await InvokeAsync("eth_getBlockByNumber", cancellationToken, RpcValue.Format(number), false);
-        return block.ValueKind == JsonValueKind.Null ? null : RpcValue.ReadData(block.ReadMember("hash"), 32);
+        return block.ValueKind == JsonValueKind.Null ? null : RpcValue.ReadData(block.ReadMember("hash"), HashBytes);
     }
 
     /// <inheritdoc/>

@@ -18,6 +18,7 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
     /// <summary>The prefix of every secret. Secret scanners, including this peer's redaction, recognize <c>sk-</c>.</summary>
     public const string Prefix = "sk-hs-";
 
+    private const int SecretHexDigits = 48;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     // Timers pause while the machine sleeps, so a long wait could miss the expiry.
@@ -34,7 +35,12 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
     public ScopedToken? Authenticate(string secret)
     {
         var hash = Hash(secret);
-        return Find(ScopedToken.GetId(hash)) is { } token && CryptographicOperations.FixedTimeEquals(token.SecretHash.Span, hash) ? token : null;
+        if (Find(ScopedToken.GetId(hash)) is not { } token)
+        {
+            return null;
+        }
+
+        return CryptographicOperations.FixedTimeEquals(token.SecretHash.Span, hash) ? token : null;
     }
 
     /// <summary>Returns the token that has an ID, or null if it is unknown, expired or revoked.</summary>
@@ -58,8 +64,12 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
 
     /// <summary>Lists the valid tokens, ordered by name.</summary>
     /// <exception cref="TimeoutException">The tokens could not be recovered from the journal.</exception>
-    public async Task<IReadOnlyList<ScopedToken>> ListAsync() =>
-        [.. (await GetStateAsync().ConfigureAwait(false)).WithoutExpired(time.GetUtcNow()).Tokens.Values.OrderBy(token => token.Name, StringComparer.Ordinal)];
+    public async Task<IReadOnlyList<ScopedToken>> ListAsync()
+    {
+        var state = await GetStateAsync().ConfigureAwait(false);
+        var valid = state.WithoutExpired(time.GetUtcNow()).Tokens.Values;
+        return [.. valid.OrderBy(token => token.Name, StringComparer.Ordinal)];
+    }
 
     /// <summary>Calls <paramref name="onEnded"/> when a token is revoked or expires. Cancellation ends the task without an exception.</summary>
     public async Task WatchAsync(ScopedToken token, Action onEnded, CancellationToken cancellationToken)
@@ -88,7 +98,7 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
         Audience? audience = null
     )
     {
-        var secret = Prefix + RandomNumberGenerator.GetHexString(48, lowercase: true);
+        var secret = Prefix + RandomNumberGenerator.GetHexString(SecretHexDigits, lowercase: true);
         var now = time.GetUtcNow();
         var token = new ScopedToken(name, limit ?? Amount.MicroUsdc(0), now)
         {
@@ -97,7 +107,8 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
             Audience = audience,
             ExpiresAt = now + lifetime,
         };
-        return (await AskAsync<ScopedToken>(registry, new ScopedTokenCommand.Create(token)).ConfigureAwait(false), secret);
+        var created = await AskAsync<ScopedToken>(registry, new ScopedTokenCommand.Create(token)).ConfigureAwait(false);
+        return (created, secret);
     }
 
     /// <summary>Revokes and deletes a token. Of several concurrent calls, only one succeeds.</summary>

@@ -36,7 +36,11 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
         };
 
     /// <summary>Returns whether an event changes anything that is persisted. The requests to a free model never do.</summary>
-    public bool MustPersist(ScopedToken token) => token.IsPersistent && (token.IsRevoked || Tokens.GetValueOrDefault(token.Id)?.UsedMicro != token.UsedMicro);
+    public bool MustPersist(ScopedToken token)
+    {
+        var isUsageChanged = Tokens.GetValueOrDefault(token.Id)?.UsedMicro != token.UsedMicro;
+        return token.IsPersistent && (token.IsRevoked || isUsageChanged);
+    }
 
     /// <summary>Returns the state after an event.</summary>
     public TokensState Apply(ScopedToken token) =>
@@ -46,7 +50,7 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
 
     private Reply<ScopedToken> Create(ScopedToken token)
     {
-        if (token.Name.Length is 0 or > TokenLimits.MaxNameLength || !char.IsAsciiLetterOrDigit(token.Name[0]) || !token.Name.All(IsNameCharacter))
+        if (!IsValidName(token.Name))
         {
             return new Refusal(
                 ErrorCodes.InvalidParams,
@@ -67,6 +71,9 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
         return token;
     }
 
+    private static bool IsValidName(string name) =>
+        name.Length is > 0 and <= TokenLimits.MaxNameLength && char.IsAsciiLetterOrDigit(name[0]) && name.All(IsNameCharacter);
+
     private static bool IsNameCharacter(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-';
 
     private static Reply<ScopedToken> Reserve(ScopedToken token, ScopedTokenCommand.Reserve reserve)
@@ -79,26 +86,26 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
         }
 
         var remaining = token.Remaining.MicroUnits;
-        if (total - reserved > remaining)
+        var additional = total - reserved;
+        if (additional > remaining)
         {
+            var more = reserved > 0 ? " more" : "";
             return new Refusal(
                 ErrorCodes.BudgetExceeded,
                 $"The token '{token.Name}' has {Amount.MicroUsdc(remaining)} left of its limit of {token.Limit}, and the request must reserve "
-                    + $"{Amount.MicroUsdc(total - reserved)}{(reserved > 0 ? " more" : "")}. That amount was not charged. "
+                    + $"{Amount.MicroUsdc(additional)}{more}. That amount was not charged. "
                     + GetRemedy(token)
             );
         }
 
-        return reserved == 0 && token.Reservations.Count >= TokenLimits.MaxReservations
-            ? new Refusal(
+        if (reserved == 0 && token.Reservations.Count >= TokenLimits.MaxReservations)
+        {
+            return new Refusal(
                 ErrorCodes.RateLimited,
                 $"The token '{token.Name}' has the maximum of {TokenLimits.MaxReservations} requests in flight. Nothing was paid. Retry later."
-            )
-            : token with
-            {
-                UsedMicro = token.UsedMicro + (total - reserved),
-                Reservations = token.Reservations.SetItem(reserve.RequestId, total),
-            };
+            );
+        }
+        return token with { UsedMicro = token.UsedMicro + additional, Reservations = token.Reservations.SetItem(reserve.RequestId, total) };
     }
 
     private static string GetRemedy(ScopedToken token) =>

@@ -5,7 +5,11 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>Work that a <see cref="PayerMachine"/> leaves to its driver. The result is a refusal, the documented type, or else any object.</summary>
+/// <summary>An I/O operation that a <see cref="PayerMachine"/> requests and its driver executes. Amounts are in micro-units.</summary>
+/// <remarks>
+/// A failed effect completes with a refusal, and a successful effect with the type that its summary names. If the summary names no type, any result other
+/// than a refusal means success.
+/// </remarks>
 internal abstract record PayerEffect
 {
     /// <summary>The flow that the driver completes with the result.</summary>
@@ -41,5 +45,6 @@ internal abstract record PayerEffect
     /// <summary>Loads the session that paid, and makes it check for a refund without waiting for its next poll.</summary>
     public sealed record NotifySession(SessionId SessionId, string RequestId) : PayerEffect;
 
+    /// <summary>Writes a message to the peer's log.</summary>
     public sealed record Log(string Message, bool IsWarning = false) : PayerEffect;
 }

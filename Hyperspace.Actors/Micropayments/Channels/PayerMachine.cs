@@ -12,6 +12,11 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// </summary>
 internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
 {
+    private const int MaxPayeeTextLength = 500;
+
+    // Keeps the shift in GetBackoff from overflowing.
+    private const int MaxBackoffDoublings = 16;
+
     public PayerMachine(ChannelKey key, PayerContext context)
         : base(new PayerChannelState(key) { Window = context.Options.VoucherWindow }, (state, e) => state.Apply(e))
     {
@@ -45,7 +50,7 @@ internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
             : new(ErrorCodes.PeerUnreachable, $"Could not {action}. Nothing was signed or paid. Try again. Reason: {failure.Message}");
 
     /// <summary>Shortens text that the payee chose.</summary>
-    public static string Truncate(string text) => Truncation.ToLength(text, 500);
+    public static string Truncate(string text) => Truncation.ToLength(text, MaxPayeeTextLength);
 
     /// <summary>Starts a command. Returns its reply, or null if the command has none.</summary>
     public Flow<object>? Handle(IPayerChannelMessage command)
@@ -58,8 +63,13 @@ internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
             case DepositCommands.Resume:
                 Deposits.IsReportDue = true;
                 return null;
+            default:
+                return HandleRequest(command);
         }
+    }
 
+    private Flow<object> HandleRequest(IPayerChannelMessage command)
+    {
         return command switch
         {
             PayerChannelCommands.Pay pay => Vouchers.PayAsync(pay),
@@ -92,11 +102,20 @@ internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
         where T : class => Reply<T>.FromMessage(await RunAsync(new PayerEffect.Call(request)));
 
     /// <summary>Adds the channel to the list of this peer's channels. Returns null on success.</summary>
-    public async Flow<Refusal?> ListAsync() => await RunAsync(new PayerEffect.UpdateList(new ChannelListCommands.AddPayer(State.ChannelKey))) as Refusal;
+    public async Flow<Refusal?> ListAsync()
+    {
+        var command = new ChannelListCommands.AddPayer(State.ChannelKey);
+        var result = await RunAsync(new PayerEffect.UpdateList(command));
+        return result as Refusal;
+    }
 
     /// <summary>Returns the delay after a number of earlier retries.</summary>
-    public TimeSpan GetBackoff(int retries) =>
-        TimeSpan.FromTicks(Math.Min(Context.Timeouts.MinBackoff.Ticks << Math.Min(retries, 16), Context.Timeouts.MaxBackoff.Ticks));
+    public TimeSpan GetBackoff(int retries)
+    {
+        var doublings = Math.Min(retries, MaxBackoffDoublings);
+        var ticks = Context.Timeouts.MinBackoff.Ticks << doublings;
+        return TimeSpan.FromTicks(Math.Min(ticks, Context.Timeouts.MaxBackoff.Ticks));
+    }
 
     public void Log(string message, bool isWarning = false) => Effects.Enqueue(new PayerEffect.Log(message, isWarning));
 
@@ -116,15 +135,7 @@ internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
         var before = State;
         base.Append(evt);
 
-        // An amount counts toward the daily limit before its voucher is signed. A payee can still claim a voucher that it refused or refunded earlier.
-        var changeMicro = evt switch
-        {
-            PayerChannelEvents.Resolved => (long)(State.AcceptedMicro + State.InFlightMicro) - (long)(before.AcceptedMicro + before.InFlightMicro),
-            PayerChannelEvents.Refunded or PayerChannelEvents.Closed or PayerChannelEvents.EarlierClosed => State.GetCommittedMicro()
-                - before.GetCommittedMicro(),
-            ChannelBatch => Math.Max(State.GetCommittedMicro() - before.GetCommittedMicro(), 0),
-            _ => 0,
-        };
+        var changeMicro = GetSpendingChangeMicro(evt, before, State);
         Context.Spending.Record((ulong)Math.Max(changeMicro, 0));
         if (changeMicro < 0)
         {
@@ -139,5 +150,22 @@ internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
         Deposits.Advance();
         Closing.Advance();
         Outcomes.Advance();
+    }
+
+    // Returns the amount that an event adds to the daily spending, or a negative amount to credit.
+    // An amount counts toward the daily limit before its voucher is signed. A payee can still claim a voucher that it refused or refunded earlier.
+    private static long GetSpendingChangeMicro(object? evt, PayerChannelState before, PayerChannelState after)
+    {
+        return evt switch
+        {
+            PayerChannelEvents.Resolved => GetCountedMicro(after) - GetCountedMicro(before),
+            PayerChannelEvents.Refunded or PayerChannelEvents.Closed or PayerChannelEvents.EarlierClosed => GetCommittedChange(),
+            ChannelBatch => Math.Max(GetCommittedChange(), 0),
+            _ => 0,
+        };
+
+        long GetCommittedChange() => after.GetCommittedMicro() - before.GetCommittedMicro();
+
+        static long GetCountedMicro(PayerChannelState state) => (long)(state.AcceptedMicro + state.InFlightMicro);
     }
 }

@@ -90,23 +90,20 @@ internal sealed class ChargeVerifier(
         var opaque = CanonicalJson.ToBase64Url(new JsonObject { ["nonce"] = Base64Url.EncodeToString(random(NonceSize)), ["resource"] = route.Path });
         var units = route.Price.MicroUnits;
         var offered = route.IsMetered ? [] : GetChains(route.Price.Currency).ToList();
-        return new ChargeChallenge(
-            [
-                .. offered.Select(chain =>
-                    key.Issue(
-                            new MppChallenge("", Realm, EvmCharge.Method, EvmCharge.Intent, EncodeRequest(chain, units))
-                            {
-                                Description = route.Description,
-                                Digest = route.Digest,
-                                Expires = expires,
-                                Opaque = opaque,
-                            }
-                        )
-                        .ToHeader()
-                ),
-            ],
-            new X402PaymentRequired(GetUrl(route), route.Description, error, [.. offered.Select(chain => CreateRequirements(chain, units))])
-        );
+        var x402 = new X402PaymentRequired(GetUrl(route), route.Description, error, [.. offered.Select(chain => CreateRequirements(chain, units))]);
+        return new ChargeChallenge([.. offered.Select(CreateMppHeader)], x402);
+
+        string CreateMppHeader(ChainOptions chain)
+        {
+            var unsigned = new MppChallenge("", Realm, EvmCharge.Method, EvmCharge.Intent, EncodeRequest(chain, units))
+            {
+                Description = route.Description,
+                Digest = route.Digest,
+                Expires = expires,
+                Opaque = opaque,
+            };
+            return key.Issue(unsigned).ToHeader();
+        }
     }
 
     /// <summary>Creates the <c>upto</c> payment option for a route on a chain.</summary>
@@ -137,22 +134,13 @@ internal sealed class ChargeVerifier(
         }
 
         // A valid ID proves that the parameters below are unchanged since the challenge was issued.
-        if (
-            JsonObjectMembers.GetString(CanonicalJson.FromBase64Url(challenge.Opaque ?? "") ?? [], "resource") != route.Path
-            || challenge.Digest != route.Digest
-            || challenge.Realm != Realm
-        )
+        if (!IsIssuedFor(challenge, route))
         {
             return Reject(PaymentProblem.InvalidChallenge("The challenge was issued for a different request. Use the challenge in this response."));
         }
 
-        var request = CanonicalJson.FromBase64Url(challenge.Request);
-        if (
-            request?["methodDetails"] is not JsonObject details
-            || JsonObjectMembers.GetUInt64(details, "chainId") is not { } chainId
-            || GetChains(route.Price.Currency).FirstOrDefault(chain => chain.ChainId == chainId) is not { } target
-            || challenge.Request != EncodeRequest(target, route.Price.MicroUnits)
-        )
+        var target = FindChain(challenge, route);
+        if (target is null || challenge.Request != EncodeRequest(target, route.Price.MicroUnits))
         {
             return Reject(
                 PaymentProblem.InvalidChallenge("The price or payment method has changed since the challenge was issued. Use the challenge in this response.")
@@ -160,6 +148,25 @@ internal sealed class ChargeVerifier(
         }
 
         return VerifyMppPayload(credential, target, route);
+    }
+
+    private bool IsIssuedFor(MppChallenge challenge, ChargeRoute route)
+    {
+        var opaque = CanonicalJson.FromBase64Url(challenge.Opaque ?? "") ?? [];
+        var path = JsonObjectMembers.GetString(opaque, "resource");
+        return path == route.Path && challenge.Digest == route.Digest && challenge.Realm == Realm;
+    }
+
+    private ChainOptions? FindChain(MppChallenge challenge, ChargeRoute route)
+    {
+        var request = CanonicalJson.FromBase64Url(challenge.Request);
+        if (request?["methodDetails"] is not JsonObject details)
+        {
+            return null;
+        }
+
+        var chainId = JsonObjectMembers.GetUInt64(details, "chainId");
+        return GetChains(route.Price.Currency).FirstOrDefault(chain => chain.ChainId == chainId);
     }
 
     private (VerifiedCharge? Charge, PaymentProblem? Problem) VerifyMppPayload(MppCredential credential, ChainOptions target, ChargeRoute route)
@@ -205,33 +212,43 @@ internal sealed class ChargeVerifier(
     /// <summary>Verifies an x402 payment (<c>PAYMENT-SIGNATURE</c>) for a priced URL.</summary>
     public (VerifiedCharge? Charge, PaymentProblem? Problem) VerifyX402(string header, ChargeRoute route)
     {
-        if (X402Payment.Read(header) is not { } payment)
+        if (X402Payment.Read(header) is { } exact)
         {
-            return UptoPayment.Read(header) is { } upto
-                ? VerifyUpto(upto, route)
-                : Reject(
-                    PaymentProblem.Malformed(
-                        "Invalid payment: expected base64-encoded {x402Version: 2, resource, accepted, payload}. "
-                            + "The authorization must have integers as decimal strings and a 65-byte signature."
-                    )
-                );
+            return VerifyExact(exact, route);
         }
 
+        if (UptoPayment.Read(header) is { } upto)
+        {
+            return VerifyUpto(upto, route);
+        }
+
+        return Reject(
+            PaymentProblem.Malformed(
+                "Invalid payment: expected base64-encoded {x402Version: 2, resource, accepted, payload}. "
+                    + "The authorization must have integers as decimal strings and a 65-byte signature."
+            )
+        );
+    }
+
+    private (VerifiedCharge? Charge, PaymentProblem? Problem) VerifyExact(X402Payment payment, ChargeRoute route)
+    {
         // A payment without a resource is bound to the first request that it is sent with.
         if (payment.Url is { } url && url != GetUrl(route))
         {
             return Reject(OtherResource);
         }
 
-        return
-            GetChains(route.Price.Currency).FirstOrDefault(chain => chain.ChainId == payment.Accepted.ChainId) is not { } target
-            || !payment.Accepted.Equals(CreateRequirements(target, route.Price.MicroUnits))
-            ? Reject(
+        var target = GetChains(route.Price.Currency).FirstOrDefault(chain => chain.ChainId == payment.Accepted.ChainId);
+        if (target is null || !payment.Accepted.Equals(CreateRequirements(target, route.Price.MicroUnits)))
+        {
+            return Reject(
                 PaymentProblem.InvalidChallenge(
                     "The payment's 'accepted' field does not match any offered payment option. Choose an option from this response."
                 )
-            )
-            : Verify(payment.Transfer, target, route, PaymentProtocol.X402);
+            );
+        }
+
+        return Verify(payment.Transfer, target, route, PaymentProtocol.X402);
     }
 
     /// <summary>Verifies an x402 version 1 payment (<c>X-PAYMENT</c>) for a route.</summary>
@@ -247,25 +264,39 @@ internal sealed class ChargeVerifier(
             );
         }
 
-        return GetChains(route.Price.Currency).FirstOrDefault(chain => X402Version1.GetNetworkName(chain.ChainId) == network) is not { } target
-            ? Reject(OtherNetwork)
-            : Verify(transfer, target, route, PaymentProtocol.X402Version1);
+        var target = GetChains(route.Price.Currency).FirstOrDefault(chain => X402Version1.GetNetworkName(chain.ChainId) == network);
+        return target is null ? Reject(OtherNetwork) : Verify(transfer, target, route, PaymentProtocol.X402Version1);
     }
 
     // UptoOffers checks the settler and the allowance, which need the network.
-    private (VerifiedCharge? Charge, PaymentProblem? Problem) VerifyUpto(UptoPayment payment, ChargeRoute route) =>
-        GetChains(route.Price.Currency).FirstOrDefault(chain => EvmText.FormatNetwork(chain.ChainId) == payment.Network) switch
+    private (VerifiedCharge? Charge, PaymentProblem? Problem) VerifyUpto(UptoPayment payment, ChargeRoute route)
+    {
+        var chain = GetChains(route.Price.Currency).FirstOrDefault(candidate => EvmText.FormatNetwork(candidate.ChainId) == payment.Network);
+        if (chain is null)
         {
-            null => Reject(OtherNetwork),
-            _ when payment.Url is { } url && url != GetUrl(route) => Reject(OtherResource),
-            _ when !payment.Permit.Spender.Span.SequenceEqual(Permit2Authorization.UptoProxy.Span) => Reject(
+            return Reject(OtherNetwork);
+        }
+
+        if (payment.Url is { } url && url != GetUrl(route))
+        {
+            return Reject(OtherResource);
+        }
+
+        var permit = payment.Permit;
+        if (!permit.Spender.Span.SequenceEqual(Permit2Authorization.UptoProxy.Span))
+        {
+            return Reject(
                 PaymentProblem.NotVerified($"The permit's spender must be x402's upto proxy, {Hex.Checksummed(Permit2Authorization.UptoProxy.Span)}.")
-            ),
-            var chain when !payment.Permit.Token.Span.SequenceEqual(chain.Token.Address.Span) => Reject(
-                PaymentProblem.NotVerified($"The permit's token must be {Hex.Checksummed(chain.Token.Address.Span)}.")
-            ),
-            var chain => Verify(new SignedTransfer(payment.Permit.Transfer, payment.Signature), chain, route, PaymentProtocol.X402, payment.Permit),
-        };
+            );
+        }
+
+        if (!permit.Token.Span.SequenceEqual(chain.Token.Address.Span))
+        {
+            return Reject(PaymentProblem.NotVerified($"The permit's token must be {Hex.Checksummed(chain.Token.Address.Span)}."));
+        }
+
+        return Verify(new SignedTransfer(permit.Transfer, payment.Signature), chain, route, PaymentProtocol.X402, permit);
+    }
 
     /// <summary>
     /// Verifies that a payment authorization pays the exact price to this peer and is signed by the payer. The authorization must stay valid long enough to be
@@ -279,70 +310,105 @@ internal sealed class ChargeVerifier(
         Permit2Authorization? permit = null
     )
     {
+        if (route.IsMetered && permit is null)
+        {
+            return Reject(PaymentProblem.InvalidChallenge("This resource is charged per token. Choose an option from this response."));
+        }
+
         var authorization = transfer.Authorization;
         var payTo = GetPayTo(chain);
         var now = time.GetUtcNow();
-        var token = _domains.GetValue(chain, static c => new TokenDomain(c.Token.Name, c.Token.Version, c.ChainId, c.Token.Address.Span));
-        var maxValidAfter = (ulong)(now + ChargeState.MaxStartDelay).ToUnixTimeSeconds();
-        var minValidBefore = Math.Max((ulong)now.ToUnixTimeSeconds(), authorization.ValidAfter) + (ulong)options.MinValidity.TotalSeconds;
-        return authorization switch
+        var problem = CheckTerms(authorization, payTo.Span, route, now) ?? CheckSignature(transfer, chain, permit);
+        if (problem is not null)
         {
-            _ when route.IsMetered && permit is null => Reject(
-                PaymentProblem.InvalidChallenge("This resource is charged per token. Choose an option from this response.")
-            ),
-            _ when !authorization.To.Span.SequenceEqual(payTo.Span) => Reject(
-                PaymentProblem.NotVerified("The authorization's recipient does not match the wallet address in the payment request.")
-            ),
-            _ when authorization.Value != route.Price.MicroUnits => Reject(
-                PaymentProblem.Insufficient($"The authorization is for {authorization.Value} token units, but the price is exactly {route.Price.MicroUnits}.")
-            ),
-            _ when TransferNonces.IsForDebt(authorization.Nonce.Span) => Reject(
-                PaymentProblem.NotVerified("The authorization's nonce is reserved for debt payments. Use a random nonce.")
-            ),
-            _ when authorization.ValidAfter > maxValidAfter => Reject(
-                PaymentProblem.NotVerified(
-                    $"The authorization becomes valid more than {ChargeState.MaxStartDelay.TotalMinutes:0} minutes from now. Check the client's clock."
-                )
-            ),
-            _ when permit is not null && !Secp256k1.Library.IsSignedBy(authorization.From.Span, permit.Digest(chain.ChainId), transfer.Signature.Span) =>
-                Reject(PaymentProblem.NotVerified($"Invalid signature: the payer must sign this permit in Permit2's EIP-712 domain on chain {chain.ChainId}.")),
-            _ when permit is null && !authorization.IsSigned(token, transfer.Signature.Span) => Reject(
-                PaymentProblem.NotVerified(
-                    $"Invalid signature: the payer must sign this authorization in the token's EIP-712 domain ({chain.Token.Name}, version "
-                        + $"{chain.Token.Version}, chain {chain.ChainId}). The signature must be 65 bytes with a low s value, and v must be 27 or 28."
-                )
-            ),
-            _ => (
-                new VerifiedCharge(
-                    new ChargeAuthorization(
-                        chain.ChainId,
-                        Hex.Encode(chain.Token.Address.Span),
-                        Hex.Encode(authorization.From.Span),
-                        Hex.Encode(authorization.To.Span),
-                        route.Price,
-                        authorization.ValidAfter,
-                        authorization.ValidBefore,
-                        Hex.Encode(authorization.Nonce.Span),
-                        Hex.Encode(transfer.Signature.Span)
-                    )
-                    {
-                        Settler = permit is null ? null : Hex.Encode(permit.Settler.Span),
-                        IsPayout = !payTo.Span.SequenceEqual(wallet.Span),
-                    },
-                    protocol
-                )
-                {
-                    ExpiryProblem =
-                        authorization.ValidBefore >= minValidBefore
-                            ? null
-                            : PaymentProblem.Expired(
-                                $"The authorization must remain valid for at least {options.MinValidity.TotalSeconds:0} seconds so that it can be "
-                                    + $"settled. Pay again using a new challenge."
-                            ),
-                },
-                null
-            ),
+            return Reject(problem);
+        }
+
+        var accepted = new ChargeAuthorization(
+            chain.ChainId,
+            Hex.Encode(chain.Token.Address.Span),
+            Hex.Encode(authorization.From.Span),
+            Hex.Encode(authorization.To.Span),
+            route.Price,
+            authorization.ValidAfter,
+            authorization.ValidBefore,
+            Hex.Encode(authorization.Nonce.Span),
+            Hex.Encode(transfer.Signature.Span)
+        )
+        {
+            Settler = permit is null ? null : Hex.Encode(permit.Settler.Span),
+            IsPayout = !payTo.Span.SequenceEqual(wallet.Span),
         };
+        var charge = new VerifiedCharge(accepted, protocol) { ExpiryProblem = CheckExpiry(authorization, now) };
+        return (charge, null);
+    }
+
+    private static PaymentProblem? CheckTerms(TransferAuthorization authorization, ReadOnlySpan<byte> payTo, ChargeRoute route, DateTimeOffset now)
+    {
+        if (!authorization.To.Span.SequenceEqual(payTo))
+        {
+            return PaymentProblem.NotVerified("The authorization's recipient does not match the wallet address in the payment request.");
+        }
+
+        if (authorization.Value != route.Price.MicroUnits)
+        {
+            return PaymentProblem.Insufficient(
+                $"The authorization is for {authorization.Value} token units, but the price is exactly {route.Price.MicroUnits}."
+            );
+        }
+
+        if (TransferNonces.IsForDebt(authorization.Nonce.Span))
+        {
+            return PaymentProblem.NotVerified("The authorization's nonce is reserved for debt payments. Use a random nonce.");
+        }
+
+        var maxValidAfter = (ulong)(now + ChargeState.MaxStartDelay).ToUnixTimeSeconds();
+        if (authorization.ValidAfter > maxValidAfter)
+        {
+            return PaymentProblem.NotVerified(
+                $"The authorization becomes valid more than {ChargeState.MaxStartDelay.TotalMinutes:0} minutes from now. Check the client's clock."
+            );
+        }
+
+        return null;
+    }
+
+    private PaymentProblem? CheckSignature(SignedTransfer transfer, ChainOptions chain, Permit2Authorization? permit)
+    {
+        if (permit is not null)
+        {
+            if (Secp256k1.Library.IsSignedBy(transfer.Authorization.From.Span, permit.Digest(chain.ChainId), transfer.Signature.Span))
+            {
+                return null;
+            }
+
+            return PaymentProblem.NotVerified($"Invalid signature: the payer must sign this permit in Permit2's EIP-712 domain on chain {chain.ChainId}.");
+        }
+
+        var token = _domains.GetValue(chain, static c => new TokenDomain(c.Token.Name, c.Token.Version, c.ChainId, c.Token.Address.Span));
+        if (transfer.Authorization.IsSigned(token, transfer.Signature.Span))
+        {
+            return null;
+        }
+
+        return PaymentProblem.NotVerified(
+            $"Invalid signature: the payer must sign this authorization in the token's EIP-712 domain ({chain.Token.Name}, version "
+                + $"{chain.Token.Version}, chain {chain.ChainId}). The signature must be 65 bytes with a low s value, and v must be 27 or 28."
+        );
+    }
+
+    private PaymentProblem? CheckExpiry(TransferAuthorization authorization, DateTimeOffset now)
+    {
+        var minValidBefore = Math.Max((ulong)now.ToUnixTimeSeconds(), authorization.ValidAfter) + (ulong)options.MinValidity.TotalSeconds;
+        if (authorization.ValidBefore >= minValidBefore)
+        {
+            return null;
+        }
+
+        return PaymentProblem.Expired(
+            $"The authorization must remain valid for at least {options.MinValidity.TotalSeconds:0} seconds so that it can be "
+                + $"settled. Pay again using a new challenge."
+        );
     }
 
     private IEnumerable<ChainOptions> GetChains(Currency currency) => chains.All.Where(chain => chain.Token.Currency == currency.Code);

@@ -17,6 +17,7 @@ namespace Hyperspace.Actors.Micropayments.Charge;
 internal sealed class UptoOffers(IChains chains, IEvmNodes nodes, ReadOnlyMemory<byte> wallet, ILoggingAdapter log, TimeProvider time)
 {
     private const ulong SettlementGas = 150_000;
+    private const int AbiWordSize = 32;
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromMinutes(1);
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, Lookup> _lookups = [];
@@ -28,8 +29,18 @@ internal sealed class UptoOffers(IChains chains, IEvmNodes nodes, ReadOnlyMemory
     public async Task<IReadOnlyList<(ChainOptions Chain, string Settler)>> GetAsync(Currency currency)
     {
         var lookups = chains.All.Where(chain => chain.Token.Currency == currency.Code).Select(GetLookup).ToList();
-        var settlers = await Task.WhenAll(lookups.Select(lookup => lookup.Current.IsCompleted ? lookup.Current : lookup.Previous)).ConfigureAwait(false);
-        return [.. lookups.Zip(settlers).Where(pair => pair.Second is not null).Select(pair => (pair.First.Chain, pair.Second!))];
+        var settlers = await Task.WhenAll(lookups.Select(lookup => lookup.Latest)).ConfigureAwait(false);
+
+        var offers = new List<(ChainOptions Chain, string Settler)>();
+        foreach (var (lookup, settler) in lookups.Zip(settlers))
+        {
+            if (settler is not null)
+            {
+                offers.Add((lookup.Chain, settler));
+            }
+        }
+
+        return offers;
     }
 
     /// <summary>Checks that a verified Permit2 authorization could be settled now. Returns null if it could.</summary>
@@ -49,8 +60,8 @@ internal sealed class UptoOffers(IChains chains, IEvmNodes nodes, ReadOnlyMemory
         var permit2 = Permit2Authorization.Permit2;
         var micro = authorization.Value.MicroUnits;
         var query = TokenCalls.Allowance(Hex.Parse(authorization.From), permit2.Span);
-        var word = await node.CallAsync(lookup.Chain.Token.Address, query, default).ConfigureAwait(false);
-        if (word.Length != 32)
+        var word = await node.CallAsync(lookup.Chain.Token.Address, query, CancellationToken.None).ConfigureAwait(false);
+        if (word.Length != AbiWordSize)
         {
             throw new IOException("The node returned an invalid allowance.");
         }
@@ -103,21 +114,18 @@ internal sealed class UptoOffers(IChains chains, IEvmNodes nodes, ReadOnlyMemory
     {
         try
         {
-            if (nodes.FindNode(chain.ChainId) is not { } node || !await Permit2Calls.AreDeployedAsync(node, chain.ChainId, default))
+            if (nodes.FindNode(chain.ChainId) is not { } node || !await Permit2Calls.AreDeployedAsync(node, chain.ChainId, CancellationToken.None))
             {
                 return null;
             }
 
-            if (
-                chain.FacilitatorUrl is { } url
-                && (await FacilitatorClient.GetSupportedAsync(url, UptoPayment.Scheme, chain.ChainId, default)).Extra is { } extra
-                && EvmText.TryParseBytes(JsonObjectMembers.GetString(extra, "facilitatorAddress"), Secp256k1.AddressSize, out var facilitator)
-            )
+            if (await FindFacilitatorAsync(chain) is { } facilitator)
             {
-                return Hex.Encode(facilitator);
+                return facilitator;
             }
 
-            var shortage = await GasFunds.CheckAsync(node, wallet, chain.ChainId, SettlementGas, await node.GetGasPriceAsync(default), default);
+            var gasPrice = await node.GetGasPriceAsync(CancellationToken.None);
+            var shortage = await GasFunds.CheckAsync(node, wallet, chain.ChainId, SettlementGas, gasPrice, CancellationToken.None);
             return shortage is null ? Hex.Encode(wallet.Span) : null;
         }
         catch (IOException e)
@@ -127,6 +135,26 @@ internal sealed class UptoOffers(IChains chains, IEvmNodes nodes, ReadOnlyMemory
         }
     }
 
+    private static async Task<string?> FindFacilitatorAsync(ChainOptions chain)
+    {
+        if (chain.FacilitatorUrl is not { } url)
+        {
+            return null;
+        }
+
+        var support = await FacilitatorClient.GetSupportedAsync(url, UptoPayment.Scheme, chain.ChainId, CancellationToken.None);
+        if (support.Extra is not { } extra)
+        {
+            return null;
+        }
+
+        var text = JsonObjectMembers.GetString(extra, "facilitatorAddress");
+        return EvmText.TryParseBytes(text, Secp256k1.AddressSize, out var address) ? Hex.Encode(address) : null;
+    }
+
     /// <summary>The current and previous lookups of a chain's settler. A result is null if the <c>upto</c> scheme cannot be offered.</summary>
-    private sealed record Lookup(ChainOptions Chain, Task<string?> Current, Task<string?> Previous, long StartedAt);
+    private sealed record Lookup(ChainOptions Chain, Task<string?> Current, Task<string?> Previous, long StartedAt)
+    {
+        public Task<string?> Latest => Current.IsCompleted ? Current : Previous;
+    }
 }

@@ -32,29 +32,27 @@ internal sealed partial class FetchCall
             StripeOffer card => (card.Nonce, card.Header, ""),
             _ => throw new InvalidOperationException($"Unsupported offer type: {offer.GetType().Name}."),
         };
-        var recorded = await RecordAsync(
-                new FetchEvents.Authorized(
-                    command.IdempotencyKey,
-                    number,
-                    ComputeFingerprint(command),
-                    command.SessionId,
-                    reservation.Id,
-                    call.Url.GetLeftPart(UriPartial.Path),
-                    offer.Wire,
-                    offer.ChainId,
-                    offer.Token,
-                    services.Wallet.Address.ToArray(),
-                    offer.Payee,
-                    offer.Micro,
-                    amount.Currency.Code,
-                    nonce,
-                    offer.ValidBefore,
-                    header,
-                    value,
-                    services.Time.GetUtcNow().ToUnixTimeMilliseconds()
-                )
-            )
-            .ConfigureAwait(false);
+        var authorized = new FetchEvents.Authorized(
+            command.IdempotencyKey,
+            number,
+            ComputeFingerprint(command),
+            command.SessionId,
+            reservation.Id,
+            call.Url.GetLeftPart(UriPartial.Path),
+            offer.Wire,
+            offer.ChainId,
+            offer.Token,
+            services.Wallet.Address.ToArray(),
+            offer.Payee,
+            offer.Micro,
+            amount.Currency.Code,
+            nonce,
+            offer.ValidBefore,
+            header,
+            value,
+            services.Time.GetUtcNow().ToUnixTimeMilliseconds()
+        );
+        var recorded = await RecordAsync(authorized).ConfigureAwait(false);
         if (recorded.Value is not { } authorization)
         {
             // After a failed write, the authorization may be in the journal. It is then credited when it expires unused.
@@ -102,7 +100,8 @@ internal sealed partial class FetchCall
         var refusal = recorded is { Refusal: { } refused, IsUnexpected: false }
             ? refused
             : new Refusal(ErrorCodes.PaymentPending, "The payment was canceled before it was sent. Try again.");
-        if (await RecordAsync(new FetchEvents.Unused(signed.Key, signed.Number)).ConfigureAwait(false) is { Value.IsOpen: false })
+        var closed = await RecordAsync(new FetchEvents.Unused(signed.Key, signed.Number)).ConfigureAwait(false);
+        if (closed.Value is { IsOpen: false })
         {
             await GetReservation(signed).ReleaseAsync(refusal).ConfigureAwait(false);
         }
@@ -126,16 +125,13 @@ internal sealed partial class FetchCall
             { IsRefused: true } when !isResend || verdict.IsRefunded => new FetchEvents.Refused(signed.Key, signed.Number),
             _ => null,
         };
-        var known = evt is null ? authorization : (await RecordAsync(evt).ConfigureAwait(false)).Value ?? authorization;
+        var known = await RecordOutcomeAsync(authorization, evt).ConfigureAwait(false);
         FetchFaults.Hit(FetchFaults.Recorded);
         if (known is { IsOpen: true, IsStripe: true } && response is not null && services.Stripe is { } stripe)
         {
             // Stripe reports the outcome immediately, whereas a chain is conclusive only at expiry. If this query fails, a later check retries it.
             var (outcomeEvent, _) = await SendAsync((_, token) => stripe.GetOutcomeAsync(known, hasExpired: false, token)).ConfigureAwait(false);
-            if (outcomeEvent is not null)
-            {
-                known = (await RecordAsync(outcomeEvent).ConfigureAwait(false)).Value ?? known;
-            }
+            known = await RecordOutcomeAsync(known, outcomeEvent).ConfigureAwait(false);
         }
 
         if (!known.IsOpen)
@@ -145,6 +141,18 @@ internal sealed partial class FetchCall
         }
 
         return CreatePaidReply(known, response, failure);
+    }
+
+    // Returns the updated authorization, or the given one if there is no outcome or it was not recorded.
+    private async Task<Authorization> RecordOutcomeAsync(Authorization authorization, IFetchEvent? outcome)
+    {
+        if (outcome is null)
+        {
+            return authorization;
+        }
+
+        var recorded = await RecordAsync(outcome).ConfigureAwait(false);
+        return recorded.Value ?? authorization;
     }
 
     private Reply<FetchResponse> CreatePaidReply(Authorization known, BufferedHttpResponse? response, string? failure) =>

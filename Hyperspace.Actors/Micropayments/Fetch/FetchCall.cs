@@ -34,30 +34,25 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
     public bool IsPaymentRequested { get; private set; }
 
     /// <summary>Computes a hash of the request's method, URL, headers and body.</summary>
-    public static string ComputeFingerprint(FetchCommands.Fetch command) =>
-        Convert.ToHexStringLower(
-            SHA256.HashData(
-                JsonSerializer.SerializeToUtf8Bytes(
-                    new object?[]
-                    {
-                        command.Method,
-                        command.Url,
-                        command.Headers.OrderBy(h => h.Key, StringComparer.Ordinal).Select(h => new[] { h.Key, h.Value }),
-                        command.Body,
-                    }
-                )
-            )
-        );
+    public static string ComputeFingerprint(FetchCommands.Fetch command)
+    {
+        var headers = command.Headers.OrderBy(h => h.Key, StringComparer.Ordinal).Select(h => new[] { h.Key, h.Value });
+        object?[] parts = [command.Method, command.Url, headers, command.Body];
+        return Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(parts)));
+    }
 
     /// <summary>Sends the request and pays if the server requires it. At most one payment authorization is created, with the given sequence number.</summary>
     public async Task<Reply<FetchResponse>> RunAsync(int number)
     {
-        switch (await GetReservation().CheckAsync(Amount.Zero(command.MaxPrice.Currency)).ConfigureAwait(false))
+        var check = await GetReservation().CheckAsync(Amount.Zero(command.MaxPrice.Currency)).ConfigureAwait(false);
+        if (check.Refusal is { } refusal && !check.IsUnexpected)
         {
-            case { Refusal: { } refusal, IsUnexpected: false }:
-                return refusal;
-            case { Value: { Allowed: false } verdict }:
-                return new Refusal(verdict.Code!, verdict.Reason!);
+            return refusal;
+        }
+
+        if (check.Value is { Allowed: false } verdict)
+        {
+            return new Refusal(verdict.Code!, verdict.Reason!);
         }
 
         for (var attempt = 1; ; attempt++)
@@ -157,7 +152,8 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
-            return (null, (e.InnerException is AddressRefusedException refused ? refused.Message : e.Message).TrimEnd('.') + ".");
+            var reason = e.InnerException is AddressRefusedException refused ? refused.Message : e.Message;
+            return (null, reason.TrimEnd('.') + ".");
         }
     }
 
@@ -177,12 +173,15 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         );
     }
 
-    private static Task<SessionView?> CommitAsync(Reservation reservation, Amount cost, BufferedHttpResponse? response) =>
-        reservation.CommitAsync(
-            cost,
-            response is { IsSuccess: true } ? null : ErrorText.Format(ErrorCodes.ToolFailed, $"The server returned HTTP {response?.Status}."),
-            response is null ? null : response.DecodeText() ?? $"[{response.Headers.GetValueOrDefault("content-type", "a file")}, {response.Body.Length} bytes]"
-        );
+    private static Task<SessionView?> CommitAsync(Reservation reservation, Amount cost, BufferedHttpResponse? response)
+    {
+        var error = response is { IsSuccess: true } ? null : ErrorText.Format(ErrorCodes.ToolFailed, $"The server returned HTTP {response?.Status}.");
+        var output = response is null ? null : DescribeBody(response);
+        return reservation.CommitAsync(cost, error, output);
+    }
+
+    private static string DescribeBody(BufferedHttpResponse response) =>
+        response.DecodeText() ?? $"[{response.Headers.GetValueOrDefault("content-type", "a file")}, {response.Body.Length} bytes]";
 
     private static string FormatCause(BufferedHttpResponse? response, string? failure) =>
         response is null ? $" ({failure!.TrimEnd('.')})" : $" (the server returned HTTP {response.Status})";

@@ -12,13 +12,13 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 /// <param name="Reference">The receipt's payment reference, such as a transaction hash.</param>
 internal sealed record PaymentVerdict(bool IsPaid, bool IsRefused, string? Reference)
 {
+    private const int MaxReferenceLength = 256;
+
     /// <summary>
     /// Whether the payment was valid but was refunded because the tool failed. Once the server reports a refund, that outcome is final, even if the request was
     /// sent more than once.
     /// </summary>
     public bool IsRefunded { get; init; }
-
-    private const int MaxReferenceLength = 256;
 
     /// <summary>Determines the outcome from the <c>Payment-Receipt</c> (MPP) and <c>PAYMENT-RESPONSE</c> (x402) headers and the status code.</summary>
     public static PaymentVerdict FromResponse(BufferedHttpResponse response)
@@ -27,15 +27,18 @@ internal sealed record PaymentVerdict(bool IsPaid, bool IsRefused, string? Refer
         var mpp = response.Headers.GetValueOrDefault("payment-receipt") is { } receipt ? CanonicalJson.FromBase64Url(receipt) : null;
         var x402 = response.Headers.GetValueOrDefault("payment-response") is { } outcome ? CanonicalJson.FromBase64(outcome) : null;
         var settled = GetBoolean(x402, "success");
-        var isPaid = GetString(mpp, "status") == "success" || settled == true || (response.IsSuccess && settled is null);
-        return new PaymentVerdict(
-            isPaid,
-            !isPaid && (response.Status == 402 || (settled == false && !response.IsSuccess)),
-            isPaid ? GetString(mpp, "reference") ?? GetString(x402, "transaction") : null
-        )
+        var hasSuccessReceipt = GetString(mpp, "status") == "success" || settled is true;
+        var isImplicitlyPaid = response.IsSuccess && settled is null;
+        if (hasSuccessReceipt || isImplicitlyPaid)
         {
-            IsRefunded = !isPaid && settled == false && GetString(x402, "errorReason") == X402Settled.ToolFailed,
-        };
+            var reference = GetString(mpp, "reference") ?? GetString(x402, "transaction");
+            return new PaymentVerdict(IsPaid: true, IsRefused: false, reference);
+        }
+
+        var reportsNoCharge = settled is false;
+        var isRefused = response.Status == 402 || (reportsNoCharge && !response.IsSuccess);
+        var isRefunded = reportsNoCharge && GetString(x402, "errorReason") == X402Settled.ToolFailed;
+        return new PaymentVerdict(IsPaid: false, isRefused, Reference: null) { IsRefunded = isRefunded };
     }
 
     private static bool? GetBoolean(JsonObject? json, string name) => json?[name] is JsonValue value && value.TryGetValue<bool>(out var flag) ? flag : null;

@@ -16,63 +16,41 @@ internal static class PayerPostings
     public static Posting? FromEvent(PayerBook? book, PayerChannelEvents.Proposed proposed)
     {
         var terms = proposed.Terms;
-        if (Currency.TryParse(terms.Currency, out var currency) && ChannelIds.AreWellFormed(terms))
+        if (!Currency.TryParse(terms.Currency, out var currency) || !ChannelIds.AreWellFormed(terms))
         {
-            return new Posting(
-                new PayerBook(
-                    ChannelIds.ToId(ChannelIds.Compute(terms)),
-                    proposed.PayeePeerId,
-                    currency.Value,
-                    terms.ChainId,
-                    Convert.ToHexStringLower(terms.Token.Span),
-                    Convert.ToHexStringLower(terms.Escrow.Span),
-                    proposed.Funded
-                )
-                {
-                    DepositMicro = terms.DepositMicro,
-                    Before = book is { IsOpen: true } ? book : book?.Before,
-                }
-            );
+            return null;
         }
 
-        return null;
+        var proposal = new PayerBook(
+            ChannelIds.ToId(ChannelIds.Compute(terms)),
+            proposed.PayeePeerId,
+            currency.Value,
+            terms.ChainId,
+            Convert.ToHexStringLower(terms.Token.Span),
+            Convert.ToHexStringLower(terms.Escrow.Span),
+            proposed.Funded
+        )
+        {
+            DepositMicro = terms.DepositMicro,
+            Before = book is { IsOpen: true } ? book : book?.Before,
+        };
+        return new Posting(proposal);
     }
 
     /// <summary>Returns the ledger changes for an event on a proposed or open channel, or null if the event is unexpected.</summary>
     public static Posting? FromEvent(PayerBook book, object evt) =>
         evt switch
         {
-            PayerChannelEvents.Confirmed e => new Posting(
-                book with
-                {
-                    IsOpen = true,
-                    Before = null,
-                },
-                Entry.Create("deposit", Fund(book, book.DepositMicro)),
-                Closed: book.Before
-            ).WithTransaction(book.ChainId, e.TransactionHash),
+            PayerChannelEvents.Confirmed e => PostConfirmed(book, e),
             PayerChannelEvents.Withdrawn => new Posting(book.Before),
             PayerChannelEvents.VoucherIssued e => PostIssued(book, e),
             PayerChannelEvents.VoucherRaised e => book.Flying.Find(f => f.RequestId == e.RequestId) is { } inFlight ? PostRaised(book, inFlight, e) : null,
             PayerChannelEvents.Resolved e => book.Flying.Find(f => f.RequestId == e.RequestId) is { } inFlight ? PostResolved(book, inFlight, e) : null,
             PayerChannelEvents.Refunded e => PostRefunded(book, e),
             PayerChannelEvents.TopUpEnded { Funded: true } e => FromEvent(book with { Funded = true }, new PayerChannelEvents.Confirmed(e.TransactionHash)),
-            PayerChannelEvents.TopUpEnded e => new Posting(
-                book with
-                {
-                    DepositMicro = e.DepositMicro,
-                },
-                Entry.Create("top-up", Fund(book, (Int128)e.DepositMicro - book.DepositMicro))
-            ).WithTransaction(book.ChainId, e.TransactionHash),
+            PayerChannelEvents.TopUpEnded e => PostToppedUp(book, e),
             PayerChannelEvents.Closed e => PostClosed(book, e),
-            PayerChannelEvents.EarlierClosed e => PostClosed(book, new PayerChannelEvents.Closed(e.SettledMicro, e.RefundedMicro, e.TransactionHash))
-                is var posting
-                ? posting with
-                {
-                    Book = posting.Closed,
-                    Closed = null,
-                }
-                : null,
+            PayerChannelEvents.EarlierClosed e => PostEarlierClosed(book, e),
             PayerChannelEvents.RefundAwaited
             or PayerChannelEvents.RefundDenied
             or PayerChannelEvents.Abandoned
@@ -83,6 +61,26 @@ internal static class PayerPostings
             or PayerChannelEvents.ClosingRefused => new Posting(book),
             _ => null,
         };
+
+    private static Posting PostConfirmed(PayerBook book, PayerChannelEvents.Confirmed e)
+    {
+        var after = book with { IsOpen = true, Before = null };
+        var entry = Entry.Create("deposit", Fund(book, book.DepositMicro));
+        return new Posting(after, entry, Closed: book.Before).WithTransaction(book.ChainId, e.TransactionHash);
+    }
+
+    private static Posting PostToppedUp(PayerBook book, PayerChannelEvents.TopUpEnded e)
+    {
+        var after = book with { DepositMicro = e.DepositMicro };
+        var entry = Entry.Create("top-up", Fund(book, (Int128)e.DepositMicro - book.DepositMicro));
+        return new Posting(after, entry).WithTransaction(book.ChainId, e.TransactionHash);
+    }
+
+    private static Posting PostEarlierClosed(PayerBook book, PayerChannelEvents.EarlierClosed e)
+    {
+        var posting = PostClosed(book, new PayerChannelEvents.Closed(e.SettledMicro, e.RefundedMicro, e.TransactionHash));
+        return posting with { Book = posting.Closed, Closed = null };
+    }
 
     private static Posting PostIssued(PayerBook book, PayerChannelEvents.VoucherIssued e)
     {
@@ -140,15 +138,10 @@ internal static class PayerPostings
         var expenseAccount = e.SessionId is { Value.Length: > 0 } session ? Account.Session(session) : Account.Expense;
         var after = book with { AcceptedMicro = book.AcceptedMicro - e.AmountMicro, SpentMicro = book.SpentMicro - e.AmountMicro };
         var reversal = -(Int128)e.AmountMicro;
-        return new Posting(
-            after,
-            Entry.Create(
-                "given back: " + e.RequestId,
-                book.IsClosed
-                    ? Entry.Transfer(LineKind.Spent, book.Currency, reversal, expenseAccount, Account.Expense)
-                    : [.. Owe(book, reversal), .. Spend(book, reversal, expenseAccount)]
-            )
-        );
+        var lines = book.IsClosed
+            ? Entry.Transfer(LineKind.Spent, book.Currency, reversal, expenseAccount, Account.Expense)
+            : [.. Owe(book, reversal), .. Spend(book, reversal, expenseAccount)];
+        return new Posting(after, Entry.Create("given back: " + e.RequestId, lines));
     }
 
     /// <summary>
@@ -166,17 +159,8 @@ internal static class PayerPostings
             lines.AddRange(Fund(book, -(Int128)e.RefundedMicro));
         }
 
-        return new Posting(
-            null,
-            Entry.Create("closed", lines),
-            Closed: book with
-            {
-                IsOpen = false,
-                IsClosed = true,
-                Flying = [],
-                SettledMicro = e.SettledMicro,
-            }
-        ).WithTransaction(book.ChainId, e.TransactionHash);
+        var closed = book with { IsOpen = false, IsClosed = true, Flying = [], SettledMicro = e.SettledMicro };
+        return new Posting(Book: null, Entry.Create("closed", lines), Closed: closed).WithTransaction(book.ChainId, e.TransactionHash);
     }
 
     private static IReadOnlyList<EntryLine> Owe(PayerBook book, Int128 micro) =>
@@ -185,14 +169,15 @@ internal static class PayerPostings
     private static IReadOnlyList<EntryLine> Spend(PayerBook book, Int128 micro, Account account) =>
         Entry.Transfer(LineKind.Spent, book.Currency, micro, account, Account.Channel(book.ChannelId));
 
-    private static IReadOnlyList<EntryLine> Fund(PayerBook book, Int128 micro) =>
-        book.Funded
-            ? Entry.Transfer(
-                LineKind.Funded,
-                book.Currency,
-                micro,
-                Account.Escrow(book.ChainId, Convert.FromHexString(book.Escrow)),
-                Account.Wallet(book.ChainId, Convert.FromHexString(book.Token))
-            )
-            : [];
+    private static IReadOnlyList<EntryLine> Fund(PayerBook book, Int128 micro)
+    {
+        if (!book.Funded)
+        {
+            return [];
+        }
+
+        var escrow = Account.Escrow(book.ChainId, Convert.FromHexString(book.Escrow));
+        var wallet = Account.Wallet(book.ChainId, Convert.FromHexString(book.Token));
+        return Entry.Transfer(LineKind.Funded, book.Currency, micro, escrow, wallet);
+    }
 }

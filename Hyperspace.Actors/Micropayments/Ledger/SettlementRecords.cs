@@ -75,35 +75,36 @@ public static class SettlementRecords
             .SelectMany(lines => lines.Chunk(MaxLines).Select(chunk => (Audience: lines.Key, Lines: chunk)))
             .Take(MaxParts)
             .ToList();
-        return
-        [
-            .. parts.Select(
-                (part, i) =>
-                    SignedEnvelope.Seal(
-                        identity.Keys,
-                        EnvelopeTypes.Settlement,
-                        new Settlement
-                        {
-                            RoundMs = (ulong)round.StartMs,
-                            Part = (uint)i,
-                            Parts = (uint)parts.Count(other => other.Audience.IsPublic || !part.Audience.IsPublic),
-                            Lines =
-                            {
-                                part.Lines.Select(l => new SettlementLine
-                                {
-                                    Counterparty = l.Counterparty,
-                                    Currency = l.Currency,
-                                    NetMicro = l.NetMicro,
-                                    PositionMicro = l.PositionMicro,
-                                }),
-                            },
-                        }.ToByteArray(),
-                        clock.Next(),
-                        audience: part.Audience,
-                        slot: $"settlement/{round.StartMs / 1000 % (part.Audience.IsPublic ? SettlementLimits.IndexSlots : CircleSlots)}/{i}"
-                    )
-            ),
-        ];
+
+        var publicCount = parts.Count(part => part.Audience.IsPublic);
+        var envelopes = new List<SignedEnvelope>();
+        foreach (var (index, (audience, lines)) in parts.Index())
+        {
+            // A public record does not reveal the number of the circles' parts.
+            var partCount = audience.IsPublic ? publicCount : parts.Count;
+            var settlement = new Settlement
+            {
+                RoundMs = (ulong)round.StartMs,
+                Part = (uint)index,
+                Parts = (uint)partCount,
+                Lines =
+                {
+                    lines.Select(l => new SettlementLine
+                    {
+                        Counterparty = l.Counterparty,
+                        Currency = l.Currency,
+                        NetMicro = l.NetMicro,
+                        PositionMicro = l.PositionMicro,
+                    }),
+                },
+            };
+
+            var slotCount = audience.IsPublic ? SettlementLimits.IndexSlots : CircleSlots;
+            var slot = $"settlement/{round.StartMs / 1000 % slotCount}/{index}";
+            envelopes.Add(SignedEnvelope.Seal(identity.Keys, EnvelopeTypes.Settlement, settlement.ToByteArray(), clock.Next(), audience: audience, slot: slot));
+        }
+
+        return envelopes;
     }
 
     /// <summary>Verifies and parses an untrusted settlement envelope. Returns null and a reason if verification fails or a limit is exceeded.</summary>
@@ -125,31 +126,38 @@ public static class SettlementRecords
     /// Signs an excerpt of a settlement record that contains only one counterparty's lines. The counterparty's traffic therefore does not grow with the
     /// number of other counterparties. The excerpt is dated just before the full record, so that the full record replaces it.
     /// </summary>
-    internal static SignedEnvelope SealExcerpt(PeerIdentity identity, ReceivedSettlement record, string counterparty) =>
-        SignedEnvelope.Seal(
-            identity.Keys,
-            EnvelopeTypes.Settlement,
-            new Settlement
-            {
-                RoundMs = record.Content.RoundMs,
-                Part = record.Content.Part,
-                Parts = record.Content.Parts,
-                Excerpt = true,
-                Lines = { record.Content.Lines.Where(line => line.Counterparty == counterparty) },
-            }.ToByteArray(),
-            new HybridTime(record.Time.WallMs - 1, 0)
-        );
+    internal static SignedEnvelope SealExcerpt(PeerIdentity identity, ReceivedSettlement record, string counterparty)
+    {
+        var excerpt = new Settlement
+        {
+            RoundMs = record.Content.RoundMs,
+            Part = record.Content.Part,
+            Parts = record.Content.Parts,
+            Excerpt = true,
+            Lines = { record.Content.Lines.Where(line => line.Counterparty == counterparty) },
+        };
+        var justBefore = new HybridTime(record.Time.WallMs - 1, 0);
+        return SignedEnvelope.Seal(identity.Keys, EnvelopeTypes.Settlement, excerpt.ToByteArray(), justBefore);
+    }
 
-    private static IndexPlacement? Place(SignedEnvelope envelope, DateTimeOffset now) =>
-        Read(envelope, now, out _) is { Content: { Excerpt: false } content } received
-            ? new IndexPlacement(GetKey(received.Author), $"{content.RoundMs / 1000 % SettlementLimits.IndexSlots}/{content.Part}")
-            {
-                Subject = received.Author,
-                Topic = Topics.SettlementsFor(RoundState.FormatName((long)content.RoundMs)),
-                Priority = content.RoundMs,
-                Urgency = Urgency.Immediate,
-            }
-            : null;
+    private static IndexPlacement? Place(SignedEnvelope envelope, DateTimeOffset now)
+    {
+        var received = Read(envelope, now, out _);
+        if (received is null || received.Content.Excerpt)
+        {
+            return null;
+        }
+
+        var content = received.Content;
+        var slot = $"{content.RoundMs / 1000 % SettlementLimits.IndexSlots}/{content.Part}";
+        return new IndexPlacement(GetKey(received.Author), slot)
+        {
+            Subject = received.Author,
+            Topic = Topics.SettlementsFor(RoundState.FormatName((long)content.RoundMs)),
+            Priority = content.RoundMs,
+            Urgency = Urgency.Immediate,
+        };
+    }
 
     /// <summary>Parses a verified envelope. Returns null and a reason if the settlement is invalid or too old.</summary>
     internal static ReceivedSettlement? Read(SignedEnvelope envelope, DateTimeOffset now, out string reason)
@@ -173,13 +181,7 @@ public static class SettlementRecords
 
     private static string? ValidateContent(string author, Settlement settlement, DateTimeOffset now)
     {
-        var nowMs = (ulong)now.ToUnixTimeMilliseconds();
-        if (
-            settlement.RoundMs % 1000 != 0
-            || settlement.RoundMs > (ulong)DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
-            || settlement.RoundMs > nowMs + (ulong)SignedEnvelope.MaxClockSkew.TotalMilliseconds
-            || settlement.RoundMs + (ulong)MaxAge.TotalMilliseconds < nowMs
-        )
+        if (!IsValidStart(settlement.RoundMs, now))
         {
             return $"the round must start on a whole second within the last {MaxAge.TotalDays} days";
         }
@@ -199,6 +201,19 @@ public static class SettlementRecords
         }
 
         return null;
+    }
+
+    private static bool IsValidStart(ulong roundMs, DateTimeOffset now)
+    {
+        if (roundMs % 1000 != 0 || roundMs > (ulong)DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())
+        {
+            return false;
+        }
+
+        var nowMs = (ulong)now.ToUnixTimeMilliseconds();
+        var isInFuture = roundMs > nowMs + (ulong)SignedEnvelope.MaxClockSkew.TotalMilliseconds;
+        var isTooOld = roundMs + (ulong)MaxAge.TotalMilliseconds < nowMs;
+        return !isInFuture && !isTooOld;
     }
 
     private static bool IsValidLine(SettlementLine line, string author) =>

@@ -98,14 +98,31 @@ internal sealed record SignedTransfer(TransferAuthorization Authorization, ReadO
     public JsonObject ToX402Payload() => new() { ["signature"] = Hex.Encode(Signature.Span), ["authorization"] = ToJson() };
 
     /// <summary>Parses an authorization from JSON. Returns null if a member is missing or malformed.</summary>
-    public static SignedTransfer? Read(JsonObject json, string? signature) =>
-        EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "from"), Secp256k1.AddressSize, out var from)
-        && EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "to"), Secp256k1.AddressSize, out var to)
-        && EvmText.TryParseUnits(JsonObjectMembers.GetString(json, "value"), out var value)
-        && EvmText.TryParseSeconds(JsonObjectMembers.GetString(json, "validAfter"), out var validAfter)
-        && EvmText.TryParseSeconds(JsonObjectMembers.GetString(json, "validBefore"), out var validBefore)
-        && EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "nonce"), Keccak256.Size, out var nonce)
-        && EvmText.TryParseBytes(signature, Secp256k1.SignatureSize, out var signed)
-            ? new SignedTransfer(new TransferAuthorization(from, to, value, validAfter, validBefore, nonce), signed)
-            : null;
+    public static SignedTransfer? Read(JsonObject json, string? signature)
+    {
+        if (
+            !EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "from"), Secp256k1.AddressSize, out var from)
+            || !EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "to"), Secp256k1.AddressSize, out var to)
+            || !EvmText.TryParseUnits(JsonObjectMembers.GetString(json, "value"), out var value)
+        )
+        {
+            return null;
+        }
+
+        if (
+            !EvmText.TryParseSeconds(JsonObjectMembers.GetString(json, "validAfter"), out var validAfter)
+            || !EvmText.TryParseSeconds(JsonObjectMembers.GetString(json, "validBefore"), out var validBefore)
+            || !EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "nonce"), Keccak256.Size, out var nonce)
+        )
+        {
+            return null;
+        }
+
+        if (!EvmText.TryParseBytes(signature, Secp256k1.SignatureSize, out var signed))
+        {
+            return null;
+        }
+
+        return new SignedTransfer(new TransferAuthorization(from, to, value, validAfter, validBefore, nonce), signed);
+    }
 }

@@ -11,13 +11,22 @@ namespace Hyperspace.Actors.Micropayments.Mpp;
 internal static class EvmText
 {
     private const string EvmNetwork = "eip155:";
+    private const int MaxUInt128Digits = 39;
 
     /// <summary>Returns the CAIP-2 identifier of a chain.</summary>
     public static string FormatNetwork(ulong chainId) => EvmNetwork + chainId.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Returns the chain ID in a CAIP-2 identifier, or null if the identifier does not name an EVM chain.</summary>
-    public static ulong? ParseNetwork(string? text) =>
-        text?.StartsWith(EvmNetwork, StringComparison.Ordinal) == true && TryParseSeconds(text[EvmNetwork.Length..], out var chainId) ? chainId : null;
+    public static ulong? ParseNetwork(string? text)
+    {
+        if (text is null || !text.StartsWith(EvmNetwork, StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        // A chain ID has the same syntax and range as a number of seconds.
+        return TryParseSeconds(text[EvmNetwork.Length..], out var chainId) ? chainId : null;
+    }
 
     /// <summary>Returns a payer's <c>did:pkh</c> identifier, which MPP uses in the <c>source</c> field.</summary>
     public static string FormatSource(ulong chainId, ReadOnlySpan<byte> address) => $"did:pkh:{FormatNetwork(chainId)}:{Hex.Encode(address)}";
@@ -42,7 +51,7 @@ internal static class EvmText
     public static bool TryParseUnits(string? text, out UInt128 units)
     {
         units = 0;
-        return text is { Length: >= 1 and <= 39 }
+        return text is { Length: >= 1 and <= MaxUInt128Digits }
             && text.All(char.IsAsciiDigit)
             && (text.Length == 1 || text[0] != '0')
             && UInt128.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out units);

@@ -7,17 +7,15 @@ namespace Hyperspace.Actors.Micropayments.Mpp;
 internal static class JsonObjectMembers
 {
     /// <summary>Returns a string member, or null if the member is missing or is not a string.</summary>
-    public static string? GetString(JsonObject json, string name) =>
-        json.TryGetPropertyValue(name, out var value) && value is JsonValue text && text.GetValueKind() == JsonValueKind.String
-            ? text.GetValue<string>()
-            : null;
+    public static string? GetString(JsonObject json, string name) => FindValue(json, name, JsonValueKind.String)?.GetValue<string>();
 
     /// <summary>Returns an unsigned 64-bit integer member, or null if the member is missing or is not such an integer.</summary>
-    public static ulong? GetUInt64(JsonObject json, string name) =>
-        json.TryGetPropertyValue(name, out var value)
-        && value is JsonValue number
-        && number.GetValueKind() == JsonValueKind.Number
-        && ulong.TryParse(number.ToJsonString(), out var whole)
-            ? whole
-            : null;
+    public static ulong? GetUInt64(JsonObject json, string name)
+    {
+        var number = FindValue(json, name, JsonValueKind.Number);
+        return ulong.TryParse(number?.ToJsonString(), out var whole) ? whole : null;
+    }
+
+    private static JsonValue? FindValue(JsonObject json, string name, JsonValueKind kind) =>
+        json[name] is JsonValue value && value.GetValueKind() == kind ? value : null;
 }

@@ -34,7 +34,11 @@ internal sealed record QuotaState(
         };
 
     /// <summary>Returns the state as of the given time. The totals reset when a new day starts, but not when the clock is set back.</summary>
-    public QuotaState At(DateTimeOffset now) => GetDay(now) is var today && today > Day ? new QuotaState(today) : this with { Day = today };
+    public QuotaState At(DateTimeOffset now)
+    {
+        var today = GetDay(now);
+        return today > Day ? new QuotaState(today) : this with { Day = today };
+    }
 
     /// <summary>Returns the state after a lease, and the lease. The total never exceeds <paramref name="limit"/>.</summary>
     public (QuotaState State, QuotaLease Lease) Decide(QuotaCommands.Lease lease, ulong limit)
@@ -46,8 +50,16 @@ internal sealed record QuotaState(
     }
 
     /// <summary>Returns the state after a correction. A lease from an earlier day has expired, so returning it changes nothing.</summary>
-    public QuotaState Decide(QuotaCommands.Adjust adjust) =>
-        (adjust.Day ?? Day) == Day ? WithUsed(adjust.Kind, (ulong)Int128.Max((Int128)GetUsed(adjust.Kind) + adjust.Units, 0)) : this;
+    public QuotaState Decide(QuotaCommands.Adjust adjust)
+    {
+        if (adjust.Day is { } leaseDay && leaseDay != Day)
+        {
+            return this;
+        }
+
+        var adjusted = (Int128)GetUsed(adjust.Kind) + adjust.Units;
+        return WithUsed(adjust.Kind, (ulong)Int128.Max(adjusted, 0));
+    }
 
     private QuotaState WithUsed(QuotaKind kind, ulong used) =>
         kind switch

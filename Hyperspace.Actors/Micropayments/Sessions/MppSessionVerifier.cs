@@ -110,26 +110,14 @@ internal sealed class MppSessionVerifier(
         }
 
         var opaque = CanonicalJson.ToBase64Url(bound);
-        return
-        [
-            .. GetOffers(route.UnitPrice.Currency)
-                .Select(offer =>
-                    key.Issue(
-                            new MppChallenge(
-                                "",
-                                _realm,
-                                offer.Profile.Method,
-                                SessionProfile.Intent,
-                                EncodeRequest(offer.Chain, offer.Profile, offer.Escrow, route)
-                            )
-                            {
-                                Description = route.Description,
-                                Opaque = opaque,
-                            }
-                        )
-                        .ToHeader()
-                ),
-        ];
+        return [.. GetOffers(route.UnitPrice.Currency).Select(offer => CreateHeader(offer.Chain, offer.Profile, offer.Escrow))];
+
+        string CreateHeader(ChainOptions chain, SessionProfile profile, ReadOnlyMemory<byte> escrow)
+        {
+            var request = EncodeRequest(chain, profile, escrow, route);
+            var unsigned = new MppChallenge("", _realm, profile.Method, SessionProfile.Intent, request) { Description = route.Description, Opaque = opaque };
+            return key.Issue(unsigned).ToHeader();
+        }
     }
 
     /// <summary>Parses and validates a credential (<c>Authorization: Payment …</c>) for a route.</summary>
@@ -159,17 +147,7 @@ internal sealed class MppSessionVerifier(
             );
         }
 
-        var request = CanonicalJson.FromBase64Url(challenge.Request);
-        if (
-            request?["methodDetails"] is not JsonObject details
-            || JsonObjectMembers.GetUInt64(details, "chainId") is not { } chainId
-            || chains.FirstOrDefault(c => c.ChainId == chainId) is not { } chain
-            || profile.GetEscrow(chain) is not { } escrow
-            || JsonObjectMembers.GetString(details, "escrowContract") != Hex.Encode(escrow.Span)
-            || (
-                !route.IsPricedPerRequest && JsonObjectMembers.GetString(request, "amount") != route.UnitPrice.MicroUnits.ToString(CultureInfo.InvariantCulture)
-            )
-        )
+        if (FindOfferedChainId(challenge, profile, route) is not { } chainId)
         {
             return (
                 null,
@@ -178,6 +156,24 @@ internal sealed class MppSessionVerifier(
         }
 
         return ReadPayload(credential, profile, chainId);
+    }
+
+    // Returns the challenge's chain if this peer still offers the challenge's escrow and price, or null.
+    private ulong? FindOfferedChainId(MppChallenge challenge, SessionProfile profile, SessionRoute route)
+    {
+        var request = CanonicalJson.FromBase64Url(challenge.Request);
+        if (request?["methodDetails"] is not JsonObject details || JsonObjectMembers.GetUInt64(details, "chainId") is not { } chainId)
+        {
+            return null;
+        }
+        var chain = chains.FirstOrDefault(candidate => candidate.ChainId == chainId);
+        if (chain is null || profile.GetEscrow(chain) is not { } escrow || JsonObjectMembers.GetString(details, "escrowContract") != Hex.Encode(escrow.Span))
+        {
+            return null;
+        }
+        var price = route.UnitPrice.MicroUnits.ToString(CultureInfo.InvariantCulture);
+        var hasCurrentPrice = route.IsPricedPerRequest || JsonObjectMembers.GetString(request, "amount") == price;
+        return hasCurrentPrice ? chainId : null;
     }
 
     // A valid ID proves that the challenge's other parameters are unchanged since it was issued.

@@ -30,7 +30,14 @@ internal sealed record TokenTransfer(TransferOrder Order, string Token, Currency
 
     public Amount Amount => new(Order.AmountMicro, Currency);
 
-    public bool IsFinished => Status != TokenTransferStatus.Pending && (Status != TokenTransferStatus.Confirmed || Order.Creditor is null);
+    /// <summary>Whether no work remains. A debt payment is not finished by its confirmation alone.</summary>
+    public bool IsFinished =>
+        Status switch
+        {
+            TokenTransferStatus.Pending => false,
+            TokenTransferStatus.Confirmed => Order.Creditor is null,
+            _ => true,
+        };
 
     public TokenTransferView ToView() => new(Order, Amount, Status, TransactionHash, Error);
 }
@@ -60,32 +67,58 @@ internal sealed record TokenTransferState(ImmutableList<TokenTransfer> Transfers
     /// The result of <see cref="FindLastPayment"/> from before the debt was read. If a newer payment exists, the debt is stale and the order is refused.
     /// </param>
     /// <param name="isManual">Whether the order comes from the user, who may repeat an interrupted command with a new ID.</param>
-    public object? Decide(TransferOrder order, TokenTransfer? lastPayment, bool isManual = true) =>
-        order switch
+    public object? Decide(TransferOrder order, TokenTransfer? lastPayment, bool isManual = true)
+    {
+        if (Find(order.Id) is { } known)
         {
-            _ when Find(order.Id) is { } known => known.Order == order
-                ? known.ToView()
-                : new Refusal(ErrorCodes.Conflict, $"The key '{order.Id}' belongs to a different transfer. Nothing was sent. Use a new key."),
-            _ when FindLastPayment(order.Creditor) is { } last && (!last.IsFinished || last != lastPayment) => new Refusal(
+            if (known.Order == order)
+            {
+                return known.ToView();
+            }
+
+            return new Refusal(ErrorCodes.Conflict, $"The key '{order.Id}' belongs to a different transfer. Nothing was sent. Use a new key.");
+        }
+
+        if (FindLastPayment(order.Creditor) is { } last && (!last.IsFinished || last != lastPayment))
+        {
+            return new Refusal(
                 ErrorCodes.PaymentPending,
                 $"Another payment of {last.Amount} to this creditor has started. Nothing more was sent. See 'hyperspace wallet transfers'."
-            ),
-            _ when isManual && Unfinished.Any(other => other.Order with { Id = order.Id } == order) => new Refusal(
+            );
+        }
+
+        if (isManual && Unfinished.Any(DiffersOnlyInId))
+        {
+            return new Refusal(
                 ErrorCodes.PaymentPending,
                 $"A transfer of the same amount to {order.To} is pending. Nothing more was sent. See 'hyperspace wallet transfers'."
-            ),
-            _ when Unfinished.Count() >= WalletLimits.MaxUnfinishedTransfers => new Refusal(
+            );
+        }
+
+        if (Unfinished.Count() >= WalletLimits.MaxUnfinishedTransfers)
+        {
+            return new Refusal(
                 ErrorCodes.RateLimited,
                 $"Too many transfers are unfinished (maximum {WalletLimits.MaxUnfinishedTransfers}). Nothing was sent. See 'hyperspace wallet transfers'."
-            ),
-            _ => null,
-        };
+            );
+        }
+
+        return null;
+
+        bool DiffersOnlyInId(TokenTransfer other) => other.Order with { Id = order.Id } == order;
+    }
 
     /// <summary>Returns the state with a new or updated transfer.</summary>
     public TokenTransferState Apply(TokenTransfer transfer)
     {
         var index = Transfers.FindIndex(known => known.Order.Id == transfer.Order.Id);
         var all = index < 0 ? Transfers.Add(transfer) : Transfers.SetItem(index, transfer);
-        return new(all.Count > WalletLimits.MaxRetainedTransfers ? all.RemoveAt(all.FindIndex(known => known.IsFinished)) : all);
+        if (all.Count > WalletLimits.MaxRetainedTransfers)
+        {
+            var oldestFinished = all.FindIndex(known => known.IsFinished);
+            all = all.RemoveAt(oldestFinished);
+        }
+
+        return new TokenTransferState(all);
     }
 }

@@ -22,10 +22,8 @@ internal sealed class TransferLogs(IEvmNode node, ReadOnlyMemory<byte> token)
     /// <summary>Returns whether a nonce was used or canceled as of a confirmed block.</summary>
     public async Task<bool> IsUsedAsync(EvmBlock block, ReadOnlyMemory<byte> from, byte[] nonce, CancellationToken cancellationToken)
     {
-        if (
-            await node.Confirmed.CallAsync(block, token, TokenCalls.AuthorizationState(from.Span, nonce), cancellationToken)
-            is not { Length: Keccak256.Size } word
-        )
+        var word = await node.Confirmed.CallAsync(block, token, TokenCalls.AuthorizationState(from.Span, nonce), cancellationToken);
+        if (word.Length != Keccak256.Size)
         {
             throw new IOException($"The node shows no EIP-3009 token at {Hex.Checksummed(token.Span)}. Check chains.json.");
         }
@@ -44,7 +42,9 @@ internal sealed class TransferLogs(IEvmNode node, ReadOnlyMemory<byte> token)
         ];
         for (var start = first; start <= last && start - first < MaxPages * BlocksPerPage; start += BlocksPerPage)
         {
-            if (await node.GetLogsAsync(token, Math.Min(last, start + BlocksPerPage - 1), topics, cancellationToken) is [var log, ..])
+            var end = Math.Min(last, start + BlocksPerPage - 1);
+            var logs = await node.GetLogsAsync(token, end, topics, cancellationToken);
+            if (logs is [var log, ..])
             {
                 return Hex.Parse(log.Hash);
             }
@@ -65,19 +65,17 @@ internal sealed class TransferLogs(IEvmNode node, ReadOnlyMemory<byte> token)
         var transfers = new List<ExecutedTransfer>();
         foreach (var (used, moved) in logs.Zip(logs.Skip(1)))
         {
-            if (
-                GetTopics(used) is [var usedTopic, var authorizer, var usedNonce]
-                && GetTopics(moved) is [var movedTopic, var sender, var recipient]
-                && usedTopic.SequenceEqual(UsedTopic)
-                && usedNonce.SequenceEqual(nonce)
-                && movedTopic.SequenceEqual(TransferTopic)
-                && sender.SequenceEqual(authorizer)
-                && to.Span.SequenceEqual(recipient.AsSpan(AddressOffset))
-                && new AbiWords(RpcValue.ReadData(moved.ReadMember("data"), Keccak256.Size)).UInt256(0) is var amount
-                && amount <= Amount.MaxMicroUnits
-            )
+            if (FindSender(used, moved, nonce, to.Span) is not { } sender)
             {
-                transfers.Add(new(sender[AddressOffset..], (ulong)amount, RpcValue.ReadUInt64(receipt.ReadMember("blockNumber"))));
+                continue;
+            }
+
+            var data = RpcValue.ReadData(moved.ReadMember("data"), Keccak256.Size);
+            var amount = new AbiWords(data).UInt256(0);
+            if (amount <= Amount.MaxMicroUnits)
+            {
+                var blockNumber = RpcValue.ReadUInt64(receipt.ReadMember("blockNumber"));
+                transfers.Add(new ExecutedTransfer(sender, (ulong)amount, blockNumber));
             }
         }
 
@@ -85,8 +83,24 @@ internal sealed class TransferLogs(IEvmNode node, ReadOnlyMemory<byte> token)
     }
 
     /// <summary>Returns a block's timestamp, in Unix seconds.</summary>
-    public async Task<ulong> GetBlockTimeAsync(ulong number, CancellationToken cancellationToken) =>
-        RpcValue.ReadUInt64((await node.InvokeAsync("eth_getBlockByNumber", cancellationToken, RpcValue.Format(number), false)).ReadMember("timestamp"));
+    public async Task<ulong> GetBlockTimeAsync(ulong number, CancellationToken cancellationToken)
+    {
+        var block = await node.InvokeAsync("eth_getBlockByNumber", cancellationToken, RpcValue.Format(number), false);
+        return RpcValue.ReadUInt64(block.ReadMember("timestamp"));
+    }
+
+    // Returns the sender's address if two logs show the use of a nonce and then its authorizer's transfer to a recipient. Otherwise returns null.
+    private static byte[]? FindSender(JsonElement used, JsonElement moved, byte[] nonce, ReadOnlySpan<byte> to)
+    {
+        if (GetTopics(used) is not [var usedTopic, var authorizer, var usedNonce] || GetTopics(moved) is not [var movedTopic, var sender, var recipient])
+        {
+            return null;
+        }
+
+        var usesNonce = usedTopic.SequenceEqual(UsedTopic) && usedNonce.SequenceEqual(nonce);
+        var paysRecipient = movedTopic.SequenceEqual(TransferTopic) && sender.SequenceEqual(authorizer) && to.SequenceEqual(recipient.AsSpan(AddressOffset));
+        return usesNonce && paysRecipient ? sender[AddressOffset..] : null;
+    }
 
     private static List<byte[]> GetTopics(JsonElement log) =>
         log.ReadMember("topics").ReadItems().ConvertAll(topic => RpcValue.ReadData(topic, Keccak256.Size));

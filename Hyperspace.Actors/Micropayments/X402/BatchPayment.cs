@@ -39,15 +39,17 @@ internal sealed record BatchPayment(ulong PriceMicro, ChannelTerms Terms, Vouche
     /// <summary>Parses a decoded <c>PAYMENT-SIGNATURE</c> header. Returns null if the payment is malformed or its deposit does not use EIP-3009.</summary>
     public static BatchPayment? Read(JsonObject json)
     {
-        if (
-            !HasScheme(json)
-            || json["accepted"] is not JsonObject accepted
-            || EvmText.ParseNetwork(JsonObjectMembers.GetString(accepted, "network")) is not { } chainId
-            || GetMicro(accepted, "amount") is not { } price
-            || json["payload"] is not JsonObject payload
-            || ReadTerms(payload["channelConfig"], chainId) is not { } terms
-            || ReadVoucher(payload["voucher"]) is not { } voucher
-        )
+        if (!HasScheme(json) || json["accepted"] is not JsonObject accepted || json["payload"] is not JsonObject payload)
+        {
+            return null;
+        }
+
+        if (EvmText.ParseNetwork(JsonObjectMembers.GetString(accepted, "network")) is not { } chainId || GetMicro(accepted, "amount") is not { } price)
+        {
+            return null;
+        }
+
+        if (ReadTerms(payload["channelConfig"], chainId) is not { } terms || ReadVoucher(payload["voucher"]) is not { } voucher)
         {
             return null;
         }
@@ -63,61 +65,96 @@ internal sealed record BatchPayment(ulong PriceMicro, ChannelTerms Terms, Vouche
         };
     }
 
-    private static ChannelTerms? ReadTerms(JsonNode? node, ulong chainId) =>
-        node is JsonObject config
-        && GetBytes(config, "payer", Secp256k1.AddressSize) is { } payer
-        && GetBytes(config, "payerAuthorizer", Secp256k1.AddressSize) is { } signer
-        && GetBytes(config, "receiver", Secp256k1.AddressSize) is { } receiver
-        && GetBytes(config, "receiverAuthorizer", Secp256k1.AddressSize) is { } payee
-        && GetBytes(config, "token", Secp256k1.AddressSize) is { } token
-        && GetBytes(config, "salt", SaltSize) is { } salt
-        && JsonObjectMembers.GetUInt64(config, "withdrawDelay") is { } delay and <= uint.MaxValue
-            ? new ChannelTerms
-            {
-                Payer = payer,
-                AuthorizedSigner = signer,
-                Receiver = receiver,
-                Payee = payee,
-                Token = token,
-                Salt = salt,
-                WithdrawDelaySeconds = (uint)delay,
-                Escrow = ByteString.CopyFrom(BatchContract.Address.Span),
-                ChainId = chainId,
-                Domain = (uint)ChannelDomain.Batch,
-            }
-            : null;
+    private static ChannelTerms? ReadTerms(JsonNode? node, ulong chainId)
+    {
+        if (node is not JsonObject config)
+        {
+            return null;
+        }
 
-    private static Voucher? ReadVoucher(JsonNode? node) =>
-        node is JsonObject voucher
-        && GetBytes(voucher, "channelId", ChannelIds.Size) is { } channelId
-        && GetMicro(voucher, "maxClaimableAmount") is { } cumulative
-        && GetBytes(voucher, "signature", Secp256k1.SignatureSize) is { } signature
-            ? new Voucher
-            {
-                ChannelId = channelId,
-                CumulativeMicro = cumulative,
-                Signature = signature,
-            }
-            : null;
+        if (
+            GetBytes(config, "payer", Secp256k1.AddressSize) is not { } payer
+            || GetBytes(config, "payerAuthorizer", Secp256k1.AddressSize) is not { } signer
+            || GetBytes(config, "receiver", Secp256k1.AddressSize) is not { } receiver
+            || GetBytes(config, "receiverAuthorizer", Secp256k1.AddressSize) is not { } payee
+            || GetBytes(config, "token", Secp256k1.AddressSize) is not { } token
+            || GetBytes(config, "salt", SaltSize) is not { } salt
+        )
+        {
+            return null;
+        }
 
-    private static BatchDeposit? ReadDeposit(JsonNode? node) =>
-        node is JsonObject deposit
-        && GetMicro(deposit, "amount") is { } amount
-        && deposit["authorization"] is JsonObject authorization
-        && authorization["erc3009Authorization"] is JsonObject signed
-        && EvmText.TryParseSeconds(JsonObjectMembers.GetString(signed, "validAfter"), out var validAfter)
-        && EvmText.TryParseSeconds(JsonObjectMembers.GetString(signed, "validBefore"), out var validBefore)
-        && GetBytes(signed, "salt", SaltSize) is { } salt
-        && GetBytes(signed, "signature", Secp256k1.SignatureSize) is { } signature
-            ? new BatchDeposit
-            {
-                AmountMicro = amount,
-                ValidAfter = validAfter,
-                ValidBefore = validBefore,
-                Salt = salt,
-                Signature = signature,
-            }
-            : null;
+        if (JsonObjectMembers.GetUInt64(config, "withdrawDelay") is not { } delay || delay > uint.MaxValue)
+        {
+            return null;
+        }
+
+        return new ChannelTerms
+        {
+            Payer = payer,
+            AuthorizedSigner = signer,
+            Receiver = receiver,
+            Payee = payee,
+            Token = token,
+            Salt = salt,
+            WithdrawDelaySeconds = (uint)delay,
+            Escrow = ByteString.CopyFrom(BatchContract.Address.Span),
+            ChainId = chainId,
+            Domain = (uint)ChannelDomain.Batch,
+        };
+    }
+
+    private static Voucher? ReadVoucher(JsonNode? node)
+    {
+        if (
+            node is not JsonObject voucher
+            || GetBytes(voucher, "channelId", ChannelIds.Size) is not { } channelId
+            || GetMicro(voucher, "maxClaimableAmount") is not { } cumulative
+            || GetBytes(voucher, "signature", Secp256k1.SignatureSize) is not { } signature
+        )
+        {
+            return null;
+        }
+
+        return new Voucher
+        {
+            ChannelId = channelId,
+            CumulativeMicro = cumulative,
+            Signature = signature,
+        };
+    }
+
+    private static BatchDeposit? ReadDeposit(JsonNode? node)
+    {
+        if (node is not JsonObject deposit || GetMicro(deposit, "amount") is not { } amount)
+        {
+            return null;
+        }
+
+        if (deposit["authorization"] is not JsonObject authorization || authorization["erc3009Authorization"] is not JsonObject signed)
+        {
+            return null;
+        }
+
+        if (
+            !EvmText.TryParseSeconds(JsonObjectMembers.GetString(signed, "validAfter"), out var validAfter)
+            || !EvmText.TryParseSeconds(JsonObjectMembers.GetString(signed, "validBefore"), out var validBefore)
+            || GetBytes(signed, "salt", SaltSize) is not { } salt
+            || GetBytes(signed, "signature", Secp256k1.SignatureSize) is not { } signature
+        )
+        {
+            return null;
+        }
+
+        return new BatchDeposit
+        {
+            AmountMicro = amount,
+            ValidAfter = validAfter,
+            ValidBefore = validBefore,
+            Salt = salt,
+            Signature = signature,
+        };
+    }
 
     private static ulong? GetMicro(JsonObject json, string name) =>
         EvmText.TryParseUnits(JsonObjectMembers.GetString(json, name), out var units) && units <= Amount.MaxMicroUnits ? (ulong)units : null;

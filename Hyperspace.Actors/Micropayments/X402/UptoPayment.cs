@@ -31,33 +31,62 @@ internal sealed record UptoPayment(string? Url, string Network, Permit2Authoriza
     }
 
     /// <summary>Parses a <c>PAYMENT-SIGNATURE</c> header. Returns null if the payment is malformed or has another scheme.</summary>
-    public static UptoPayment? Read(string header) =>
-        X402Headers.Read(header) is { } json
-        && json["accepted"] is JsonObject accepted
-        && GetString(accepted, "scheme") == Scheme
-        && GetString(accepted, "network") is { } network
-        && X402Payment.TryGetUrl(json["resource"], out var url)
-        && json["payload"] is JsonObject payload
-        && EvmText.TryParseBytes(GetString(payload, "signature"), Secp256k1.SignatureSize, out var signature)
-        && payload["permit2Authorization"] is JsonObject permit
-        && ReadPermit(permit) is { } authorization
-            ? new(url, network, authorization, signature)
-            : null;
+    public static UptoPayment? Read(string header)
+    {
+        if (X402Headers.Read(header) is not { } json || json["accepted"] is not JsonObject accepted || GetString(accepted, "scheme") != Scheme)
+        {
+            return null;
+        }
 
-    private static Permit2Authorization? ReadPermit(JsonObject permit) =>
-        permit["permitted"] is JsonObject permitted
-        && permit["witness"] is JsonObject witness
-        && GetAddress(permit, "from") is { } owner
-        && GetAddress(permit, "spender") is { } spender
-        && GetAddress(permitted, "token") is { } token
-        && GetAddress(witness, "to") is { } to
-        && GetAddress(witness, "facilitator") is { } settler
-        && ReadNonce(GetString(permit, "nonce")) is { } nonce
-        && EvmText.TryParseUnits(GetString(permitted, "amount"), out var amount)
-        && EvmText.TryParseSeconds(GetString(witness, "validAfter"), out var validAfter)
-        && EvmText.TryParseSeconds(GetString(permit, "deadline"), out var deadline)
-            ? new(new(owner, to, amount, validAfter, deadline, nonce), token, spender, settler)
-            : null;
+        if (GetString(accepted, "network") is not { } network || !X402Payment.TryGetUrl(json["resource"], out var url))
+        {
+            return null;
+        }
+
+        if (json["payload"] is not JsonObject payload || !EvmText.TryParseBytes(GetString(payload, "signature"), Secp256k1.SignatureSize, out var signature))
+        {
+            return null;
+        }
+
+        if (payload["permit2Authorization"] is not JsonObject permit || ReadPermit(permit) is not { } authorization)
+        {
+            return null;
+        }
+
+        return new UptoPayment(url, network, authorization, signature);
+    }
+
+    private static Permit2Authorization? ReadPermit(JsonObject permit)
+    {
+        if (permit["permitted"] is not JsonObject permitted || permit["witness"] is not JsonObject witness)
+        {
+            return null;
+        }
+
+        if (
+            GetAddress(permit, "from") is not { } owner
+            || GetAddress(permit, "spender") is not { } spender
+            || GetAddress(permitted, "token") is not { } token
+            || GetAddress(witness, "to") is not { } to
+            || GetAddress(witness, "facilitator") is not { } settler
+        )
+        {
+            return null;
+        }
+
+        if (
+            ReadNonce(GetString(permit, "nonce")) is not { } nonce
+            || !EvmText.TryParseUnits(GetString(permitted, "amount"), out var amount)
+            || !EvmText.TryParseSeconds(GetString(witness, "validAfter"), out var validAfter)
+            || !EvmText.TryParseSeconds(GetString(permit, "deadline"), out var deadline)
+        )
+        {
+            return null;
+        }
+
+        var transfer = new TransferAuthorization(owner, to, amount, validAfter, deadline, nonce);
+        return new Permit2Authorization(transfer, token, spender, settler);
+    }
 
     /// <summary>Creates the <c>payload</c> member of a payment.</summary>
     public static JsonObject CreatePayload(Permit2Authorization permit, ReadOnlySpan<byte> signature) =>
@@ -93,15 +122,18 @@ internal sealed record UptoPayment(string? Url, string Network, Permit2Authoriza
             return nonce;
         }
 
-        if (
-            text is { Length: > 0 and <= MaxNonceDigits }
-            && text.All(char.IsAsciiDigit)
-            && BigInteger.Parse(text, CultureInfo.InvariantCulture).ToByteArray(isUnsigned: true, isBigEndian: true) is { Length: <= NonceSize } bytes
-        )
+        if (text is not { Length: > 0 and <= MaxNonceDigits } || !text.All(char.IsAsciiDigit))
         {
-            return [.. new byte[NonceSize - bytes.Length], .. bytes];
+            return null;
         }
 
-        return null;
+        var bytes = BigInteger.Parse(text, CultureInfo.InvariantCulture).ToByteArray(isUnsigned: true, isBigEndian: true);
+        if (bytes.Length > NonceSize)
+        {
+            return null;
+        }
+
+        var padding = new byte[NonceSize - bytes.Length];
+        return [.. padding, .. bytes];
     }
 }

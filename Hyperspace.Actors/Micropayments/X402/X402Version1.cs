@@ -72,13 +72,24 @@ internal static class X402Version1
     }
 
     /// <summary>Parses a payment and returns its network name and authorization. Returns null if the payment is malformed.</summary>
-    public static (string Network, SignedTransfer Transfer)? Read(string header) =>
-        X402Headers.Read(header, Version) is { } json
-        && JsonObjectMembers.GetString(json, "scheme") == X402Requirements.Scheme
-        && JsonObjectMembers.GetString(json, "network") is { } network
-        && json["payload"] is JsonObject payload
-        && payload["authorization"] is JsonObject authorization
-        && SignedTransfer.Read(authorization, JsonObjectMembers.GetString(payload, "signature")) is { } transfer
-            ? (network, transfer)
-            : null;
+    public static (string Network, SignedTransfer Transfer)? Read(string header)
+    {
+        if (X402Headers.Read(header, Version) is not { } json || JsonObjectMembers.GetString(json, "scheme") != X402Requirements.Scheme)
+        {
+            return null;
+        }
+
+        if (JsonObjectMembers.GetString(json, "network") is not { } network)
+        {
+            return null;
+        }
+
+        if (json["payload"] is not JsonObject payload || payload["authorization"] is not JsonObject authorization)
+        {
+            return null;
+        }
+
+        var transfer = SignedTransfer.Read(authorization, JsonObjectMembers.GetString(payload, "signature"));
+        return transfer is null ? null : (network, transfer);
+    }
 }
