@@ -54,7 +54,7 @@ public sealed class CircleModeration
             .Concat(_store.GetPolicy(circleId).RuledSlots.Select(slot => (Slot: slot, Id: (string?)null)));
 
     /// <summary>Returns whether an admin has restored a slot, so that other members' outcomes no longer withhold it.</summary>
-    public bool IsRestored(string circleId, string slot) => _store.GetPolicy(circleId).GetRuling(slot) == true;
+    public bool IsRestored(string circleId, string slot) => _store.GetPolicy(circleId).IsSlotRestored(slot);
 
     /// <summary>Approves records by their IDs. A later version of a record needs its own approval.</summary>
     public Task<Reply<Publication>> ApproveAsync(string circleId, IEnumerable<string> ids) =>
@@ -73,7 +73,7 @@ public sealed class CircleModeration
         return PublishAsync(
             circleId,
             [
-                .. policy.GetSlotsRuledBy(admin).Select(slot => SignRuling(circleId, slot, restores: policy.GetRuling(slot) == true)),
+                .. policy.GetSlotsRuledBy(admin).Select(slot => SignRuling(circleId, slot, restores: policy.IsSlotRestored(slot))),
                 .. SignApprovals(circleId, endorsed.Select(row => row.Id), isUnread: false),
                 .. policy.Authors?.IsReviewed == true ? SignCurrent(circleId) : [],
             ]

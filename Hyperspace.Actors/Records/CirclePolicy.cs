@@ -37,7 +37,8 @@ internal sealed record CircleAuthors(string CircleId)
     public string Describe()
     {
         IEnumerable<string>[] sets = [Writers, Readers, Admins, Blocked, Former.Select(former => former.Author + former.ListId)];
-        return (IsReviewed, IsFrozen) + string.Join('/', sets.Select(set => string.Join(' ', set.Order(StringComparer.Ordinal))));
+        var sortedSets = sets.Select(set => string.Join(' ', set.Order(StringComparer.Ordinal)));
+        return $"({IsReviewed}, {IsFrozen}){string.Join('/', sortedSets)}";
     }
 }
 
@@ -79,13 +80,21 @@ internal sealed class CirclePolicy
     public static readonly string[] HeldTypes = [.. TextTypes, EnvelopeTypes.SkillFile, EnvelopeTypes.RunBody, EnvelopeTypes.Tombstone];
 
     private readonly string _self;
+
+    // The IDs of the lists of former authors' accepted records, and the records in those lists.
     private readonly HashSet<string> _namedLists = [];
     private readonly HashSet<(string Author, string Id)> _accepted = [];
+
+    // The records of former authors that a writer has preserved.
     private readonly HashSet<(string Author, string Id)> _held;
+
+    // The former authors of whom a list has not arrived yet.
     private readonly HashSet<string> _undecidedAuthors = [];
+
+    // The IDs of the records that an admin approved, and of those that the admin also read.
     private readonly HashSet<string> _approved;
     private readonly HashSet<string> _endorsed;
-    private readonly ILookup<string, (string Id, string Admin, Ruling Ruling)> _rulings;
+    private readonly ILookup<string, AdminRuling> _rulings;
 
     /// <param name="self">This peer's ID.</param>
     /// <param name="authors">The circle's authors, or null if this peer has left the circle.</param>
@@ -94,24 +103,22 @@ internal sealed class CirclePolicy
     {
         _self = self;
         Authors = authors;
-        var lists = control.Where(r => r.Type == EnvelopeTypes.RecordList).ToDictionary(r => r.Id, r => r.TryParse(RecordList.Parser) ?? new RecordList());
+
+        var lists = ParseLists(control);
         foreach (var (author, listId) in authors?.Former ?? [])
         {
             Accept(author, listId, lists);
         }
 
-        _held = [.. control.Where(r => authors is not null && lists.ContainsKey(r.Id)).SelectMany(r => ReadHeld(r, lists[r.Id]))];
-        var decisions = control.Where(r => IsAdmin(r.Author.ToString()) && IsAccepted(r.Author.ToString(), r.Id)).ToList();
+        _held = authors is null ? [] : ReadAllHeld(control, lists);
+
+        var decisions = control.Where(IsAdminDecision).ToList();
         var approvals = decisions.Select(r => lists.GetValueOrDefault(r.Id)).OfType<RecordList>().Where(list => list.Approves).ToList();
         _approved = [.. approvals.SelectMany(list => list.Records).Select(ToId)];
         _endorsed = [.. approvals.Where(list => !list.IsUnread).SelectMany(list => list.Records).Select(ToId)];
-        _rulings = decisions
-            .Where(r => r.Type == EnvelopeTypes.Ruling)
-            .Select(r => (r.Id, r.Author.ToString(), Ruling: r.TryParse(Ruling.Parser) ?? new Ruling()))
-            .ToLookup(r => r.Ruling.Slot);
+        _rulings = ParseRulings(decisions);
 
-        var inputs = string.Join(' ', [authors?.Describe(), .. ReviewedTypes, .. control.Select(r => r.Id).Order(StringComparer.Ordinal)]);
-        Fingerprint = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(inputs)));
+        Fingerprint = ComputeFingerprint(authors, control);
     }
 
     /// <summary>The circle's authors, or null if this peer has left the circle.</summary>
@@ -124,8 +131,7 @@ internal sealed class CirclePolicy
     public IEnumerable<string> RuledSlots => _rulings.Select(rulings => rulings.Key);
 
     /// <summary>The authors of the notes and runs that are taken down.</summary>
-    public IEnumerable<string> TakenDownAuthors =>
-        _rulings.Where(slot => GetRuling(slot.Key) == false).SelectMany(slot => slot).SelectMany(r => r.Ruling.Authors);
+    public IEnumerable<string> TakenDownAuthors => RuledSlots.Where(IsSlotTakenDown).SelectMany(slot => _rulings[slot]).SelectMany(r => r.Ruling.Authors);
 
     /// <summary>Returns the descriptions in a capability record, without the parts that change whenever it is renewed.</summary>
     public static CapabilityRecord GetDescriptions(SignedEnvelope record)
@@ -144,13 +150,19 @@ internal sealed class CirclePolicy
     }
 
     /// <summary>Returns the ID by which approvals and takedowns name a record. A decision about tools lasts until their descriptions change.</summary>
-    public static string GetReviewId(SignedEnvelope record) =>
-        record.Type == EnvelopeTypes.Capabilities
-            ? Convert.ToHexStringLower(SHA256.HashData([.. record.Author.Bytes.Span, .. GetDescriptions(record).ToByteArray()]))
-            : record.Id;
+    public static string GetReviewId(SignedEnvelope record)
+    {
+        if (record.Type != EnvelopeTypes.Capabilities)
+        {
+            return record.Id;
+        }
+
+        byte[] content = [.. record.Author.Bytes.Span, .. GetDescriptions(record).ToByteArray()];
+        return Convert.ToHexStringLower(SHA256.HashData(content));
+    }
 
     /// <summary>Returns whether an admin took down a record or its whole slot.</summary>
-    public bool IsTakenDown(RecordHeader record) => GetRuling(record.Slot) == false || GetRuling(record.ReviewId) == false;
+    public bool IsTakenDown(RecordHeader record) => IsSlotTakenDown(record.Slot) || IsSlotTakenDown(record.ReviewId);
 
     /// <summary>Returns the slots on which one admin has ruled.</summary>
     public IEnumerable<string> GetSlotsRuledBy(string admin) => RuledSlots.Where(slot => _rulings[slot].Any(r => r.Admin == admin));
@@ -159,8 +171,10 @@ internal sealed class CirclePolicy
     /// <param name="record">The record, with its present status. A record that is not stored yet counts as erased.</param>
     public RecordStatus Decide(RecordHeader record)
     {
-        var (_, type, author, _, _) = record;
-        if (Authors is null || (IsTakenDown(record) && type != EnvelopeTypes.Tombstone && !ControlTypes.Contains(type)))
+        var type = record.Type;
+        var author = record.Author;
+        var canBeTakenDown = type != EnvelopeTypes.Tombstone && !ControlTypes.Contains(type);
+        if (Authors is null || (canBeTakenDown && IsTakenDown(record)))
         {
             return author == _self ? RecordStatus.Private : RecordStatus.Erased;
         }
@@ -186,14 +200,18 @@ internal sealed class CirclePolicy
 
     private bool IsAdmissible(RecordHeader record)
     {
-        var (id, type, author, _, _) = record;
+        if (IsAccepted(record.Author, record.Id))
+        {
+            return true;
+        }
+
+        var isHeld = _held.Contains((record.Author, record.Id)) && HeldTypes.Contains(record.Type);
+        var isNamedList = record.Type == EnvelopeTypes.RecordList && _namedLists.Contains(record.Id);
+        var isReaderProfile = record.Type == EnvelopeTypes.MemberProfile && Authors!.Readers.Contains(record.Author);
 
         // Until all of a former author's lists have arrived, its stored records stay and no others are added.
-        return IsAccepted(author, id)
-            || (_held.Contains((author, id)) && HeldTypes.Contains(type))
-            || (type == EnvelopeTypes.RecordList && _namedLists.Contains(id))
-            || (type == EnvelopeTypes.MemberProfile && Authors!.Readers.Contains(author))
-            || (record.IsServed && _undecidedAuthors.Contains(author));
+        var awaitsLists = record.IsServed && _undecidedAuthors.Contains(record.Author);
+        return isHeld || isNamedList || isReaderProfile || awaitsLists;
     }
 
     /// <summary>Returns whether a record needs an admin's approval before other members' agents receive it.</summary>
@@ -203,21 +221,19 @@ internal sealed class CirclePolicy
     /// <summary>Returns whether an admin wrote a record, or read and approved it.</summary>
     public bool IsEndorsed(string id, string author) => IsByAdmin(id, author) || _endorsed.Contains(id);
 
-    /// <summary>Returns true if a slot was restored, false if it is taken down, and null if no admin has ruled on it.</summary>
-    public bool? GetRuling(string slot)
+    /// <summary>Returns whether an admin has ruled on a slot, and no takedown of it is in force.</summary>
+    public bool IsSlotRestored(string slot) => _rulings.Contains(slot) && !IsSlotTakenDown(slot);
+
+    /// <summary>Returns whether a slot has a takedown that no later ruling supersedes.</summary>
+    public bool IsSlotTakenDown(string slot)
     {
         // A slot of the form A#B belongs to both A and B, so that one ruling covers a skill's versions and files.
-        if (slot.Contains('#', StringComparison.Ordinal) && slot.Split('#').Any(part => GetRuling(part) == false))
+        if (slot.Contains('#', StringComparison.Ordinal) && slot.Split('#').Any(IsSlotTakenDown))
         {
-            return false;
+            return true;
         }
 
-        if (!_rulings.Contains(slot))
-        {
-            return null;
-        }
-
-        return _rulings[slot].All(r => r.Ruling.Restores || IsSuperseded(r.Id));
+        return _rulings.Contains(slot) && _rulings[slot].Any(r => !r.Ruling.Restores && !IsSuperseded(r.Id));
 
         bool IsSuperseded(string id) => _rulings[slot].Any(later => later.Ruling.Supersedes.Select(ToId).Contains(id));
     }
@@ -234,6 +250,30 @@ internal sealed class CirclePolicy
 
     private static string ToId(ByteString bytes) => Convert.ToHexStringLower(bytes.Span);
 
+    private static Dictionary<string, RecordList> ParseLists(IEnumerable<SignedEnvelope> records) =>
+        records
+            .Where(record => record.Type == EnvelopeTypes.RecordList)
+            .ToDictionary(record => record.Id, record => record.TryParse(RecordList.Parser) ?? new RecordList());
+
+    private static ILookup<string, AdminRuling> ParseRulings(IEnumerable<SignedEnvelope> records) =>
+        records
+            .Where(record => record.Type == EnvelopeTypes.Ruling)
+            .Select(record => new AdminRuling(record.Id, record.Author.ToString(), record.TryParse(Ruling.Parser) ?? new Ruling()))
+            .ToLookup(parsed => parsed.Ruling.Slot);
+
+    private static string ComputeFingerprint(CircleAuthors? authors, IEnumerable<SignedEnvelope> control)
+    {
+        var recordIds = control.Select(record => record.Id).Order(StringComparer.Ordinal);
+        var inputs = string.Join(' ', [authors?.Describe(), .. ReviewedTypes, .. recordIds]);
+        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(inputs)));
+    }
+
+    private bool IsAdminDecision(SignedEnvelope record)
+    {
+        var author = record.Author.ToString();
+        return IsAdmin(author) && IsAccepted(author, record.Id);
+    }
+
     private bool IsAdmin(string author) => Authors is not null && Authors.Admins.Contains(author);
 
     private bool IsAccepted(string author, string id) => Authors!.Writers.Contains(author) || _accepted.Contains((author, id));
@@ -241,10 +281,25 @@ internal sealed class CirclePolicy
     // A record that only a member has preserved carries a member's authority.
     private bool IsByAdmin(string id, string author) => IsAdmin(author) && (IsAccepted(author, id) || !_held.Contains((author, id)));
 
-    private IEnumerable<(string Author, string Id)> ReadHeld(SignedEnvelope record, RecordList list) =>
-        Authors!.Former.Any(former => former.Author == list.HeldFor) && IsAccepted(record.Author.ToString(), record.Id)
-            ? list.Records.Select(id => (list.HeldFor, ToId(id)))
-            : [];
+    private HashSet<(string Author, string Id)> ReadAllHeld(IEnumerable<SignedEnvelope> control, Dictionary<string, RecordList> lists)
+    {
+        var held = new HashSet<(string Author, string Id)>();
+        foreach (var record in control)
+        {
+            if (!lists.TryGetValue(record.Id, out var list))
+            {
+                continue;
+            }
+
+            var isForFormerAuthor = Authors!.Former.Any(former => former.Author == list.HeldFor);
+            if (isForFormerAuthor && IsAccepted(record.Author.ToString(), record.Id))
+            {
+                held.UnionWith(list.Records.Select(id => (list.HeldFor, ToId(id))));
+            }
+        }
+
+        return held;
+    }
 
     private void Accept(string author, string rootId, Dictionary<string, RecordList> lists)
     {
@@ -253,21 +308,22 @@ internal sealed class CirclePolicy
         while (waiting.TryDequeue(out var id))
         {
             _namedLists.Add(id);
-            if (lists.TryGetValue(id, out var list))
-            {
-                _accepted.UnionWith(list.Records.Select(record => (author, ToId(record))));
-                foreach (var child in list.Lists.Select(ToId))
-                {
-                    if (seen.Add(child))
-                    {
-                        waiting.Enqueue(child);
-                    }
-                }
-            }
-            else
+            if (!lists.TryGetValue(id, out var list))
             {
                 _undecidedAuthors.Add(author);
+                continue;
+            }
+
+            _accepted.UnionWith(list.Records.Select(record => (author, ToId(record))));
+            foreach (var child in list.Lists.Select(ToId))
+            {
+                if (seen.Add(child))
+                {
+                    waiting.Enqueue(child);
+                }
             }
         }
     }
+
+    private sealed record AdminRuling(string Id, string Admin, Ruling Ruling);
 }

@@ -87,13 +87,13 @@ public sealed class OutcomeHistory
             if (earlier is not null)
             {
                 latest.Remove(earlier);
-                Add((earlier.Day, earlier.Result), -1, 0);
+                Add((earlier.Day, earlier.Result), times: -1, tokens: 0);
             }
 
             latest.Add(occasion);
         }
 
-        Add((day, result), 1, outcome.Tokens);
+        Add((day, result), times: 1, outcome.Tokens);
         var recent = counts.Keys.Select(key => key.Day).Where(known => known > day - RecordLimits.OutcomeDays);
         var days = recent.Distinct().Order().Take(RecordLimits.OutcomeDays);
         var next = new OutcomeCounts

@@ -121,7 +121,7 @@ internal sealed class SkillLibrary(PeerIdentity identity, RecordStore store, Rec
     }
 
     /// <summary>Returns whether an admin took an installed version of a circle's skill down.</summary>
-    public bool IsTakenDown(SkillInstallation state) => store.GetPolicy(state.Audience).GetRuling($"{state.Version}#{state.RecordId}") == false;
+    public bool IsTakenDown(SkillInstallation state) => store.GetPolicy(state.Audience).IsSlotTakenDown($"{state.Version}#{state.RecordId}");
 
     /// <summary>Fetches the manifest of another peer's public skill.</summary>
     public async Task<Skill> FetchAsync(string author, string name, CancellationToken cancellationToken)

@@ -12,32 +12,54 @@ internal static class AdmissionRules
     public static CircleRole GetRole(Ticket ticket) => ticket.CanWrite ? CircleRole.Member : CircleRole.Reader;
 
     /// <summary>Returns the person for whom a ticket admits a peer, or an empty string for a new person.</summary>
-    public static string GetPerson(Roster roster, Ticket ticket, string peerId) =>
-        ticket.Person.Length > 0 ? ticket.Person : roster.Find(peerId)?.Admission.Person ?? "";
+    public static string GetPerson(Roster roster, Ticket ticket, string peerId)
+    {
+        if (ticket.Person.Length > 0)
+        {
+            return ticket.Person;
+        }
+
+        return roster.Find(peerId)?.Admission.Person ?? "";
+    }
 
     /// <summary>Returns whether a member may issue a ticket: it admits one more device of that member's owner, with no higher role.</summary>
-    public static bool MayMemberIssue(Roster roster, AdmittedPeer issuer, Ticket ticket) =>
-        ticket is { IsReusable: false, GuestS: 0 }
-        && ticket.Person == issuer.Person
-        && GetRole(ticket) <= issuer.Role
-        && roster.Tickets.Values.Count(other => MayMemberRevoke(issuer, other)) < CircleLimits.MaxDeviceTickets;
+    public static bool MayMemberIssue(Roster roster, AdmittedPeer issuer, Ticket ticket)
+    {
+        var admitsOneOwnDevice = !ticket.IsReusable && ticket.GuestS == 0 && ticket.Person == issuer.Person;
+        if (!admitsOneOwnDevice || GetRole(ticket) > issuer.Role)
+        {
+            return false;
+        }
+
+        var issuedCount = roster.Tickets.Values.Count(other => MayMemberRevoke(issuer, other));
+        return issuedCount < CircleLimits.MaxDeviceTickets;
+    }
 
     /// <summary>Returns whether a member may revoke a ticket, because its owner issued it without being an admin.</summary>
     public static bool MayMemberRevoke(AdmittedPeer member, LogEntry ticket) => ticket.NeedsSeat && ticket.Content.Ticket.Person == member.Person;
 
     /// <summary>Returns whether a member may sign an admission. The ticket's authority admits the peer, so the member can choose nothing.</summary>
-    public static bool MayMemberSign(Roster roster, LogEntry ticket, Member admission) =>
-        admission is { Accepted.IsEmpty: true, IsCompromised: false }
-        && admission.Person == GetPerson(roster, ticket.Content.Ticket, admission.PeerId)
-        && !NeedsAdmin(roster, ticket.Content.Ticket, admission.PeerId)
-        && Validate(roster, ticket, admission.PeerId) is null
-        && HasRoom(roster, ticket.Content.Ticket)
-        && IsProven(ticket.Content.Ticket, admission);
+    public static bool MayMemberSign(Roster roster, LogEntry ticket, Member admission)
+    {
+        var terms = ticket.Content.Ticket;
+        var decidesAboutRecords = !admission.Accepted.IsEmpty || admission.IsCompromised;
+        if (decidesAboutRecords || admission.Person != GetPerson(roster, terms, admission.PeerId))
+        {
+            return false;
+        }
+
+        if (NeedsAdmin(roster, terms, admission.PeerId))
+        {
+            return false;
+        }
+
+        return Validate(roster, ticket, admission.PeerId) is null && HasRoom(roster, terms) && IsProven(terms, admission);
+    }
 
     /// <summary>Returns whether the holder of a ticket asked for an admission, and the admission has the ticket's role and duration.</summary>
     public static bool IsProven(Ticket ticket, Member admission) =>
         admission.Role == (uint)GetRole(ticket)
-        && (ticket.GuestS == 0 ? admission.ExpiresS == 0 : admission.ExpiresS > 0 && admission.ExpiresS - ticket.GuestS <= ticket.ExpiresS)
+        && HasGrantedDuration(ticket, admission)
         && PeerId.TryParse(admission.PeerId, out var peer)
         && PublicKey.FromRaw(ticket.Key.Span).Verify(peer.Bytes.Span, admission.Proof.Span);
 
@@ -57,10 +79,21 @@ internal static class AdmissionRules
 
         if (roster.FindRevocation(ticket, peerId) is { } revocation)
         {
-            return $"The ticket was revoked{(revocation.IsRemoval ? " when a member was removed" : "")}.";
+            return revocation.IsRemoval ? "The ticket was revoked when a member was removed." : "The ticket was revoked.";
         }
 
         return ticket.NeedsSeat ? ValidateDevice(roster, ticket.Content.Ticket.Person, peerId) : null;
+    }
+
+    // A member never expires. A guest's stay must begin before the ticket expires.
+    private static bool HasGrantedDuration(Ticket ticket, Member admission)
+    {
+        if (ticket.GuestS == 0)
+        {
+            return admission.ExpiresS == 0;
+        }
+
+        return admission.ExpiresS > 0 && admission.ExpiresS - ticket.GuestS <= ticket.ExpiresS;
     }
 
     private static string? ValidateDevice(Roster roster, string person, string peerId)

@@ -10,12 +10,13 @@ internal sealed class ChangeReport(string circle, Roster before, Roster after, C
     {
         var offlineWriters = change.Peers.Except([.. connected, .. change.Compromised]).Where(StopsWriting);
         var revoked = before.GetOpenTickets(now).Where(ticket => after.FindRevocation(ticket) is not null);
+        var remaining = change.Role == CircleRole.None ? DescribeRemaining(change) : [];
         return
         [
             .. change.Peers.Select(DescribeRole),
             .. change.Compromised.Select(id => $"Withdrew everything that {names.GetName(id)} wrote."),
             .. offlineWriters.Select(DescribeUnsent),
-            .. change.Role == CircleRole.None ? DescribeRemaining(change) : [],
+            .. remaining,
             .. revoked.OrderBy(ticket => ticket.Index).Select(DescribeRevoked),
             .. outdated.Select(member => $"{names.GetName(member.PeerId)} runs an earlier version, and may ignore this change until it is upgraded."),
         ];
@@ -24,9 +25,9 @@ internal sealed class ChangeReport(string circle, Roster before, Roster after, C
     private static string FormatDuration(long seconds) =>
         seconds switch
         {
-            >= 86_400 => $"{Math.Round(seconds / 86_400.0)}d",
-            >= 3600 => $"{Math.Round(seconds / 3600.0)}h",
-            _ => $"{Math.Max(1, seconds / 60)}m",
+            >= TimeSpan.SecondsPerDay => $"{Math.Round((double)seconds / TimeSpan.SecondsPerDay)}d",
+            >= TimeSpan.SecondsPerHour => $"{Math.Round((double)seconds / TimeSpan.SecondsPerHour)}h",
+            _ => $"{Math.Max(1, seconds / TimeSpan.SecondsPerMinute)}m",
         };
 
     private bool StopsWriting(string id) => before.Peers[id].Role >= CircleRole.Member && after.Peers[id].Role < CircleRole.Member;
@@ -73,15 +74,35 @@ internal sealed class ChangeReport(string circle, Roster before, Roster after, C
             return revoked;
         }
 
+        var options = string.Join(' ', GetInviteOptions(entry, owner));
+        return $"{revoked} To replace it, run: hyperspace circle invite {circle} {options}";
+    }
+
+    private static IEnumerable<string> GetInviteOptions(LogEntry entry, AdmittedPeer? owner)
+    {
+        var ticket = entry.Content.Ticket;
         var isForGuests = ticket.GuestS > 0;
-        string?[] options =
-        [
-            isForGuests ? $"--guest {FormatDuration(ticket.GuestS)}" : null,
-            ticket.IsReusable && !isForGuests ? "--reusable" : null,
-            ticket.CanWrite == isForGuests ? $"--role {AdmissionRules.GetRole(ticket).ToString().ToLowerInvariant()}" : null,
-            owner is null ? null : $"--device-of {owner.PeerId}",
-            $"--expires {FormatDuration(ticket.ExpiresS - (long)(entry.Envelope.Time.WallMs / 1000))}",
-        ];
-        return $"{revoked} To replace it, run: hyperspace circle invite {circle} {string.Join(' ', options.OfType<string>())}";
+        if (isForGuests)
+        {
+            yield return $"--guest {FormatDuration(ticket.GuestS)}";
+        }
+        else if (ticket.IsReusable)
+        {
+            yield return "--reusable";
+        }
+
+        var canWriteByDefault = !isForGuests;
+        if (ticket.CanWrite != canWriteByDefault)
+        {
+            yield return $"--role {AdmissionRules.GetRole(ticket).ToString().ToLowerInvariant()}";
+        }
+
+        if (owner is not null)
+        {
+            yield return $"--device-of {owner.PeerId}";
+        }
+
+        var issuedAtSeconds = (long)(entry.Envelope.Time.WallMs / 1000);
+        yield return $"--expires {FormatDuration(ticket.ExpiresS - issuedAtSeconds)}";
     }
 }

@@ -20,18 +20,23 @@ internal sealed class CircleNames(Roster roster, IEnumerable<(string PeerId, Mem
     public string GetPerson(string peerId) => roster.Find(peerId)?.Person ?? peerId;
 
     /// <summary>Returns whether a name could mean a peer. A peer whose name was taken, as after a reinstallation, still answers to it.</summary>
-    public bool IsCalled(string peerId, string name) =>
-        GetName(peerId) is { } own && (own == name || MemberProfiles.GetSkeleton(own.Split('#')[0]) == MemberProfiles.GetSkeleton(name));
+    public bool IsCalled(string peerId, string name)
+    {
+        if (GetName(peerId) is not { } own)
+        {
+            return false;
+        }
+
+        var withoutSuffix = own.Split('#')[0];
+        return own == name || MemberProfiles.GetSkeleton(withoutSuffix) == MemberProfiles.GetSkeleton(name);
+    }
 
     /// <summary>Returns the peers that an ID or a name means. They belong to one person. An ID can also mean a former member.</summary>
     /// <param name="idOrName">A peer ID, the name of a device, or the name of a person whose first device is gone.</param>
     /// <param name="isCandidate">Selects the peers that a name can mean.</param>
     public Reply<List<AdmittedPeer>> Resolve(string idOrName, Func<AdmittedPeer, bool> isCandidate)
     {
-        // An ID always means that peer, even if another member took it as its name.
-        var found = Libp2p.PeerId.TryParse(idOrName, out var id)
-            ? roster.Peers.Values.Where(peer => peer.PeerId == id.ToString()).ToList()
-            : [.. roster.Peers.Values.Where(peer => isCandidate(peer) && (IsCalled(peer.PeerId, idOrName) || IsCalled(peer.Person, idOrName)))];
+        var found = FindPeers(idOrName, isCandidate);
         if (found.Count == 0)
         {
             return new Refusal(
@@ -45,7 +50,8 @@ internal sealed class CircleNames(Roster roster, IEnumerable<(string PeerId, Mem
             return Ambiguous(idOrName, found);
         }
 
-        return found.FindAll(peer => IsCalled(peer.PeerId, idOrName)) is { Count: > 0 } named ? named : found;
+        var named = found.FindAll(peer => IsCalled(peer.PeerId, idOrName));
+        return named.Count > 0 ? named : found;
     }
 
     /// <summary>Returns the refusal for a name that could mean several peers.</summary>
@@ -53,5 +59,17 @@ internal sealed class CircleNames(Roster roster, IEnumerable<(string PeerId, Mem
     {
         var choices = peers.Select(peer => $"{GetName(peer.PeerId)} is {peer.PeerId}").Order(StringComparer.Ordinal).Take(CircleLimits.MaxDevices);
         return new(ErrorCodes.Conflict, $"'{name}' is ambiguous, so nothing was changed. Pass a peer ID: {string.Join(", ", choices)}.");
+    }
+
+    private List<AdmittedPeer> FindPeers(string idOrName, Func<AdmittedPeer, bool> isCandidate)
+    {
+        // An ID always means that peer, even if another member took it as its name.
+        if (Libp2p.PeerId.TryParse(idOrName, out var id))
+        {
+            return [.. roster.Peers.Values.Where(peer => peer.PeerId == id.ToString())];
+        }
+
+        var candidates = roster.Peers.Values.Where(isCandidate);
+        return [.. candidates.Where(peer => IsCalled(peer.PeerId, idOrName) || IsCalled(peer.Person, idOrName))];
     }
 }

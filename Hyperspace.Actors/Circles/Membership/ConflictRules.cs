@@ -4,6 +4,11 @@ using Hyperspace.Contracts.Circles;
 namespace Hyperspace.Actors.Circles.Membership;
 
 /// <summary>Decides which concurrent entries of a membership log are void (docs/protocol.md, "Membership log").</summary>
+/// <remarks>
+/// A void entry stays in the log but has no effect. An entry's <em>grants</em> are the entries that gave its author authority, and its <em>challenges</em>
+/// are the concurrent entries that take this authority away. An entry is valid if one grant is valid and all challenges are void. A <em>seat</em> is a
+/// peer's membership, which an admission or a promotion confers.
+/// </remarks>
 internal sealed class ConflictRules
 {
     private readonly List<LogEntry> _entries;
@@ -26,7 +31,7 @@ internal sealed class ConflictRules
         _void = new(voidPromotions);
         _undecided = [.. entries.Where(e => e.NeedsAdmin || e.IsRecovery)];
         _demotions = entries.Where(e => e.IsDemotion).ToLookup(e => e.Subject);
-        _seats = entries.Where(e => e is { Change: not null, IsDemotion: false, IsRemoval: false }).ToLookup(e => (e.Subject, e.Epoch));
+        _seats = entries.Where(ConfersSeat).ToLookup(e => (e.Subject, e.Epoch));
     }
 
     /// <summary>Returns the state that some entries and their ancestors produce. Only the entries since the branches diverged are evaluated.</summary>
@@ -42,16 +47,47 @@ internal sealed class ConflictRules
         }
 
         var common = frontier.Max?.After ?? new Roster();
+        if (branches.Count == 0)
+        {
+            return common;
+        }
+
         var ordered = branches.OrderBy(e => e.Depth).ThenBy(e => e.Id, StringComparer.Ordinal);
-        return branches.Count == 0 ? common : new ConflictRules([.. ordered], []).ApplyTo(common);
+        return new ConflictRules([.. ordered], voidPromotions: []).ApplyTo(common);
     }
+
+    private static bool ConfersSeat(LogEntry entry) => entry.Change is not null && !entry.IsDemotion && !entry.IsRemoval;
+
+    private static bool HasProof(LogEntry admission) => admission.Change is { Proof.IsEmpty: false };
+
+    private static bool FollowsReadmission(LogEntry demotion, LogEntry earlier) =>
+        earlier.Subject == demotion.Subject && earlier.Epoch < demotion.Epoch && demotion.Follows(earlier);
 
     private Roster ApplyTo(Roster common)
     {
         // A demotion that follows its subject's readmission is not part of the dispute. It would otherwise defeat every later readmission.
         var cyclic = _demotions.SelectMany(group => group).Where(DependsOnItself).ToList();
-        var mutual = cyclic.FindAll(e => !cyclic.Exists(first => first.Subject == e.Subject && first.Epoch < e.Epoch && e.Follows(first)));
+        var mutual = cyclic.FindAll(demotion => !cyclic.Exists(earlier => FollowsReadmission(demotion, earlier)));
         _undecided.ExceptWith(mutual);
+
+        DecideAll(cyclic);
+        VoidPuppetDemotions(mutual);
+        VoidAdmissions();
+
+        var promotions = FindVoidPromotions().ToList();
+        if (promotions.Count == 0)
+        {
+            return common.Apply(_entries, _void, mutual);
+        }
+
+        // A void promotion changes who was an admin, so everything is decided again. Each pass voids at least one more promotion.
+        var voidPromotions = _voidPromotions.Concat(promotions).ToDictionary();
+        return new ConflictRules(_entries, voidPromotions).ApplyTo(common);
+    }
+
+    // Decides entries in rounds. If a round decides nothing, the entries wait for each other, and one is declared valid to break the cycle.
+    private void DecideAll(List<LogEntry> cyclic)
+    {
         while (_undecided.Count > 0)
         {
             var count = _undecided.Count;
@@ -67,40 +103,41 @@ internal sealed class ConflictRules
                 _undecided.Remove(recovery ?? cyclic.First(_undecided.Contains));
             }
         }
-
-        VoidPuppetDemotions(mutual);
-        VoidAdmissions();
-
-        // A void promotion changes who was an admin, so everything is decided again. Each pass voids at least one more promotion.
-        var promotions = FindVoidPromotions().ToList();
-        return promotions.Count == 0
-            ? common.Apply(_entries, _void, mutual)
-            : new ConflictRules(_entries, new(_voidPromotions.Concat(promotions))).ApplyTo(common);
     }
 
     private IEnumerable<KeyValuePair<LogEntry, LogEntry>> FindVoidPromotions()
     {
         var admissions = _entries.Where(entry => entry.IsAdmission).ToLookup(entry => (entry.Subject, entry.Epoch));
-        var promotions = _entries.Where(entry => entry is { Change: not null, IsAdmission: false, IsDemotion: false, IsRemoval: false });
+        var promotions = _entries.Where(entry => ConfersSeat(entry) && !entry.IsAdmission);
         foreach (var promotion in promotions.Where(IsValid))
         {
             var known = admissions[(promotion.Subject, promotion.Epoch)].Where(promotion.Follows).ToList();
-            if (known.Count > 0 && known.TrueForAll(_void.ContainsKey) && OutranksPromotion(_void[known[^1]], known[^1]))
+            if (known.Count == 0 || !known.TrueForAll(_void.ContainsKey))
             {
-                yield return new(promotion, _void[known[^1]]);
+                continue;
+            }
+
+            var admission = known[^1];
+            var cause = _void[admission];
+            if (OutranksPromotion(cause, admission))
+            {
+                yield return KeyValuePair.Create(promotion, cause);
             }
         }
     }
 
-    // Only an admin's entry or ticket does, or a member could unseat an admin with a backdated entry. Stored logs have no proofs, and keep their members.
+    // Returns whether the entry that voids an admission also voids the peer's promotions. This takes an admin's entry or ticket, because a member
+    // could otherwise unseat an admin with a backdated entry.
     private static bool OutranksPromotion(LogEntry cause, LogEntry admission)
     {
-        if (admission.Change is not { Proof.IsEmpty: false })
+        // Logs from before admissions had proofs keep their members.
+        if (!HasProof(admission))
         {
             return false;
         }
 
-        return cause.NeedsAdmin || (cause.Ticket is { NeedsAdmin: true } && cause.Ticket == admission.Ticket);
+        var usesSameAdminTicket = cause.Ticket is { NeedsAdmin: true } && cause.Ticket == admission.Ticket;
+        return cause.NeedsAdmin || usesSameAdminTicket;
     }
 
     // The entries from which an entry's author has its authority.
@@ -161,28 +198,34 @@ internal sealed class ConflictRules
 
     private void Decide(LogEntry entry)
     {
-        if ((GetChallenges(entry).FirstOrDefault(IsValid) ?? FindVoidGrant(entry)) is { } cause)
+        var cause = GetChallenges(entry).FirstOrDefault(IsValid) ?? FindVoidGrant(entry);
+        if (cause is not null)
         {
             _void[entry] = cause;
         }
 
-        if (_void.ContainsKey(entry) || (GetGrants(entry).Exists(IsValid) && GetChallenges(entry).All(_void.ContainsKey)))
+        if (_void.ContainsKey(entry) || HasUndisputedAuthority(entry))
         {
             _undecided.Remove(entry);
         }
     }
 
+    private bool HasUndisputedAuthority(LogEntry entry) => GetGrants(entry).Exists(IsValid) && GetChallenges(entry).All(_void.ContainsKey);
+
     // A removed admin could otherwise appoint a puppet that removes it again, with a list of accepted records that includes its later ones.
     private void VoidPuppetDemotions(List<LogEntry> mutual)
     {
-        var byPuppet = mutual.ToLookup(entry => entry.Actor!.Grants.TrueForAll(_void.ContainsKey));
-        var repeated = byPuppet[true].Where(entry => byPuppet[false].Any(other => other.Subject == entry.Subject && other.Role < CircleRole.Member));
+        var byPuppets = mutual.FindAll(IsByPuppet);
+        var byAdmins = mutual.FindAll(entry => !IsByPuppet(entry));
+        var repeated = byPuppets.Where(entry => byAdmins.Exists(other => other.Subject == entry.Subject && other.Role < CircleRole.Member));
         foreach (var entry in repeated)
         {
             _void[entry] = _void[entry.Actor!.Grants[0]];
             mutual.Remove(entry);
         }
     }
+
+    private bool IsByPuppet(LogEntry entry) => entry.Actor!.Grants.TrueForAll(_void.ContainsKey);
 
     // A member can honor a ticket while it is unaware that the ticket is void, revoked or used. The entries are decided in causal order.
     private void VoidAdmissions()
@@ -192,17 +235,39 @@ internal sealed class ConflictRules
         var uses = candidates.ToLookup(entry => entry.Ticket);
         foreach (var entry in candidates)
         {
-            List<LogEntry?> causes = [entry.NeedsSeat ? FindLostSeat(entry) : null];
-            if (entry.Ticket is { } ticket)
+            var causes = FindVoidingCauses(entry, revocations, uses[entry.Ticket]);
+            if (causes.Count > 0)
             {
-                causes.AddRange([_void.GetValueOrDefault(ticket), .. revocations.Where(r => Cancels(r, entry)), FindRival(entry, uses[ticket])]);
-            }
-
-            if (causes.OfType<LogEntry>().MaxBy(other => OutranksPromotion(other, entry)) is { } cause)
-            {
-                _void[entry] = cause;
+                _void[entry] = causes.Find(cause => OutranksPromotion(cause, entry)) ?? causes[0];
             }
         }
+    }
+
+    private List<LogEntry> FindVoidingCauses(LogEntry entry, List<LogEntry> revocations, IEnumerable<LogEntry> usesOfTicket)
+    {
+        var causes = new List<LogEntry>();
+        if (entry.NeedsSeat && FindLostSeat(entry) is { } seatLoss)
+        {
+            causes.Add(seatLoss);
+        }
+
+        if (entry.Ticket is not { } ticket)
+        {
+            return causes;
+        }
+
+        if (_void.TryGetValue(ticket, out var ticketCause))
+        {
+            causes.Add(ticketCause);
+        }
+
+        causes.AddRange(revocations.Where(revocation => Cancels(revocation, entry)));
+        if (FindRival(entry, usesOfTicket) is { } rival)
+        {
+            causes.Add(rival);
+        }
+
+        return causes;
     }
 
     // When an admin retires a device, the admins' tickets that it honored stay valid.
@@ -218,27 +283,43 @@ internal sealed class ConflictRules
     private LogEntry? FindVoidSeat(LogEntry entry)
     {
         var seats = _seats[(entry.Author, entry.Actor!.Epoch)].Where(entry.Follows).ToList();
-        return seats is [{ IsAdmission: true } admission, ..] && seats.TrueForAll(_void.ContainsKey) ? _void[admission] : null;
+        var startsWithAdmission = seats.Count > 0 && seats[0].IsAdmission;
+        return startsWithAdmission && seats.TrueForAll(_void.ContainsKey) ? _void[seats[0]] : null;
     }
 
-    // A single-use ticket survives the removal of an unrelated person only if the remover did not know the ticket, and so did not report it as revoked.
+    // Returns whether a revocation voids a use of a ticket. A use that the revocation's author already knew stays valid.
     private static bool Cancels(LogEntry revocation, LogEntry use)
     {
-        var ticket = use.Ticket!;
-        var terms = ticket.Content.Ticket;
-        var isRelated = terms.IsReusable || (!use.Change!.Proof.IsEmpty && (revocation.Follows(ticket) || terms.Person == revocation.Target?.Person));
-        var isBarred = (isRelated || use.NeedsSeat) && revocation.Bars(use.Subject, ticket);
         if (revocation.Follows(use))
         {
             return false;
         }
 
-        if (isBarred)
+        var ticket = use.Ticket!;
+        if (IsRelated(revocation, use, ticket))
+        {
+            return revocation.Bars(use.Subject, ticket) || revocation.Revokes(ticket);
+        }
+
+        var isBarred = use.NeedsSeat && revocation.Bars(use.Subject, ticket);
+        return isBarred || revocation.Withdraws(ticket);
+    }
+
+    // A single-use ticket survives the removal of an unrelated person only if the remover did not know the ticket, and so did not report it as revoked.
+    private static bool IsRelated(LogEntry revocation, LogEntry use, LogEntry ticket)
+    {
+        var terms = ticket.Content.Ticket;
+        if (terms.IsReusable)
         {
             return true;
         }
 
-        return isRelated ? revocation.Revokes(ticket) : revocation.Withdraws(ticket);
+        if (!HasProof(use))
+        {
+            return false;
+        }
+
+        return revocation.Follows(ticket) || terms.Person == revocation.Target?.Person;
     }
 
     // The first use of a single-use ticket wins. An admission without a proof yields to any other use, so stored logs keep their members.
@@ -249,7 +330,8 @@ internal sealed class ConflictRules
             return null;
         }
 
-        var rivals = use.Change!.Proof.IsEmpty ? uses : uses.TakeWhile(other => other != use).Where(IsValid);
+        var earlierValidUses = uses.TakeWhile(other => other != use).Where(IsValid);
+        var rivals = HasProof(use) ? earlierValidUses : uses;
         return rivals.FirstOrDefault(other => other.Subject != use.Subject && other.IsConcurrentWith(use));
     }
 }

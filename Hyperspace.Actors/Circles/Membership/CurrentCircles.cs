@@ -28,11 +28,8 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
         {
             state = state with { Now = time.GetUtcNow() };
             var blocked = state.Relations.Where(peer => peer.Value == PeerRelation.Blocked).Select(peer => peer.Key).ToHashSet();
-            records.SetCircles(
-                state
-                    .Circles.Where(c => !c.HasLeft)
-                    .Select(c => state.IsActive(c) ? c.Log.Roster.GetAuthors(c.Id) with { Blocked = blocked } : new CircleAuthors(c.Id))
-            );
+            var joined = state.Circles.Where(circle => !circle.HasLeft);
+            records.SetCircles(joined.Select(circle => GetAuthors(state, circle, blocked)));
             _state = state;
             UpdateDirectory();
         }
@@ -90,7 +87,7 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
             var before = _guests;
             var now = time.GetUtcNow();
             _guests = before.RemoveRange(before.Keys.Where(guest => !isConnected(guest.PeerId)));
-            if (_guests != before || directory.Copy.Circles.Circles.Any(circle => circle.Members.Any(member => member.ExpiresAt <= now)))
+            if (_guests != before || HasExpiredMember(now))
             {
                 Update(_state);
             }
@@ -131,6 +128,8 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
         var folders = state.Defaults.Where(setting => setting.Value.Audience.CircleId == circle.Id).Select(setting => setting.Key).Order().ToList();
         var admitted = state.IsActive(circle) ? GetMembers(circle) : [];
         var members = admitted.Select(member => ToMemberView(circle, member, names)).ToList();
+
+        // The empty folder stands for the peer's default.
         var isChosenDefault = folders.Remove("");
         var isDefault = (isChosenDefault || state.ImplicitDefault == circle.Id) && members.Count > 0;
         return new CircleView(circle.Id, circle.Name, members, isDefault, circle.SharesResults, folders)
@@ -149,6 +148,21 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
         List<string> GetPeers(PeerRelation relation) => [.. state.Relations.Where(peer => peer.Value == relation).Select(peer => peer.Key).Order()];
         return new CircleList([.. state.Circles.Where(c => !c.HasLeft).Select(toView)], GetPeers(PeerRelation.Trusted), GetPeers(PeerRelation.Blocked));
     }
+
+    private static CircleAuthors GetAuthors(CirclesState state, LocalCircle circle, HashSet<string> blocked)
+    {
+        if (!state.IsActive(circle))
+        {
+            return new CircleAuthors(circle.Id);
+        }
+
+        return circle.Log.Roster.GetAuthors(circle.Id) with
+        {
+            Blocked = blocked,
+        };
+    }
+
+    private bool HasExpiredMember(DateTimeOffset now) => directory.Copy.Circles.Circles.Any(circle => circle.Members.Any(member => member.ExpiresAt <= now));
 
     private CircleMemberView ToMemberView(LocalCircle circle, AdmittedPeer member, CircleNames names)
     {

@@ -66,7 +66,8 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
             return member;
         }
 
-        if (ReadPass(peerId, pass, now) is ({ } guest, null))
+        var (guest, end) = ReadPass(peerId, pass, now);
+        if (guest is not null && end is null)
         {
             return new AdmittedPeer(guest, Log.Roster.ChooseName(guest), CircleRole.Reader);
         }
@@ -120,8 +121,10 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
         var roster = Log.Roster;
         var checkpoint = GetCheckpoint(now);
 
-        var admitted = Log.Entries.Where(entry => entry is { IsAdmission: true, Change.ExpiresS: 0 }).Reverse().DistinctBy(entry => entry.Subject);
-        var former = admitted.Where(entry => IsDisputable(entry.Subject)).Select(entry => entry.After.Peers[entry.Subject]).Take(CircleLimits.MaxMembers);
+        var admissions = Log.Entries.Where(entry => entry is { IsAdmission: true, Change.ExpiresS: 0 });
+        var latestAdmissions = admissions.Reverse().DistinctBy(entry => entry.Subject);
+        var disputable = latestAdmissions.Where(entry => IsDisputable(entry.Subject));
+        var former = disputable.Select(entry => entry.After.Peers[entry.Subject]).Take(CircleLimits.MaxMembers);
         if (Log.FindMember(self) is { IsGuest: false })
         {
             return former;
@@ -141,19 +144,20 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
                 return false;
             }
 
-            return end.Subject != id || end is { IsDeparture: false, Target.Role: CircleRole.Admin };
+            var isVoidAdmission = end.Subject != id;
+            var isRemovedAdmin = !end.IsDeparture && end.Target?.Role == CircleRole.Admin;
+            return isVoidAdmission || isRemovedAdmin;
         }
     }
 
     // A pass lasts while its ticket is not revoked and, unless it carries the holder's proof, while its signer is an admin.
     private (CircleEntry.Types.Member? Guest, LogEntry? End) ReadPass(string peerId, SignedEnvelope? pass, DateTimeOffset now)
     {
-        if (
-            pass is null
-            || MembershipLog.Parse(pass) is not { Parents: [], Member: { } guest }
-            || guest.PeerId != peerId
-            || now.ToUnixTimeSeconds() >= guest.ExpiresS
-        )
+        if (pass is null || MembershipLog.Parse(pass) is not { Parents: [], Member: { } guest })
+        {
+            return default;
+        }
+        if (guest.PeerId != peerId || now.ToUnixTimeSeconds() >= guest.ExpiresS)
         {
             return default;
         }

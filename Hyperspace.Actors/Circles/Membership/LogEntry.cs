@@ -20,18 +20,13 @@ internal sealed class LogEntry
         Index = index;
         Parents = parents;
         Author = envelope.Author.ToString();
-        var bits = BigInteger.Zero;
-        foreach (var parent in parents)
-        {
-            var ancestors = ((parent._others + 1) << parent._prefix) - 1;
-            bits |= ancestors | (BigInteger.One << parent.Index);
-        }
-
-        _prefix = (int)BigInteger.TrailingZeroCount(bits + 1);
-        _others = bits >> _prefix;
+        var ancestors = CollectAncestors(parents);
+        _prefix = (int)BigInteger.TrailingZeroCount(ancestors + 1);
+        _others = ancestors >> _prefix;
         Depth = parents.Select(parent => parent.Depth + 1).DefaultIfEmpty().Max();
+
         Before = ConflictRules.Resolve(parents);
-        Change = content.Create?.Founder ?? (content.Member is { Role: <= (uint)CircleRole.Admin } member ? member : null);
+        Change = content.Create?.Founder ?? ReadRoleChange(content);
         Actor = Before.Find(Author);
         Target = Before.Find(Subject);
     }
@@ -107,7 +102,16 @@ internal sealed class LogEntry
     public bool NeedsSeat => !NeedsAdmin && !IsRecovery && (Ticket is not null || Content.Ticket is not null);
 
     /// <summary>Returns whether another entry is an ancestor of this entry.</summary>
-    public bool Follows(LogEntry other) => other.Index < _prefix || !(_others >> (other.Index - _prefix)).IsEven;
+    public bool Follows(LogEntry other)
+    {
+        if (other.Index < _prefix)
+        {
+            return true;
+        }
+
+        var bit = other.Index - _prefix;
+        return !(_others >> bit).IsEven;
+    }
 
     /// <summary>Returns whether another entry is this entry or an ancestor of it.</summary>
     public bool Includes(LogEntry other) => other == this || Follows(other);
@@ -121,7 +125,8 @@ internal sealed class LogEntry
         }
 
         var demotesIssuer = IsDemotion && Subject == ticket.Author && !ticket.Follows(this);
-        return demotesIssuer && !(IsRetirement && Follows(ticket));
+        var sparesTicket = IsRetirement && Follows(ticket);
+        return demotesIssuer && !sparesTicket;
     }
 
     /// <summary>Returns whether this entry revokes a ticket. A removed person may hold any ticket, so the removal revokes all of them.</summary>
@@ -164,6 +169,23 @@ internal sealed class LogEntry
         };
     }
 
+    // Returns a bit set with the indexes of the parents and of all their ancestors.
+    private static BigInteger CollectAncestors(IReadOnlyList<LogEntry> parents)
+    {
+        var bits = BigInteger.Zero;
+        foreach (var parent in parents)
+        {
+            // Shifts the parent's other ancestors into place, and sets all bits below them.
+            var ancestors = ((parent._others + 1) << parent._prefix) - 1;
+            bits |= ancestors | (BigInteger.One << parent.Index);
+        }
+
+        return bits;
+    }
+
+    // A role above Admin belongs to a later version, and changes nothing here.
+    private static Types.Member? ReadRoleChange(CircleEntry content) => content.Member is { Role: <= (uint)CircleRole.Admin } member ? member : null;
+
     // A member could otherwise revoke any ticket, by backdating a ticket of its own with the same key.
     private bool Names(LogEntry ticket) => Content.Revoke == ticket.Content.Ticket.Key && (NeedsAdmin || Before.Tickets[Content.Revoke] == ticket);
 
@@ -177,12 +199,20 @@ internal sealed class LogEntry
         return Libp2p.PeerId.TryParse(Subject, out var peer) && peer.ToString() == Subject;
     }
 
-    private bool MayAdmit() =>
-        IsValidAdmission()
-        && Ticket is { } ticket
-        && Role is CircleRole.Reader or CircleRole.Member
-        && Target is not { HasSeat: true }
-        && (NeedsAdmin || AdmissionRules.MayMemberSign(Before, ticket, Change!));
+    private bool MayAdmit()
+    {
+        if (!IsValidAdmission() || Ticket is not { } ticket)
+        {
+            return false;
+        }
+
+        if (Role is not (CircleRole.Reader or CircleRole.Member) || Target is { HasSeat: true })
+        {
+            return false;
+        }
+
+        return NeedsAdmin || AdmissionRules.MayMemberSign(Before, ticket, Change!);
+    }
 
     private bool MayChangeRole()
     {

@@ -32,7 +32,9 @@ internal sealed class MembershipLog
         _entries = (log?._entries ?? []).Add(entry);
         _byId = (log?._byId ?? []).Add(entry.Id, entry);
         _heads = (log?._heads ?? []).RemoveAll(entry.Follows).Add(entry);
-        _recoveries = (log?._recoveries ?? []).AddRange(entry.IsRecovery ? [entry] : []);
+        var recoveries = log?._recoveries ?? [];
+        _recoveries = entry.IsRecovery ? recoveries.Add(entry) : recoveries;
+
         var headsByAuthor = log?._headsByAuthor ?? [];
         var authorsHeads = headsByAuthor.GetValueOrDefault(entry.Author, []).RemoveAll(entry.Follows).Add(entry);
         _headsByAuthor = headsByAuthor.SetItem(entry.Author, authorsHeads);
@@ -165,32 +167,52 @@ internal sealed class MembershipLog
         var used = MeasureRecent(checkpoint);
         foreach (var (envelope, content) in parsed)
         {
-            if (merged.Append(envelope, content) is { _entries: [.., var entry] } next && IsAcceptable(entry, next))
+            if (merged.Append(envelope, content) is not { } next)
             {
-                // An admin may relay more than an author's quota, because its removal of that author descends from what it has received.
-                if (ResetsQuota(entry, checkpoint))
-                {
-                    used = [];
-                }
+                continue;
+            }
 
-                used[entry.Author] = used.GetValueOrDefault(entry.Author) + envelope.Bytes.Length;
-                var hasRoom = used[entry.Author] <= quota || (entry.Author != sender && FindMember(sender)?.Role == CircleRole.Admin);
-                var fits = withinQuota == merged && hasRoom && used.Values.Sum() <= quota * CircleLimits.MaxLogQuotas;
-                merged = next;
-                if (fits || ResetsQuota(entry, checkpoint))
-                {
-                    withinQuota = next;
-                }
+            var entry = next._entries[^1];
+            if (!IsAcceptable(entry, next))
+            {
+                continue;
+            }
+
+            if (ResetsQuota(entry, checkpoint))
+            {
+                used = [];
+            }
+
+            used[entry.Author] = used.GetValueOrDefault(entry.Author) + envelope.Bytes.Length;
+
+            // An admin may relay more than an author's quota, because its removal of that author descends from what it has received.
+            var isRelayedByAdmin = entry.Author != sender && FindMember(sender)?.Role == CircleRole.Admin;
+            var hasRoom = used[entry.Author] <= quota || isRelayedByAdmin;
+            var fits = withinQuota == merged && hasRoom && used.Values.Sum() <= quota * CircleLimits.MaxLogQuotas;
+            merged = next;
+            if (fits || ResetsQuota(entry, checkpoint))
+            {
+                withinQuota = next;
             }
         }
 
         return withinQuota.LosesAccessIn(merged) ? merged : withinQuota;
 
-        bool IsAcceptable(LogEntry entry, MembershipLog next) =>
-            (endorsed.Contains(entry.Id) || !next.IsHostileBranch(entry, isFromFormerAuthor: !isMember && entry.Author == sender))
-            && !merged.IsTooLate(entry, checkpoint)
-            && !merged.VoidsFinalAdmission(entry, checkpoint)
-            && (isMember || !entry.IsRecovery || entry.Author == merged.Roster.Recovery);
+        bool IsAcceptable(LogEntry entry, MembershipLog next)
+        {
+            var isFromFormerAuthor = !isMember && entry.Author == sender;
+            if (!endorsed.Contains(entry.Id) && next.IsHostileBranch(entry, isFromFormerAuthor))
+            {
+                return false;
+            }
+
+            if (merged.IsTooLate(entry, checkpoint) || merged.VoidsFinalAdmission(entry, checkpoint))
+            {
+                return false;
+            }
+
+            return isMember || !entry.IsRecovery || entry.Author == merged.Roster.Recovery;
+        }
     }
 
     private bool IsAffectedBy(MembershipLog merged, string sender)
@@ -203,18 +225,26 @@ internal sealed class MembershipLog
             || !GetRoles(merged).ToHashSet().SetEquals(GetRoles(this));
     }
 
-    private bool HasAuthority(LogEntry entry) =>
-        FindMember(entry.Author) is { IsGuest: false } author && (entry.NeedsSeat || (entry.NeedsAdmin && author.Role == CircleRole.Admin));
+    private bool HasAuthority(LogEntry entry)
+    {
+        if (FindMember(entry.Author) is not { IsGuest: false } author)
+        {
+            return false;
+        }
+
+        return entry.NeedsSeat || (entry.NeedsAdmin && author.Role == CircleRole.Admin);
+    }
 
     // Any admin can create a recovery key, so a recent key must not lift that admin's quota.
     private static bool ResetsQuota(LogEntry entry, int checkpoint) => entry.IsRecovery && entry.Before.RecoveryGrant!.Index < Math.Max(checkpoint, 1);
 
     /// <summary>Returns the size of each author's entries since the checkpoint and the latest recovery, in bytes.</summary>
-    public Dictionary<string, int> MeasureRecent(int checkpoint) =>
-        _entries
-            .Skip(Math.Max(checkpoint, _recoveries.FindLast(entry => ResetsQuota(entry, checkpoint))?.Index ?? 0))
-            .AggregateBy(entry => entry.Author, 0, (sum, entry) => sum + entry.Envelope.Bytes.Length)
-            .ToDictionary();
+    public Dictionary<string, int> MeasureRecent(int checkpoint)
+    {
+        var lastReset = _recoveries.FindLast(entry => ResetsQuota(entry, checkpoint));
+        var recent = _entries.Skip(Math.Max(checkpoint, lastReset?.Index ?? 0));
+        return recent.AggregateBy(entry => entry.Author, 0, (sum, entry) => sum + entry.Envelope.Bytes.Length).ToDictionary();
+    }
 
     // A full log must not protect the member that filled it. Such batches are bounded, because each lowers a role or supplies the key that this requires.
     private bool LosesAccessIn(MembershipLog next)

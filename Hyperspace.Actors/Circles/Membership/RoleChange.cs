@@ -35,19 +35,26 @@ internal sealed record RoleChange(CircleRole Role, IReadOnlyList<string> Peers)
             return names.Ambiguous(set.Member, found.Value);
         }
 
-        var owned = set.IsCompromised ? roster.Peers.Values.Where(peer => peer.Person == target.Person) : devices.Where(peer => peer.Role > set.Role);
-        var others = owned.Where(peer => isPerson && peer.PeerId != self);
-        var change = new RoleChange(set.Role, [.. others.Prepend(target).Select(peer => peer.PeerId).Distinct()]);
+        List<AdmittedPeer> affected = [target];
+        if (isPerson)
+        {
+            var owned = set.IsCompromised ? roster.Peers.Values.Where(peer => peer.Person == target.Person) : devices.Where(peer => peer.Role > set.Role);
+            affected.AddRange(owned.Where(peer => peer.PeerId != self));
+        }
+
+        var change = new RoleChange(set.Role, [.. affected.Select(peer => peer.PeerId).Distinct()]);
         return set.Role == CircleRole.None ? change.AsRemoval(set, roster, self, isPerson) : change;
     }
 
     // A former member's records can still be withdrawn. A retired device's name means its owner only on request, so that a retry removes nobody else.
     private static Reply<List<AdmittedPeer>> Find(CircleCommands.SetRole set, CircleNames names, string self, DateTimeOffset now)
     {
-        var found = names.Resolve(set.Member, peer =>
-            (set.IsCompromised || peer.IsMemberAt(now)) && (set.IncludesDevices == true || names.IsCalled(peer.PeerId, set.Member))
-        );
+        var found = names.Resolve(set.Member, peer => CanChange(peer) && IsMeant(peer));
         return found.Value is { Count: > 1 } devices ? devices.FindAll(peer => peer.PeerId != self) : found;
+
+        bool CanChange(AdmittedPeer peer) => set.IsCompromised || peer.IsMemberAt(now);
+
+        bool IsMeant(AdmittedPeer peer) => set.IncludesDevices is true || names.IsCalled(peer.PeerId, set.Member);
     }
 
     // A person is named after their first device. A promotion, or a change among the admin's own devices, applies to one device.
@@ -79,16 +86,20 @@ internal sealed record RoleChange(CircleRole Role, IReadOnlyList<string> Peers)
     // A thief needs no admin to add a device of the victim.
     private List<string> AddInvitedDevices(Roster roster, string self)
     {
-        var invited = roster.Peers.Values.ToLookup(
-            peer => roster.Tickets.GetValueOrDefault(peer.Admission.Ticket) is { NeedsSeat: true } ticket ? ticket.Author : "",
-            peer => peer.PeerId
-        );
+        var invited = roster.Peers.Values.ToLookup(GetInvitingMember, peer => peer.PeerId);
         List<string> reached = [.. Peers];
         for (var i = 0; i < reached.Count; i++)
         {
-            reached.AddRange([.. invited[reached[i]].Except([self, .. reached])]);
+            var newlyReached = invited[reached[i]].Except([self, .. reached]).ToList();
+            reached.AddRange(newlyReached);
         }
 
         return [.. Peers.Union(reached.Where(id => roster.Peers[id].HasSeat))];
+
+        string GetInvitingMember(AdmittedPeer peer)
+        {
+            var ticket = roster.Tickets.GetValueOrDefault(peer.Admission.Ticket);
+            return ticket is { NeedsSeat: true } ? ticket.Author : "";
+        }
     }
 }

@@ -44,30 +44,31 @@ internal sealed class CircleHealth(CurrentCircles circles, TimeProvider time)
         var recover = $"run 'hyperspace circle recover {name}' with the recovery key";
         if (!state.IsActive(circle))
         {
-            yield return new(false, circle.DescribeEnd(state.Self), $"Ask an admin for a new ticket, {recover}, or run 'hyperspace circle leave {name}'.");
+            yield return Warning(circle.DescribeEnd(state.Self), $"Ask an admin for a new ticket, {recover}, or run 'hyperspace circle leave {name}'.");
             yield break;
         }
 
         if (roster.NeedsUpgrade)
         {
-            yield return new(true, $"Sharing with '{name}' has stopped, because the circle uses a feature of a later version.", "Upgrade Hyperspace.");
+            yield return Broken($"Sharing with '{name}' has stopped, because the circle uses a feature of a later version.", "Upgrade Hyperspace.");
         }
 
         var admins = roster.Members.Where(member => member.Role == CircleRole.Admin).ToList();
         if (admins.Count == 0)
         {
-            yield return new(true, $"'{name}' has no admin.", $"On one member, {recover}.");
+            yield return Broken($"'{name}' has no admin.", $"On one member, {recover}.");
         }
         else if (admins is [var only] && only.PeerId == state.Self && roster.Members.Count() > 1)
         {
-            yield return new(false, $"This peer is the only admin of '{name}'.", $"In case it is lost, run 'hyperspace circle promote {name} PEER'.");
+            yield return Warning($"This peer is the only admin of '{name}'.", $"In case it is lost, run 'hyperspace circle promote {name} PEER'.");
         }
 
-        if (roster.Mutual.FindAll(entry => entry.Index >= circle.GetCheckpoint(state.Now)) is { Count: > 0 } mutual)
+        var mutual = roster.Mutual.FindAll(entry => entry.Index >= circle.GetCheckpoint(state.Now));
+        if (mutual.Count > 0)
         {
-            yield return new(
-                false,
-                $"'{name}' had a fork: {string.Join(" and ", mutual.Select(entry => names.GetName(entry.Subject)).Distinct())} removed each other.",
+            var removed = string.Join(" and ", mutual.Select(entry => names.GetName(entry.Subject)).Distinct());
+            yield return Warning(
+                $"'{name}' had a fork: {removed} removed each other.",
                 $"Their other concurrent changes are void. Check 'hyperspace circle members {name}'."
             );
         }
@@ -88,8 +89,7 @@ internal sealed class CircleHealth(CurrentCircles circles, TimeProvider time)
 
         foreach (var member in roster.Members.Except(outdated).Where(member => _forks.GetValueOrDefault((circle.Id, member.PeerId))))
         {
-            yield return new(
-                true,
+            yield return Broken(
                 $"'{name}' has a fork: this peer and {names.GetName(member.PeerId)} have membership logs that cannot be merged.",
                 $"Upgrade both, and compare 'hyperspace circle members {name}'. The peer with the wrong list must leave the circle and join again."
             );
@@ -97,9 +97,9 @@ internal sealed class CircleHealth(CurrentCircles circles, TimeProvider time)
 
         foreach (var member in roster.Members.Where(member => IsDuplicate(member.PeerId)))
         {
-            yield return new(
-                false,
-                $"The identity of {(member.PeerId == state.Self ? "this peer" : names.GetName(member.PeerId))} in '{name}' runs in two places.",
+            var owner = member.PeerId == state.Self ? "this peer" : names.GetName(member.PeerId);
+            yield return Warning(
+                $"The identity of {owner} in '{name}' runs in two places.",
                 "Stop the copy, and let it join with a new data directory. If nobody made a copy, remove the member with --compromised."
             );
         }
@@ -119,37 +119,36 @@ internal sealed class CircleHealth(CurrentCircles circles, TimeProvider time)
         var admins = roster.Members.Where(member => member.Role == CircleRole.Admin).Select(member => member.Person).ToList();
         foreach (var holder in roster.RecoveryHolders.Where(holder => !admins.Contains(names.GetPerson(holder))))
         {
-            yield return new(
-                false,
+            yield return Warning(
                 $"{names.GetName(holder)} is no longer an admin of '{circle.Name}', but may have its recovery key.",
                 $"Run 'hyperspace circle replace-recovery-key {circle.Name}'."
             );
         }
 
-        if (circle.Log.Entries.FindLast(e => e.Content.HasRecovery && e.Author == state.Self) is { } own && !roster.RecoveryGrant!.Includes(own))
+        var ownKey = circle.Log.Entries.FindLast(entry => entry.Content.HasRecovery && entry.Author == state.Self);
+        if (ownKey is not null && !roster.RecoveryGrant!.Includes(ownKey))
         {
-            yield return new(
-                false,
+            yield return Warning(
                 $"The recovery key of '{circle.Name}' that this peer printed is void. The key of {names.GetName(roster.RecoveryGrant.Author)} counts.",
                 $"Run 'hyperspace circle replace-recovery-key {circle.Name}'."
             );
         }
 
-        foreach (var member in roster.Members.Where(member => roster.FindOverruled(member)?.Index >= circle.GetCheckpoint(state.Now)))
+        var checkpoint = circle.GetCheckpoint(state.Now);
+        foreach (var member in roster.Members.Where(member => roster.FindOverruled(member)?.Index >= checkpoint))
         {
-            yield return new(
-                false,
+            yield return Warning(
                 $"{names.GetName(member.PeerId)} is in '{circle.Name}' only because an admin promoted it, unaware that its ticket was revoked or used.",
                 $"If it should be out, run 'hyperspace circle remove {circle.Name} {member.PeerId}'."
             );
         }
 
-        foreach (var (lost, kept) in roster.DoubleUses.Where(use => Math.Max(use.Key.Index, use.Value.Index) >= circle.GetCheckpoint(state.Now)))
+        foreach (var (lost, kept) in roster.DoubleUses)
         {
-            if (circle.Log.FindMember(lost.Subject) is null && circle.Log.FindMember(kept.Subject) is not null)
+            var isRecent = Math.Max(lost.Index, kept.Index) >= checkpoint;
+            if (isRecent && circle.Log.FindMember(lost.Subject) is null && circle.Log.FindMember(kept.Subject) is not null)
             {
-                yield return new(
-                    false,
+                yield return Warning(
                     $"A single-use ticket of '{circle.Name}' was used twice. {names.GetName(kept.Subject)} stays, {roster.ChooseName(lost.Change!)} is out, "
                         + "and the circle's key was replaced. Both could read the earlier records.",
                     $"If the wrong peer stayed, run 'hyperspace circle remove {circle.Name} {kept.Subject} --compromised'. The other needs a new ticket."
@@ -162,11 +161,14 @@ internal sealed class CircleHealth(CurrentCircles circles, TimeProvider time)
     public IEnumerable<CircleProblem> Explain(LocalCircle circle, IEnumerable<KeyValuePair<string, int>> withheld) =>
         from author in withheld
         where circles.State.IsActive(circle) && circle.Log.Roster.GetAuthors(circle.Id).Former.Any(former => former.Author == author.Key)
-        select new CircleProblem(
-            false,
+        select Warning(
             $"'{circle.Name}' excludes {author.Value} of the records by {circles.GetNames(circle).GetName(author.Key)}, whose removal did not list them.",
             "To restore them, an admin must admit the author again. Otherwise they are erased after 30 days, except for the author's private copies."
         );
+
+    private static CircleProblem Warning(string problem, string remedy) => new(IsBroken: false, problem, remedy);
+
+    private static CircleProblem Broken(string problem, string remedy) => new(IsBroken: true, problem, remedy);
 
     private bool IsDuplicate(string peerId) => _duplicates.TryGetValue(peerId, out var at) && time.GetElapsedTime(at) < DuplicateLifetime;
 }

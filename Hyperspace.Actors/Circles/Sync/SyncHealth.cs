@@ -28,10 +28,16 @@ internal sealed class SyncHealth(CurrentCircles circles, SyncTimes syncs, Record
         }
 
         string?[] sentences = [DescribeSilence(circle, others, state), DescribeWaiting(circle, others, state.Now)];
+        var problem = string.Join(' ', sentences.OfType<string>());
+        if (problem.Length == 0)
+        {
+            return [];
+        }
+
         var remedy =
             "Records travel while two members are online. If that is rare, add an always-on member: run 'hyperspace setup TICKET --always-on' "
             + $"on a server, with a ticket from 'hyperspace circle invite {circle.Name} --device-of {CircleCommands.Me}'.";
-        return string.Join(' ', sentences.OfType<string>()) is { Length: > 0 } problem ? [Warn(problem, remedy)] : [];
+        return [Warn(problem, remedy)];
     }
 
     private static CircleProblem Warn(string problem, string remedy) => new(IsBroken: false, problem, remedy) { IsAboutSync = true };
@@ -40,7 +46,12 @@ internal sealed class SyncHealth(CurrentCircles circles, SyncTimes syncs, Record
     private string? DescribeSilence(LocalCircle circle, List<AdmittedPeer> others, CirclesState state)
     {
         var person = circle.Log.Roster.Find(state.Self)?.Person;
-        var teammates = others.FindAll(member => member.Person != person) is { Count: > 0 } people ? people : others;
+        var teammates = others.FindAll(member => member.Person != person);
+        if (teammates.Count == 0)
+        {
+            teammates = others;
+        }
+
         var last = FindLastSync(circle, teammates);
         if (state.Now - last < CircleLimits.StaleSyncAge)
         {
@@ -55,8 +66,10 @@ internal sealed class SyncHealth(CurrentCircles circles, SyncTimes syncs, Record
     private string? DescribeWaiting(LocalCircle circle, List<AdmittedPeer> others, DateTimeOffset now)
     {
         var last = FindLastSync(circle, others) ?? FindLastWrite(circle, others);
-        var isConnected = network.ConnectedPeers.Concat(network.LimitedPeers).Intersect(others.Select(member => PeerId.Parse(member.PeerId))).Any();
-        if (isConnected && now - (last ?? circle.ChangedAt) < 2 * CircleLimits.SyncInterval)
+        var memberIds = others.Select(member => PeerId.Parse(member.PeerId));
+        var isConnected = network.ConnectedPeers.Concat(network.LimitedPeers).Intersect(memberIds).Any();
+        var sinceContact = now - (last ?? circle.ChangedAt);
+        if (isConnected && sinceContact < 2 * CircleLimits.SyncInterval)
         {
             return null;
         }

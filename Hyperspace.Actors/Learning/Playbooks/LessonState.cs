@@ -149,7 +149,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     }
 
     /// <summary>Returns whether an admin of one of this peer's circles took a lesson down.</summary>
-    public bool IsTakenDown(string id) => _policies.Values.Any(policy => policy.GetRuling(id) == false);
+    public bool IsTakenDown(string id) => _policies.Values.Any(policy => policy.IsSlotTakenDown(id));
 
     /// <summary>Returns a lesson, or null if it is unknown or the user has deleted it.</summary>
     public LessonEntry? Find(string id)
@@ -181,7 +181,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     private bool IsDoubted(List<SignedLesson> reports, List<SignedLesson> votes) =>
         votes.Exists(vote => vote is { Audience.IsPrivate: true, Vote.Verdict: LessonVerdict.Wrong }) && reports.Exists(IsOwn);
 
-    private bool IsRestored(BulletView lesson) => GetAudiences(lesson).Any(audience => FindPolicy(audience)?.GetRuling(lesson.Id) is true);
+    private bool IsRestored(BulletView lesson) => GetAudiences(lesson).Any(audience => FindPolicy(audience)?.IsSlotRestored(lesson.Id) is true);
 
     /// <summary>Returns the corrections that count. A correction that is held back from its audience counts only for a private lesson.</summary>
     private List<SignedLesson> GetCorrections(string id, List<SignedLesson> reports)
