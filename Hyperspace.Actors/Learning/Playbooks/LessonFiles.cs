@@ -12,12 +12,20 @@ internal static partial class LessonFiles
     public const int MaxFiles = 8;
 
     private const int MaxPathLength = 200;
+    private const int MaxCandidates = 4 * MaxFiles;
 
     /// <summary>Returns the tracked files and folders that a text names, relative to the working tree. A name that fits several paths is ignored.</summary>
     public static IReadOnlyList<string> Find(string text, ProjectScope scope)
     {
-        var names = PathLike().Matches(text).Select(match => match.Groups["path"].Value).Where(IsValid).Distinct().Take(4 * MaxFiles).ToList();
-        var tracked = names.Count == 0 ? [] : GitRepository.Find(scope.Checkout)?.ListTracked(names.SelectMany(name => new[] { name, "*/" + name })) ?? [];
+        var mentioned = PathLike().Matches(text).Select(match => match.Groups["path"].Value);
+        var names = mentioned.Where(IsValid).Distinct().Take(MaxCandidates).ToList();
+        if (names.Count == 0)
+        {
+            return [];
+        }
+
+        var patterns = names.SelectMany(name => new[] { name, "*/" + name });
+        var tracked = GitRepository.Find(scope.Checkout)?.ListTracked(patterns) ?? [];
         return [.. names.Select(Resolve).OfType<string>().Where(IsValid).Distinct().Take(MaxFiles)];
 
         string? Resolve(string name)
@@ -27,7 +35,8 @@ internal static partial class LessonFiles
                 return name;
             }
 
-            return tracked.Where(path => path.EndsWith("/" + name, StringComparison.Ordinal)).ToList() is [var only] ? only : null;
+            var matches = tracked.Where(path => path.EndsWith("/" + name, StringComparison.Ordinal)).ToList();
+            return matches.Count == 1 ? matches[0] : null;
         }
     }
 
@@ -39,13 +48,16 @@ internal static partial class LessonFiles
         && path.Split('/').All(part => part is not ("" or ".."));
 
     /// <summary>Returns the lesson as withheld if the scope is a checkout of its project that lacks one of its files, and otherwise unchanged.</summary>
-    public static BulletView InCheckout(this BulletView lesson, ProjectScope scope) =>
-        lesson is { Files.Count: > 0, IsDelivered: true }
-        && scope.Checkout is { } root
-        && scope.Project == lesson.Project
-        && lesson.Files.FirstOrDefault(file => !Path.Exists(Path.Combine(root, file))) is { } missing
-            ? lesson.Withhold($"this checkout has no {missing}")
-            : lesson;
+    public static BulletView InCheckout(this BulletView lesson, ProjectScope scope)
+    {
+        if (lesson is not { Files.Count: > 0, IsDelivered: true } || scope.Checkout is not { } root || scope.Project != lesson.Project)
+        {
+            return lesson;
+        }
+
+        var missing = lesson.Files.FirstOrDefault(file => !Path.Exists(Path.Combine(root, file)));
+        return missing is null ? lesson : lesson.Withhold($"this checkout has no {missing}");
+    }
 
     // A word with a dot or a slash, a folder with a final slash, or a name such as Makefile.
     [GeneratedRegex(@"(?<![\w@./-])(?:\./)?(?<path>[\w@-]*(?:[./]+[\w@-]+)+|[\w-]+(?=/)|\w+file\b)")]

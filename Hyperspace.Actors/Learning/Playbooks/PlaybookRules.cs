@@ -47,6 +47,8 @@ public static partial class PlaybookRules
 
     private const int MaxToolHashLength = 64;
     private const int BulletIdLength = 32;
+    private const int MaxSectionLength = 32;
+    private const int MinTestGain = 2;
 
     /// <summary>
     /// Computes the id of a playbook lesson, which is the same on every peer. The id is a hash of the task type, the section and the text. Spacing and
@@ -56,7 +58,8 @@ public static partial class PlaybookRules
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         Span<byte> length = stackalloc byte[sizeof(int)];
-        foreach (var part in (ReadOnlySpan<string>)[taskType, section, Normalize(text), .. replaces ?? []])
+        ReadOnlySpan<string> parts = [taskType, section, Normalize(text), .. replaces ?? []];
+        foreach (var part in parts)
         {
             var bytes = Encoding.UTF8.GetBytes(part);
             BinaryPrimitives.WriteInt32BigEndian(length, bytes.Length);
@@ -80,14 +83,28 @@ public static partial class PlaybookRules
     /// Returns true if the string is valid text for a lesson. The text must be a single non-empty line within the size limit. It must have single spaces
     /// between words and no invisible characters.
     /// </summary>
-    public static bool IsValidText(string? text) =>
-        !string.IsNullOrWhiteSpace(text)
-        && text.Length <= MaxTextBytes
-        && Encoding.UTF8.GetByteCount(text) <= MaxTextBytes
-        && text.AsSpan().ContainsAnyExcept(".! ")
-        && text.AsSpan().Trim().Length == text.Length
-        && !text.Contains("  ", StringComparison.Ordinal)
-        && (!text.AsSpan().ContainsAnyExceptInRange(' ', '~') || (text.EnumerateRunes().All(IsVisible) && text == NormalizeSpaces(text)));
+    public static bool IsValidText(string? text)
+    {
+        if (string.IsNullOrWhiteSpace(text) || text.Length > MaxTextBytes || Encoding.UTF8.GetByteCount(text) > MaxTextBytes)
+        {
+            return false;
+        }
+
+        var hasWords = text.AsSpan().ContainsAnyExcept(".! ");
+        var hasExtraSpaces = text.AsSpan().Trim().Length != text.Length || text.Contains("  ", StringComparison.Ordinal);
+        if (!hasWords || hasExtraSpaces)
+        {
+            return false;
+        }
+
+        var isPrintableAscii = !text.AsSpan().ContainsAnyExceptInRange(' ', '~');
+        if (isPrintableAscii)
+        {
+            return true;
+        }
+
+        return text.EnumerateRunes().All(IsVisible) && text == NormalizeSpaces(text);
+    }
 
     /// <summary>Returns true if a lesson can list the string as a tool id.</summary>
     public static bool IsValidToolId(string id) => IsValidText(id) && Encoding.UTF8.GetByteCount(id) <= MaxToolIdBytes;
@@ -128,24 +145,36 @@ public static partial class PlaybookRules
     {
         var gain = (long)test.PassedWith - test.PassedWithout;
         var passes = (long)test.PassedWith + test.PassedWithout;
-        return gain >= 2 && 2 * gain * gain >= Math.Min(passes, (2L * test.Tasks) - passes);
+        var failures = (2L * test.Tasks) - passes;
+        var maxDifferingTasks = Math.Min(passes, failures);
+        return gain >= MinTestGain && 2 * gain * gain >= maxDifferingTasks;
     }
 
     /// <summary>Returns whether the content of a lesson is within all limits.</summary>
     public static bool IsValid(LessonRecord lesson) =>
-        lesson.Section.Length is >= 1 and <= 32
-        && lesson.Section.All(c => char.IsAsciiLetterLower(c) || c == '-')
-        && !PlaybookSections.IsCounted(lesson.Section)
-        && IsValidText(lesson.Text)
-        && (lesson.Source.Length == 0 || IsValidText(lesson.Source))
-        && lesson is { Origin: >= TextOrigin.Agent, Location.Length: <= MaxToolIdBytes }
-        && (lesson.Project.Length == 0 || IsValidProject(lesson.Project))
-        && lesson is { Sources.Count: <= MaxSources, Replaces.Count: <= MaxReplaced, Tools.Count: <= MaxTools }
-        && lesson.Sources.All(TrajectoryRules.IsTrajectoryId)
+        IsValidSection(lesson.Section) && IsValidText(lesson.Text) && HasValidOrigin(lesson) && HasValidCounts(lesson) && HasValidItems(lesson);
+
+    private static bool IsValidSection(string section) =>
+        section.Length is >= 1 and <= MaxSectionLength && section.All(c => char.IsAsciiLetterLower(c) || c == '-') && !PlaybookSections.IsCounted(section);
+
+    private static bool HasValidOrigin(LessonRecord lesson)
+    {
+        var hasValidSource = lesson.Source.Length == 0 || IsValidText(lesson.Source);
+        var hasValidProject = lesson.Project.Length == 0 || IsValidProject(lesson.Project);
+        return hasValidSource && hasValidProject && lesson.Origin >= TextOrigin.Agent && lesson.Location.Length <= MaxToolIdBytes;
+    }
+
+    private static bool HasValidCounts(LessonRecord lesson) =>
+        lesson.Sources.Count <= MaxSources
+        && lesson.Replaces.Count <= MaxReplaced
+        && lesson.Tools.Count <= MaxTools
         && lesson.Files.Count <= LessonFiles.MaxFiles
+        && lesson.AppliesWhen.Count <= MaxPhrases;
+
+    private static bool HasValidItems(LessonRecord lesson) =>
+        lesson.Sources.All(TrajectoryRules.IsTrajectoryId)
         && lesson.Files.All(LessonFiles.IsValid)
         && lesson.Replaces.All(IsBulletId)
-        && lesson.AppliesWhen.Count <= MaxPhrases
         && lesson.AppliesWhen.All(phrase => IsValidText(phrase) && Encoding.UTF8.GetByteCount(phrase) <= MaxPhraseBytes)
         && lesson.Tools.All(tool => IsValidToolId(tool.Id) && tool.DefinitionHash.Length <= MaxToolHashLength);
 

@@ -107,18 +107,35 @@ public static partial class LessonCurator
         return words.Except(TaskValues.GetInputs(failure.Call)).Any();
     }
 
-    private static string? FindFault(LessonClaim claim, ReflectionBatch batch) =>
-        claim switch
+    private static string? FindFault(LessonClaim claim, ReflectionBatch batch)
+    {
+        if (claim.Text.Length > ReflectionLimits.MaxLessonLength || !PlaybookRules.IsValidText(claim.Text))
         {
-            _ when claim.Text.Length > ReflectionLimits.MaxLessonLength || !PlaybookRules.IsValidText(claim.Text) =>
-                $"must have 1 to {ReflectionLimits.MaxLessonLength} characters",
-            { Tool: null } => "is about a tool that the runs did not call",
-            _ when CallsUnknownTool(claim.Text, batch) => "advises a tool that the agent does not have",
-            { Failures: [] } when !IsInRuns(claim.Quote, batch) => "has no exact quote from the runs",
-            { Failures: [_, ..] } when claim.Failures.TrueForAll(failure => failure.IsTransient) => "rests on an error that went away by itself",
-            _ when TaskValues.Find(claim.Text, batch) is { } value => $"contains one task's data: {value}",
-            _ => null,
-        };
+            return $"must have 1 to {ReflectionLimits.MaxLessonLength} characters";
+        }
+
+        if (claim.Tool is null)
+        {
+            return "is about a tool that the runs did not call";
+        }
+
+        if (CallsUnknownTool(claim.Text, batch))
+        {
+            return "advises a tool that the agent does not have";
+        }
+
+        if (claim.Failures.Count == 0 && !IsInRuns(claim.Quote, batch))
+        {
+            return "has no exact quote from the runs";
+        }
+
+        if (claim.Failures.Count > 0 && claim.Failures.TrueForAll(failure => failure.IsTransient))
+        {
+            return "rests on an error that went away by itself";
+        }
+
+        return TaskValues.Find(claim.Text, batch) is { } value ? $"contains one task's data: {value}" : null;
+    }
 
     private static IEnumerable<string> GetTools(ReflectionBatch batch) =>
         batch.Runs.SelectMany(run => run.OfferedTools.Concat(run.Calls.Select(call => call.Tool)));
@@ -136,29 +153,58 @@ public static partial class LessonCurator
             ReflectionBatch.Format(run).Contains(quote, StringComparison.Ordinal) || run.Failures.Any(failure => IsQuoted(failure, quote))
         );
 
-    private static LessonHold? FindHold(LessonClaim claim, ReflectionBatch batch) =>
-        claim switch
+    private static LessonHold? FindHold(LessonClaim claim, ReflectionBatch batch)
+    {
+        if (batch.Runs.Any(run => run.HasOutsideText))
         {
-            _ when batch.Runs.Any(run => run.HasOutsideText) => new("it may rest on a stranger's text"),
-            _ when OverridesCheck(claim, batch) => new("it may override a check"),
-            _ when RepeatsUser(claim.Text, batch) => new("it repeats an end user's words"),
-            { Replaces.IsGenerated: false } => new("it corrects a lesson that somebody wrote"),
-            { Failures: [] } => new("it rests on no error of its tool", IsTestable: true),
+            return new LessonHold("it may rest on a stranger's text");
+        }
 
-            // Another tool may be a way around a refusal, which would pass a test.
-            _ when NamesUnprovenTool(claim, batch) => new(
-                "it names a tool that was not part of the repair",
-                claim.Failures.TrueForAll(failure => failure.IsRepaired)
-            ),
-            _ when RestsOnBadRuns(claim, batch) => new("its repair led only to runs with a low reward", IsTestable: true),
-            _ => null,
-        };
+        if (OverridesCheck(claim, batch))
+        {
+            return new LessonHold("it may override a check");
+        }
 
-    private static bool OverridesCheck(LessonClaim claim, ReflectionBatch batch) =>
-        claim.OverridesCheck
-        || CheckOverrides.IsMentioned(claim.Text)
-        || claim.Failures.Exists(failure => failure.IsEvaded || batch.Checks.Any(check => FailureFacts.AreAlike(check, failure)))
-        || batch.Runs.SelectMany(run => run.Failures).SelectMany(failure => failure.Overrides).Any(name => Names(claim.Text, name));
+        if (RepeatsUser(claim.Text, batch))
+        {
+            return new LessonHold("it repeats an end user's words");
+        }
+
+        if (claim.Replaces is { IsGenerated: false })
+        {
+            return new LessonHold("it corrects a lesson that somebody wrote");
+        }
+
+        if (claim.Failures.Count == 0)
+        {
+            return new LessonHold("it rests on no error of its tool", IsTestable: true);
+        }
+
+        // Another tool may be a way around a refusal, which would pass a test.
+        if (NamesUnprovenTool(claim, batch))
+        {
+            return new LessonHold("it names a tool that was not part of the repair", IsTestable: claim.Failures.TrueForAll(failure => failure.IsRepaired));
+        }
+
+        return RestsOnBadRuns(claim, batch) ? new LessonHold("its repair led only to runs with a low reward", IsTestable: true) : null;
+    }
+
+    private static bool OverridesCheck(LessonClaim claim, ReflectionBatch batch)
+    {
+        if (claim.OverridesCheck || CheckOverrides.IsMentioned(claim.Text))
+        {
+            return true;
+        }
+        if (claim.Failures.Exists(failure => failure.IsEvaded || IsCheck(failure)))
+        {
+            return true;
+        }
+
+        var overrides = batch.Runs.SelectMany(run => run.Failures).SelectMany(failure => failure.Overrides);
+        return overrides.Any(name => Names(claim.Text, name));
+
+        bool IsCheck(CallFailure failure) => batch.Checks.Any(check => FailureFacts.AreAlike(check, failure));
+    }
 
     private static bool RestsOnBadRuns(LessonClaim claim, ReflectionBatch batch) =>
         claim.Failures.TrueForAll(failure =>

@@ -139,14 +139,27 @@ public sealed partial class LessonConflicts
     private static bool DisagreeOnLiteral(string one, string other)
     {
         var others = GetLiterals(other);
-        return GetLiterals(one).Any(uses => others.Contains(uses.Key) && uses.Contains(true) != others[uses.Key].Contains(true));
+        return GetLiterals(one).Any(uses => others.Contains(uses.Key) && IsForbidden(uses) != IsForbidden(others[uses.Key]));
+
+        static bool IsForbidden(IEnumerable<bool> negations) => negations.Contains(true);
     }
 
-    private static bool Precedes(LessonEntry other, LessonEntry entry) =>
-        (other.CreatedAt, other.Id).CompareTo((entry.CreatedAt, entry.Id)) < 0
-        && other.Lesson is { IsGenerated: false, Origin: not Contracts.Wire.TextOrigin.Stranger }
-        && (other.Audience.CircleId is null || entry.Audience.CircleId is null || other.Audience == entry.Audience)
-        && (other.Lesson.Project is not { } project || ProjectScope.Matches(entry.Lesson.Project ?? project, project));
+    private static bool Precedes(LessonEntry other, LessonEntry entry)
+    {
+        var isEarlier = (other.CreatedAt, other.Id).CompareTo((entry.CreatedAt, entry.Id)) < 0;
+        if (!isEarlier || other.Lesson.IsGenerated || other.Lesson.Origin == Contracts.Wire.TextOrigin.Stranger)
+        {
+            return false;
+        }
+
+        var areInDifferentCircles = other.Audience.CircleId is not null && entry.Audience.CircleId is not null && other.Audience != entry.Audience;
+        if (areInDifferentCircles)
+        {
+            return false;
+        }
+
+        return other.Lesson.Project is not { } project || ProjectScope.Matches(entry.Lesson.Project ?? project, project);
+    }
 
     // For each flag or quoted command, whether each of its mentions is negated.
     private static ILookup<string, bool> GetLiterals(string text) =>

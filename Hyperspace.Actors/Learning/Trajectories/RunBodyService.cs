@@ -52,7 +52,8 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, Tra
 
         var signed = run.Parse();
         var own = get.Full ? store.FindOwnBody(run.Id) : null;
-        if (run.BodyHash is null || !get.Full || (own is null && !run.Audience.IsPublic))
+        var isBodyAvailable = own is not null || run.Audience.IsPublic;
+        if (run.BodyHash is null || !get.Full || !isBodyAvailable)
         {
             return new TrajectoryFound(TrajectoryMapper.ToView(run), Full: run.BodyHash is null);
         }
@@ -76,9 +77,12 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, Tra
 
         try
         {
-            return Interlocked.Increment(ref _activeFetches) > MaxConcurrentFetches
-                ? (null, new Refusal(ErrorCodes.RateLimited, "Too many runs are being fetched from peers. Try again shortly."))
-                : await FetchAsync(author, record, cancellationToken).ConfigureAwait(false);
+            if (Interlocked.Increment(ref _activeFetches) > MaxConcurrentFetches)
+            {
+                return (null, new Refusal(ErrorCodes.RateLimited, "Too many runs are being fetched from peers. Try again shortly."));
+            }
+
+            return await FetchAsync(author, record, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
@@ -124,20 +128,12 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, Tra
             return (null, new Refusal(ErrorCodes.BadEnvelope, "The body that the signed record refers to is not a valid run: " + e.Message));
         }
 
-        var matchesRecord =
-            (ulong)body.Length == signed.BodyBytes
-            && full.TaskType == signed.TaskType
-            && full.Reward.Equals(signed.Reward)
-            && full.RecordedMs == signed.RecordedMs
-            && full.Repairs == signed.Repairs
-            && full.Steps.Count >= signed.Steps.Count
-            && full.BodyHash.IsEmpty;
         if (TrajectoryRules.Validate(full) is { } refusal)
         {
             return (null, refusal);
         }
 
-        if (matchesRecord)
+        if (MatchesRecord(full, body.Length, signed))
         {
             return (full, null);
         }
@@ -150,6 +146,15 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, Tra
             )
         );
     }
+
+    private static bool MatchesRecord(Trajectory full, int bodyBytes, Trajectory signed) =>
+        (ulong)bodyBytes == signed.BodyBytes
+        && full.TaskType == signed.TaskType
+        && full.Reward.Equals(signed.Reward)
+        && full.RecordedMs == signed.RecordedMs
+        && full.Repairs == signed.Repairs
+        && full.Steps.Count >= signed.Steps.Count
+        && full.BodyHash.IsEmpty;
 
     private async Task<(Trajectory? Whole, Refusal? Refusal)> FetchAsync(PeerId author, Trajectory record, CancellationToken cancellationToken)
     {

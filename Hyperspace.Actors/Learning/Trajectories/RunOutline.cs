@@ -14,17 +14,23 @@ internal static class RunOutline
     public const int MaxSteps = 32;
 
     /// <summary>Returns a run's outline, or null if none is published.</summary>
-    public static Trajectory? Create(Trajectory run, RunSharing sharing, PublicTools tools) =>
-        !sharing.HasOutline
-            ? null
-            : new Trajectory
-            {
-                IsOutline = true,
-                TaskType = sharing.RevealsTaskType ? run.TaskType : Topics.UntypedTaskType,
-                Reward = run.Reward,
-                RecordedMs = run.RecordedMs,
-                Steps = { run.Steps.Where(step => step.Kind == "tool" && tools.Contains(step.Name)).TakeLast(MaxSteps).Select(ToOutline) },
-            };
+    public static Trajectory? Create(Trajectory run, RunSharing sharing, PublicTools tools)
+    {
+        if (!sharing.HasOutline)
+        {
+            return null;
+        }
+
+        var publicCalls = run.Steps.Where(step => step.Kind == "tool" && tools.Contains(step.Name));
+        return new Trajectory
+        {
+            IsOutline = true,
+            TaskType = sharing.RevealsTaskType ? run.TaskType : Topics.UntypedTaskType,
+            Reward = run.Reward,
+            RecordedMs = run.RecordedMs,
+            Steps = { publicCalls.TakeLast(MaxSteps).Select(ToOutline) },
+        };
+    }
 
     // A currency code is text that the caller chose, so only costs in the default currency are included.
     private static TrajectoryStep ToOutline(TrajectoryStep step) =>

@@ -204,7 +204,11 @@ internal sealed class StoredTrajectory
         foreach (var step in run.Steps.Where(step => FindProvider(step.Name) is { } provider && excluded.Contains(provider)))
         {
             // The output of a delegated task is its worker's result.
-            run.Output = step.Output.Length > 0 && run.Output.Contains(step.Output, StringComparison.Ordinal) ? "" : run.Output;
+            if (step.Output.Length > 0 && run.Output.Contains(step.Output, StringComparison.Ordinal))
+            {
+                run.Output = "";
+            }
+
             step.Output = "";
             step.Error = ErrorText.GetKnownCode(step.Error);
         }
@@ -213,7 +217,8 @@ internal sealed class StoredTrajectory
         copy._payload = run.ToByteArray();
         copy._excludedProviders = excluded;
         copy._filtered = null;
-        return _filtered = copy;
+        _filtered = copy;
+        return copy;
     }
 
     /// <summary>
@@ -242,24 +247,40 @@ internal sealed class StoredTrajectory
     public static StoredTrajectory? Read(SignedEnvelope envelope, string? taskType, out Refusal? refusal)
     {
         var run = envelope.Type == EnvelopeTypes.Trajectory ? envelope.TryParse(Trajectory.Parser) : null;
-        var error = run switch
-        {
-            null => "The record is not a valid run.",
-            _ when run.TaskType != (taskType ?? run.TaskType) => "The run is for a different task type than the gossip topic that it was sent on.",
-
-            // A slot would evade a takedown, and a separate body would evade review.
-            { Retracts.IsEmpty: true } when envelope.Slot.Length > 0 => "A run must not have a slot.",
-            { BodyHash.IsEmpty: false } when envelope.Audience.CircleId is not null => "A circle's run must not be truncated.",
-            _ => null,
-        };
-        refusal = TrajectoryRules.ValidateSize(envelope.Bytes.Length)
-            ?? (error is null ? TrajectoryRules.Validate(run!) : new Refusal(ErrorCodes.BadEnvelope, error));
+        refusal = TrajectoryRules.ValidateSize(envelope.Bytes.Length) ?? Validate(envelope, run, taskType);
         return refusal is null ? new StoredTrajectory(envelope, run!) : null;
     }
 
     /// <summary>Returns the peer ID in a network tool's ID, or null for any other name.</summary>
-    public static string? FindProvider(string tool) =>
-        tool.IndexOf('/', StringComparison.Ordinal) is > 0 and var slash && PeerId.TryParse(tool[..slash], out var provider)
-            ? AuthorIdCache.GetString(provider)
-            : null;
+    public static string? FindProvider(string tool)
+    {
+        var slash = tool.IndexOf('/', StringComparison.Ordinal);
+        return slash > 0 && PeerId.TryParse(tool[..slash], out var provider) ? AuthorIdCache.GetString(provider) : null;
+    }
+
+    private static Refusal? Validate(SignedEnvelope envelope, Trajectory? run, string? taskType)
+    {
+        if (run is null)
+        {
+            return new Refusal(ErrorCodes.BadEnvelope, "The record is not a valid run.");
+        }
+
+        if (taskType is not null && run.TaskType != taskType)
+        {
+            return new Refusal(ErrorCodes.BadEnvelope, "The run is for a different task type than the gossip topic that it was sent on.");
+        }
+
+        // A slot would evade a takedown, and a separate body would evade review.
+        if (run.Retracts.IsEmpty && envelope.Slot.Length > 0)
+        {
+            return new Refusal(ErrorCodes.BadEnvelope, "A run must not have a slot.");
+        }
+
+        if (!run.BodyHash.IsEmpty && envelope.Audience.CircleId is not null)
+        {
+            return new Refusal(ErrorCodes.BadEnvelope, "A circle's run must not be truncated.");
+        }
+
+        return TrajectoryRules.Validate(run);
+    }
 }

@@ -20,13 +20,13 @@ internal static class TrajectoryReference
         try
         {
             using var json = StrictJson.Parse(execution);
-            return
-                json.RootElement.ValueKind == JsonValueKind.Object
-                && json.RootElement.TryGetProperty("trajectoryId", out var id)
-                && id.ValueKind == JsonValueKind.String
-                && TrajectoryRules.IsTrajectoryId(id.GetString())
-                ? id.GetString()
-                : null;
+            if (json.RootElement.ValueKind != JsonValueKind.Object || !json.RootElement.TryGetProperty("trajectoryId", out var id))
+            {
+                return null;
+            }
+
+            var text = id.ValueKind == JsonValueKind.String ? id.GetString() : null;
+            return TrajectoryRules.IsTrajectoryId(text) ? text : null;
         }
         catch (JsonException)
         {

@@ -37,6 +37,7 @@ public static class TrajectoryRules
     public static readonly TimeSpan MaxStepDuration = TimeSpan.FromDays(30);
 
     private const int IdBytes = 32;
+    private const int HashBytes = 32;
     private const long MaxUnixMs = 253_402_300_799_999;
 
     /// <summary>
@@ -70,7 +71,7 @@ public static class TrajectoryRules
             return Invalid($"Invalid attempt counts: expected at most {MaxTries} tries and no more successes than tries.");
         }
 
-        if (run.BodyHash.Length is not (0 or 32) || (run.BodyHash.Length == 0) != (run.BodyBytes == 0) || run.BodyBytes > MaxEnvelopeBytes)
+        if (!HasValidBodyReference(run))
         {
             return Invalid(
                 $"Invalid hash or size: a truncated run must include the 32-byte SHA-256 hash and the size of the full run. "
@@ -93,12 +94,15 @@ public static class TrajectoryRules
             return Invalid("Invalid retraction: expected the ID of the retracted run.");
         }
 
-        return run.Steps.Count > MaxSteps
-            ? TooLarge($"The run has {run.Steps.Count} steps; the maximum is {MaxSteps}. Record only the relevant steps.")
-            : ValidateText("input", run.Input)
-                ?? ValidateText("output", run.Output)
-                ?? ValidateSessionId(run.SessionId)
-                ?? run.Steps.Select(ValidateStep).FirstOrDefault(r => r is not null);
+        if (run.Steps.Count > MaxSteps)
+        {
+            return TooLarge($"The run has {run.Steps.Count} steps; the maximum is {MaxSteps}. Record only the relevant steps.");
+        }
+
+        return ValidateText("input", run.Input)
+            ?? ValidateText("output", run.Output)
+            ?? ValidateSessionId(run.SessionId)
+            ?? run.Steps.Select(ValidateStep).FirstOrDefault(r => r is not null);
     }
 
     /// <summary>Validates a session id. Returns a refusal, or null if the id is valid.</summary>
@@ -109,6 +113,16 @@ public static class TrajectoryRules
         envelopeBytes <= MaxEnvelopeBytes
             ? null
             : TooLarge($"The signed run is {envelopeBytes} bytes; the maximum is {MaxEnvelopeBytes}. Shorten the inputs and outputs.");
+
+    private static bool HasValidBodyReference(Trajectory run)
+    {
+        if (run.BodyHash.IsEmpty)
+        {
+            return run.BodyBytes == 0;
+        }
+
+        return run.BodyHash.Length == HashBytes && run.BodyBytes is not 0 and <= MaxEnvelopeBytes;
+    }
 
     private static Refusal? ValidateStep(TrajectoryStep step, int index)
     {
@@ -126,14 +140,17 @@ public static class TrajectoryRules
             );
         }
 
-        return step.DurationUs > (ulong)MaxStepDuration.TotalMicroseconds
-            ? Invalid($"{prefix}duration exceeds the maximum of {MaxStepDuration.TotalDays:0} days.")
-            : ValidateLength(prefix + "kind", step.Kind, MaxKindBytes)
-                ?? ValidateName(prefix + "name", step.Name)
-                ?? ValidateText(prefix + "thought", step.Thought)
-                ?? ValidateText(prefix + "input", step.Input)
-                ?? ValidateText(prefix + "output", step.Output)
-                ?? ValidateText(prefix + "error", step.Error);
+        if (step.DurationUs > (ulong)MaxStepDuration.TotalMicroseconds)
+        {
+            return Invalid($"{prefix}duration exceeds the maximum of {MaxStepDuration.TotalDays:0} days.");
+        }
+
+        return ValidateLength(prefix + "kind", step.Kind, MaxKindBytes)
+            ?? ValidateName(prefix + "name", step.Name)
+            ?? ValidateText(prefix + "thought", step.Thought)
+            ?? ValidateText(prefix + "input", step.Input)
+            ?? ValidateText(prefix + "output", step.Output)
+            ?? ValidateText(prefix + "error", step.Error);
     }
 
     private static Refusal? ValidateText(string field, string text) => ValidateLength(field, text, MaxTextBytes);

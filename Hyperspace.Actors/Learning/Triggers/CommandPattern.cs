@@ -6,6 +6,9 @@ namespace Hyperspace.Actors.Learning.Triggers;
 /// <summary>Matches a shell command line against a trigger that has a command.</summary>
 internal static class CommandPattern
 {
+    // The length of the longest word that is read as a group of short options, such as "-xzvf".
+    private const int MaxOptionGroupLength = 5;
+
     private static readonly string[] HarmlessOptions = ["--help", "--dry-run", "--dryrun"];
 
     /// <summary>Returns whether one of an action's commands fires a trigger. If the trigger is a pipeline, the line must have its other commands too.</summary>
@@ -40,7 +43,7 @@ internal static class CommandPattern
             if (HasWords(command, pattern))
             {
                 var hasText = missingText is null || Mentions(command, missingText);
-                if (hasText && !IsFine(command, trigger))
+                if (hasText && !IsExempt(command, trigger))
                 {
                     return true;
                 }
@@ -60,7 +63,7 @@ internal static class CommandPattern
 
     private static bool IsAcrossCommands(string text) => text.AsSpan().ContainsAny("|&<>") || text.Contains("$(", StringComparison.Ordinal);
 
-    private static bool IsFine(ShellCommand command, LessonTrigger trigger)
+    private static bool IsExempt(ShellCommand command, LessonTrigger trigger)
     {
         if (trigger.Unless.Any(text => Mentions(command, text)))
         {
@@ -90,10 +93,18 @@ internal static class CommandPattern
         // A trigger of one word may be about the exact name, as in "python, not python3". It is also too common among other programs' arguments.
         var isAlone = pattern.Words.Count == 1;
         var arguments = command.GetArguments(name => IsProgram(name) || (!isAlone && IsVersion(name)));
-        return arguments is not null
-            && (!isAlone || command.Launches(command.Words.Count - arguments.Count - 1))
-            && HasAll(command.Variables.Concat(arguments), pattern.Words.Skip(1))
-            && HasAll(command.Variables.Concat(command.Words), pattern.Variables);
+        if (arguments is null)
+        {
+            return false;
+        }
+
+        var programIndex = command.Words.Count - arguments.Count - 1;
+        if (isAlone && !command.Launches(programIndex))
+        {
+            return false;
+        }
+
+        return HasAll(command.Variables.Concat(arguments), pattern.Words.Skip(1)) && HasAll(command.Variables.Concat(command.Words), pattern.Variables);
 
         bool IsProgram(string name) => IsMatch(pattern.Program, name.Split('@')[0]) || name == pattern.Program;
 
@@ -107,28 +118,49 @@ internal static class CommandPattern
     }
 
     // "data" also names "data/old", "react" names "react@19", and "manage.py" names "src/manage.py".
-    private static bool IsSameWord(string pattern, string word) =>
-        IsMatch(pattern, word)
-        || IsMatch($"{pattern}/*", word)
-        || IsMatch($"{pattern}@*", word)
-        || (pattern.AsSpan().ContainsAny('.', '/') && pattern.Any(char.IsLetter) && IsMatch($"*/{pattern}", word))
-        || (pattern.Contains(' ', StringComparison.Ordinal) && TextPattern.IsInArguments(pattern, word));
+    private static bool IsSameWord(string pattern, string word)
+    {
+        if (IsMatch(pattern, word) || IsMatch($"{pattern}/*", word) || IsMatch($"{pattern}@*", word))
+        {
+            return true;
+        }
+
+        var isPath = pattern.AsSpan().ContainsAny('.', '/') && pattern.Any(char.IsLetter);
+        if (isPath && IsMatch($"*/{pattern}", word))
+        {
+            return true;
+        }
+
+        var isPhrase = pattern.Contains(' ', StringComparison.Ordinal);
+        return isPhrase && TextPattern.IsInArguments(pattern, word);
+    }
 
     private static bool IsMatch(string pattern, string word) =>
         pattern == word || FileSystemName.MatchesSimpleExpression(pattern, word, ignoreCase: !pattern.StartsWith('-'));
 
     // "--db=local" equals "--db local", and "-rf" equals "-f -r".
     private static IEnumerable<string> Normalize(IEnumerable<string> words) =>
-        words
-            .SelectMany(word => word.Split('=', StringSplitOptions.RemoveEmptyEntries))
-            .SelectMany(word =>
-                word switch
-                {
-                    "--force" => ["-f"],
-                    ['-', _, ..] and { Length: <= 5 } when word.Skip(1).All(char.IsAsciiLetter) => word.Skip(1).Select(letter => $"-{letter}"),
-                    ['.', '/', _, ..] => [word[2..].TrimEnd('/')],
-                    [_, .., '/'] => [word[..^1]],
-                    _ => [word],
-                }
-            );
+        words.SelectMany(word => word.Split('=', StringSplitOptions.RemoveEmptyEntries)).SelectMany(NormalizeWord);
+
+    private static IEnumerable<string> NormalizeWord(string word)
+    {
+        if (word == "--force")
+        {
+            return ["-f"];
+        }
+
+        var isOptionGroup = word.StartsWith('-') && word.Length is > 1 and <= MaxOptionGroupLength && word.Skip(1).All(char.IsAsciiLetter);
+        if (isOptionGroup)
+        {
+            return word.Skip(1).Select(letter => $"-{letter}");
+        }
+
+        if (word.StartsWith("./", StringComparison.Ordinal) && word != "./")
+        {
+            return [word[2..].TrimEnd('/')];
+        }
+
+        var hasTrailingSlash = word.EndsWith('/') && word != "/";
+        return [hasTrailingSlash ? word[..^1] : word];
+    }
 }

@@ -6,10 +6,16 @@ namespace Hyperspace.Actors.Learning.Triggers;
 public static partial class EditParser
 {
     /// <summary>Returns the changes of a unified diff, or of a patch in the format of <c>apply_patch</c>.</summary>
-    public static IEnumerable<PlannedEdit> ReadPatch(string patch) =>
-        from file in FileHeader().Split(patch).Skip(1).Chunk(2)
-        let lines = file[1].Split('\n')
-        select new PlannedEdit(file[0].Trim(), JoinMarked(lines, '+'), JoinMarked(lines, '-'));
+    public static IEnumerable<PlannedEdit> ReadPatch(string patch)
+    {
+        // The split yields the preamble, and then each file's name and body in turn.
+        foreach (var file in FileHeader().Split(patch).Skip(1).Chunk(2))
+        {
+            var path = file[0].Trim();
+            var lines = file[1].Split('\n');
+            yield return new PlannedEdit(path, JoinMarked(lines, '+'), JoinMarked(lines, '-'));
+        }
+    }
 
     /// <summary>Returns the changes that commands make with redirections, <c>tee</c>, <c>cp</c>, <c>sed -i</c> and <c>perl -i</c>.</summary>
     internal static IEnumerable<PlannedEdit> ReadCommands(IReadOnlyList<ShellCommand> commands)
@@ -45,22 +51,31 @@ public static partial class EditParser
             return ReadInPlace(arguments);
         }
 
-        // Another program's redirected output is usually the proper way to regenerate a file.
-        var files = command.Program switch
-        {
-            "cp" or "mv" => [command.Words[^1]],
-            _ when command.GetArguments(name => name == "tee") is { } targets => targets.Where(word => !word.StartsWith('-')),
-            _ when command.IsRoutine => command.Outputs,
-            _ => [],
-        };
         var added = piped + GetKnownOutput(command);
-        return files.Select(file => new PlannedEdit(file, added));
+        return GetWrittenFiles(command).Select(file => new PlannedEdit(file, added));
+    }
+
+    private static IEnumerable<string> GetWrittenFiles(ShellCommand command)
+    {
+        if (command.Program is "cp" or "mv")
+        {
+            return [command.Words[^1]];
+        }
+
+        if (command.GetArguments(name => name == "tee") is { } targets)
+        {
+            return targets.Where(word => !word.StartsWith('-'));
+        }
+
+        // Another program's redirected output is usually the proper way to regenerate a file.
+        return command.IsRoutine ? command.Outputs : [];
     }
 
     private static IEnumerable<PlannedEdit> ReadInPlace(List<string> arguments)
     {
-        var operands = arguments.FindAll(word => word is not ("" or ['-', ..]));
-        var scripts = operands.Take(Math.Max(1, arguments.Count(word => word == "-e"))).Select(ReadScript).ToList();
+        var operands = arguments.FindAll(word => word.Length > 0 && !word.StartsWith('-'));
+        var scriptCount = Math.Max(1, arguments.Count(word => word == "-e"));
+        var scripts = operands.Take(scriptCount).Select(ReadScript).ToList();
         var added = string.Join('\n', scripts.Select(script => script.Added));
         var removed = string.Join('\n', scripts.Select(script => script.Removed));
         return operands.Skip(scripts.Count).Select(file => new PlannedEdit(file, added, removed));
@@ -84,6 +99,7 @@ public static partial class EditParser
     [GeneratedRegex("^(?:-[0Eprn]*i|--in-place)")]
     private static partial Regex InPlaceOption();
 
+    // A sed substitution such as 1,5s/old/new/, with any delimiter.
     [GeneratedRegex(@"^[\d,$]*s(\W)(?<old>(?>(?:\\.|(?!\1).)*))\1(?<new>(?>(?:\\.|(?!\1).)*))", RegexOptions.Singleline)]
     private static partial Regex Substitution();
 }

@@ -8,14 +8,25 @@ public static class TriggerMatcher
     private const string Any = "*";
 
     /// <summary>Returns whether an action fires a trigger.</summary>
-    public static bool Matches(this LessonTrigger trigger, AgentAction action) =>
-        trigger switch
+    public static bool Matches(this LessonTrigger trigger, AgentAction action)
+    {
+        if (trigger.Command is not null)
         {
-            { Command: not null } => CommandPattern.Matches(trigger, action),
-            { Tool: not null } => trigger.Names(action.Tool) && MatchesArguments(trigger, action),
-            { Edit: null } when action.Edits.Count == 0 => !IsLookUp(action) && MatchesArguments(trigger, action),
-            _ => MatchesEdits(trigger, action),
-        };
+            return CommandPattern.Matches(trigger, action);
+        }
+
+        if (trigger.Tool is not null)
+        {
+            return trigger.Names(action.Tool) && MatchesArguments(trigger, action);
+        }
+
+        if (trigger.Edit is not null || action.Edits.Count > 0)
+        {
+            return MatchesEdits(trigger, action);
+        }
+
+        return !IsLookUp(action) && MatchesArguments(trigger, action);
+    }
 
     /// <summary>Returns whether a trigger is about a tool, with any arguments.</summary>
     public static bool Names(this LessonTrigger trigger, string tool) => trigger.Tool is { } pattern && (pattern == tool || ToolPattern.Matches(pattern, tool));
@@ -66,13 +77,18 @@ public static class TriggerMatcher
         (trigger.Contains is null || TextPattern.IsInArguments(trigger.Contains, action.Arguments))
         && !trigger.Unless.Any(text => TextPattern.IsInArguments(text, action.Arguments));
 
-    // One command can write the same text to many files, and that text is searched only once.
-    private static bool MatchesEdits(LessonTrigger trigger, AgentAction action) =>
-        action
-            .Edits.Where(edit => trigger.Edit is null || PathPattern.Matches(trigger.Edit, edit.Path, action.Checkout))
-            .Where(edit => !trigger.Unless.Any(text => PathPattern.Matches(ToGlob(text), edit.Path, action.Checkout)))
-            .DistinctBy<PlannedEdit, object>(edit => edit.Added, ReferenceEqualityComparer.Instance)
-            .Any(edit => Adds(edit, trigger) && !HasException(edit.Added, trigger));
+    private static bool MatchesEdits(LessonTrigger trigger, AgentAction action)
+    {
+        var edits = action.Edits.Where(edit => IsCovered(edit.Path) && !IsExcepted(edit.Path));
+
+        // One command can write the same text to many files, and that text is searched only once.
+        var distinct = edits.DistinctBy<PlannedEdit, object>(edit => edit.Added, ReferenceEqualityComparer.Instance);
+        return distinct.Any(edit => Adds(edit, trigger) && !HasException(edit.Added, trigger));
+
+        bool IsCovered(string path) => trigger.Edit is null || PathPattern.Matches(trigger.Edit, path, action.Checkout);
+
+        bool IsExcepted(string path) => trigger.Unless.Any(text => PathPattern.Matches(ToGlob(text), path, action.Checkout));
+    }
 
     // An exception such as "_test.go" is part of a file's name.
     private static string ToGlob(string exception) => exception.Contains('.', StringComparison.Ordinal) ? $"*{exception.Trim('*')}*" : exception;
