@@ -37,6 +37,8 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
         ("name", "name", "filename"),
     ];
 
+    private static readonly string[] IdFields = ["contextId", "taskId"];
+
     /// <summary>Sends a message and yields the agent's responses until the stream ends or the caller stops enumerating.</summary>
     /// <param name="arguments">The tool's parameters: message, data, files, contextId and taskId.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
@@ -50,9 +52,7 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
             ["message"] = CreateMessage(arguments),
             ["configuration"] = agent.IsLegacy ? new JsonObject { ["blocking"] = isBlocking } : new JsonObject { ["returnImmediately"] = !isBlocking },
         };
-        using var request = agent.Streams
-            ? CreateRequest("SendStreamingMessage", "message/stream", HttpMethod.Post, "message:stream", parameters)
-            : CreateRequest("SendMessage", "message/send", HttpMethod.Post, "message:send", parameters);
+        using var request = CreateRequest(agent.Streams ? Operation.SendStreamingMessage : Operation.SendMessage, parameters);
         using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
         if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")
         {
@@ -72,25 +72,16 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
 
     /// <summary>Gets the current state of a task, optionally with all of its messages.</summary>
     /// <exception cref="HttpRequestException">The agent is unreachable.</exception>
-    public Task<A2aAgentResponse> GetTaskAsync(string id, CancellationToken cancellationToken, bool withHistory = false) =>
-        CallAsync(
-            CreateRequest(
-                "GetTask",
-                "tasks/get",
-                HttpMethod.Get,
-                $"tasks/{Uri.EscapeDataString(id)}",
-                new JsonObject { ["id"] = id, ["historyLength"] = withHistory ? FullHistoryLength : PollHistoryLength }
-            ),
-            cancellationToken
-        );
+    public Task<A2aAgentResponse> GetTaskAsync(string id, CancellationToken cancellationToken, bool withHistory = false)
+    {
+        var parameters = new JsonObject { ["id"] = id, ["historyLength"] = withHistory ? FullHistoryLength : PollHistoryLength };
+        return CallAsync(CreateRequest(Operation.GetTask(id), parameters), cancellationToken);
+    }
 
     /// <summary>Requests cancellation of a task.</summary>
     /// <exception cref="HttpRequestException">The agent is unreachable.</exception>
     public Task<A2aAgentResponse> CancelTaskAsync(string id, CancellationToken cancellationToken) =>
-        CallAsync(
-            CreateRequest("CancelTask", "tasks/cancel", HttpMethod.Post, $"tasks/{Uri.EscapeDataString(id)}:cancel", new JsonObject { ["id"] = id }),
-            cancellationToken
-        );
+        CallAsync(CreateRequest(Operation.CancelTask(id), new JsonObject { ["id"] = id }), cancellationToken);
 
     private async Task<A2aAgentResponse> CallAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
@@ -110,43 +101,20 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
         }
 
         var agentResponse = A2aAgentResponse.Parse(Encoding.UTF8.GetString(bytes));
-        if (response.IsSuccessStatusCode || agentResponse.Error is { Code: < 0 })
+        var isJsonRpcError = agentResponse.Error is { Code: < 0 };
+        if (response.IsSuccessStatusCode || isJsonRpcError)
         {
             return agentResponse;
         }
 
-        return A2aAgentResponse.Failed(
-            (int)response.StatusCode,
-            $"The server returned {(int)response.StatusCode} "
-                + $"{response.ReasonPhrase}{(agentResponse.Error is { IsReadable: true } error ? $": {error.Message}" : ".")}"
-        );
+        var status = (int)response.StatusCode;
+        var detail = agentResponse.Error is { IsReadable: true } error ? $": {error.Message}" : ".";
+        return A2aAgentResponse.Failed(status, $"The server returned {status} {response.ReasonPhrase}{detail}");
     }
 
-    private HttpRequestMessage CreateRequest(string method, string legacyMethod, HttpMethod verb, string path, JsonObject parameters)
+    private HttpRequestMessage CreateRequest(Operation operation, JsonObject parameters)
     {
-        HttpRequestMessage request;
-        if (agent.IsRest)
-        {
-            var url = new UriBuilder(agent.Url);
-            url.Path = $"{url.Path.TrimEnd('/')}/{(agent.Tenant.Length > 0 ? Uri.EscapeDataString(agent.Tenant) + "/" : "")}{path}";
-            request = new HttpRequestMessage(verb, url.Uri) { Content = verb == HttpMethod.Get ? null : CreateContent(parameters, "application/a2a+json") };
-        }
-        else
-        {
-            if (agent.Tenant.Length > 0)
-            {
-                parameters["tenant"] = agent.Tenant;
-            }
-
-            var call = new JsonObject
-            {
-                ["jsonrpc"] = "2.0",
-                ["id"] = 1,
-                ["method"] = agent.IsLegacy ? legacyMethod : method,
-                ["params"] = parameters,
-            };
-            request = new HttpRequestMessage(HttpMethod.Post, agent.Url) { Content = CreateContent(call, "application/json") };
-        }
+        var request = agent.IsRest ? CreateRestRequest(operation, parameters) : CreateJsonRpcRequest(operation, parameters);
 
         request.Headers.Accept.ParseAdd("application/json");
         request.Headers.Accept.ParseAdd("text/event-stream");
@@ -160,41 +128,45 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
         return request;
     }
 
+    private HttpRequestMessage CreateRestRequest(Operation operation, JsonObject parameters)
+    {
+        var tenantPrefix = agent.Tenant.Length > 0 ? Uri.EscapeDataString(agent.Tenant) + "/" : "";
+        var url = new UriBuilder(agent.Url);
+        url.Path = $"{url.Path.TrimEnd('/')}/{tenantPrefix}{operation.RestPath}";
+
+        var content = operation.RestMethod == HttpMethod.Get ? null : CreateContent(parameters, "application/a2a+json");
+        return new HttpRequestMessage(operation.RestMethod, url.Uri) { Content = content };
+    }
+
+    private HttpRequestMessage CreateJsonRpcRequest(Operation operation, JsonObject parameters)
+    {
+        if (agent.Tenant.Length > 0)
+        {
+            parameters["tenant"] = agent.Tenant;
+        }
+
+        var call = new JsonObject
+        {
+            ["jsonrpc"] = "2.0",
+            ["id"] = 1,
+            ["method"] = agent.IsLegacy ? operation.LegacyName : operation.Name,
+            ["params"] = parameters,
+        };
+        return new HttpRequestMessage(HttpMethod.Post, agent.Url) { Content = CreateContent(call, "application/json") };
+    }
+
     private static StringContent CreateContent(JsonObject json, string type) => new(json.ToJsonString(), new MediaTypeHeaderValue(type, "utf-8"));
 
     private JsonObject CreateMessage(JsonElement arguments)
     {
-        var text = new JsonObject { ["text"] = arguments.GetStringOrNull("message") };
-        var parts = new JsonArray(text);
-        if (arguments.GetPropertyOrDefault("data") is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } data)
-        {
-            // A2A 0.3 accepts only objects as data.
-            var isWrapped = agent.IsLegacy && data.ValueKind != JsonValueKind.Object;
-            parts.Add(
-                new JsonObject
-                {
-                    ["data"] = isWrapped ? new JsonObject { ["data"] = JsonSerializer.SerializeToNode(data) } : JsonSerializer.SerializeToNode(data),
-                }
-            );
-        }
-
-        foreach (var file in arguments.GetArrayOrEmpty("files"))
-        {
-            parts.Add(CreateFilePart(file));
-        }
-
-        if (parts.Count > 1 && arguments.GetStringOrNull("message") is "")
-        {
-            parts.Remove(text);
-        }
-
+        var parts = CreateParts(arguments);
         var message = new JsonObject
         {
             ["messageId"] = Guid.NewGuid().ToString(),
             ["role"] = agent.IsLegacy ? "user" : "ROLE_USER",
             ["parts"] = parts,
         };
-        foreach (var id in (string[])["contextId", "taskId"])
+        foreach (var id in IdFields)
         {
             if (arguments.GetStringOrNull(id) is { Length: > 0 } value)
             {
@@ -207,11 +179,47 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
             message["kind"] = "message";
             foreach (var part in parts)
             {
+                // A part's only property is named after its kind: text, data or file.
                 part!["kind"] = part.AsObject().GetAt(0).Key;
             }
         }
 
         return message;
+    }
+
+    private JsonArray CreateParts(JsonElement arguments)
+    {
+        var text = new JsonObject { ["text"] = arguments.GetStringOrNull("message") };
+        var parts = new JsonArray(text);
+        if (arguments.GetPropertyOrDefault("data") is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } data)
+        {
+            parts.Add(CreateDataPart(data));
+        }
+
+        foreach (var file in arguments.GetArrayOrEmpty("files"))
+        {
+            parts.Add(CreateFilePart(file));
+        }
+
+        if (parts.Count > 1 && arguments.GetStringOrNull("message") is "")
+        {
+            parts.Remove(text);
+        }
+
+        return parts;
+    }
+
+    private JsonObject CreateDataPart(JsonElement data)
+    {
+        var value = JsonSerializer.SerializeToNode(data);
+
+        // A2A 0.3 accepts only objects as data.
+        if (agent.IsLegacy && data.ValueKind != JsonValueKind.Object)
+        {
+            value = new JsonObject { ["data"] = value };
+        }
+
+        return new JsonObject { ["data"] = value };
     }
 
     private JsonObject CreateFilePart(JsonElement file)
@@ -226,6 +234,18 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
         }
 
         return agent.IsLegacy ? new JsonObject { ["file"] = part } : part;
+    }
+
+    /// <summary>An A2A operation, with its JSON-RPC names in versions 1.0 and 0.3, and its REST route.</summary>
+    private sealed record Operation(string Name, string LegacyName, HttpMethod RestMethod, string RestPath)
+    {
+        public static Operation SendMessage { get; } = new("SendMessage", "message/send", HttpMethod.Post, "message:send");
+
+        public static Operation SendStreamingMessage { get; } = new("SendStreamingMessage", "message/stream", HttpMethod.Post, "message:stream");
+
+        public static Operation GetTask(string id) => new("GetTask", "tasks/get", HttpMethod.Get, $"tasks/{Uri.EscapeDataString(id)}");
+
+        public static Operation CancelTask(string id) => new("CancelTask", "tasks/cancel", HttpMethod.Post, $"tasks/{Uri.EscapeDataString(id)}:cancel");
     }
 
     private sealed class LimitedStream(Stream inner) : CountedStream(inner)

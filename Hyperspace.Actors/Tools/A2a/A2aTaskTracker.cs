@@ -48,7 +48,8 @@ internal sealed class A2aTaskTracker
             var id = artifact.GetStringOrNull("artifactId") ?? "";
             if (!response.Body.GetBooleanOrFalse("append") || !_artifacts.TryGetValue(id, out var parts))
             {
-                _artifacts[id] = parts = [];
+                parts = [];
+                _artifacts[id] = parts;
             }
 
             parts.AddRange(artifact.GetArrayOrEmpty("parts"));
@@ -57,30 +58,42 @@ internal sealed class A2aTaskTracker
         }
 
         ReplaceArtifacts(response.Body);
-        IsRepeatingQuestion &=
-            response is { IsComplete: true, State: "input-required" }
-            && (_questionStatus.ValueKind == JsonValueKind.Undefined || JsonElement.DeepEquals(_questionStatus, response.Body.GetPropertyOrDefault("status")));
+        if (!IsSameQuestion(response))
+        {
+            IsRepeatingQuestion = false;
+        }
     }
 
     /// <summary>
     /// Returns the task assembled from the streamed artifacts and final status, or the given response if the stream did not deliver both. The stream is
     /// preferred to polling, because the agent may not store the artifact chunks.
     /// </summary>
-    public A2aAgentResponse Assemble(A2aAgentResponse last) =>
-        _hasArtifactUpdates && last is { IsFinal: true, IsMessage: false, Error: null }
-            ? last with
-            {
-                Body = JsonSerializer.SerializeToElement(
-                    new
-                    {
-                        id = Id,
-                        contextId = last.ContextId,
-                        status = last.Body.GetProperty("status"),
-                        artifacts = _artifacts.Values.Select(parts => new { parts }),
-                    }
-                ),
-            }
-            : last;
+    public A2aAgentResponse Assemble(A2aAgentResponse last)
+    {
+        if (!_hasArtifactUpdates || last is not { IsFinal: true, IsMessage: false, Error: null })
+        {
+            return last;
+        }
+
+        var task = new
+        {
+            id = Id,
+            contextId = last.ContextId,
+            status = last.Body.GetProperty("status"),
+            artifacts = _artifacts.Values.Select(parts => new { parts }),
+        };
+        return last with { Body = JsonSerializer.SerializeToElement(task) };
+    }
+
+    private bool IsSameQuestion(A2aAgentResponse response)
+    {
+        if (response is not { IsComplete: true, State: "input-required" })
+        {
+            return false;
+        }
+
+        return _questionStatus.ValueKind == JsonValueKind.Undefined || JsonElement.DeepEquals(_questionStatus, response.Body.GetPropertyOrDefault("status"));
+    }
 
     private void ReplaceArtifacts(JsonElement task)
     {

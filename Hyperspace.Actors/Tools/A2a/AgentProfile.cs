@@ -31,6 +31,8 @@ internal sealed partial record AgentProfile(
 
     // Leaves room for a numeric suffix.
     private const int MaxNameLength = ToolDefinitionValidation.MaxNameLength - 8;
+    private const int MaxUrlLength = 2048;
+    private const int MaxQuotedUrlLength = 100;
 
     // Cards are embedded in other messages, so the same depth limit applies.
     private static readonly JsonDocumentOptions Strict = new() { MaxDepth = UntrustedJson.MaxDepth, AllowDuplicateProperties = false };
@@ -66,37 +68,43 @@ internal sealed partial record AgentProfile(
         var skills = card.GetArrayOrEmpty("skills").ToList();
         var interfaces = GetInterfaces(card, source).ToList();
         var usable = interfaces.Find(i => i.Usable is not null).Usable;
-        string? problem = null;
-        if (usable is null)
+        var problem = usable is null ? ExplainUnusable(interfaces.ConvertAll(i => i.Name)) : null;
+
+        var description = Truncation.ToBytes(BuildDescription(card, skills), ToolDefinitionValidation.MaxDescriptionBytes);
+        var tags = GetTags(skills, isCallable: usable is not null);
+        var requiresCredentials = HasAny(card, "securityRequirements") || HasAny(card, "security");
+        return (new AgentProfile(ToToolName(name), description, tags, usable, problem, requiresCredentials), null);
+    }
+
+    private static string ExplainUnusable(List<string> interfaceNames)
+    {
+        if (interfaceNames.Count == 0)
         {
-            problem =
-                interfaces.Count == 0
-                    ? "the card declares no interface."
-                    : $"the card declares only {string.Join(" and ", interfaces.Select(i => i.Name).Distinct())}. "
-                        + $"This peer supports JSONRPC and HTTP+JSON for A2A 1.0, and JSONRPC for A2A 0.3.";
+            return "the card declares no interface.";
         }
 
-        return (
-            new AgentProfile(
-                Truncate(InvalidNameCharacters().Replace(name, "-").Trim('-'), MaxNameLength) is { Length: > 0 } plain ? plain : "agent",
-                Truncation.ToBytes(BuildDescription(card, skills), ToolDefinitionValidation.MaxDescriptionBytes),
-                [
-                    A2aTag,
-                    .. usable is null
-                        ? []
-                        : skills
-                            .Select(s => s.GetStringOrNull("id") ?? AsString(s))
-                            .OfType<string>()
-                            .Select(id => ToTag(TaskTypeTagPrefix + id))
-                            .Prepend(WorkerTag),
-                    .. skills.SelectMany(GetSkillTags).Select(ToTag).Where(t => t.Length > 0),
-                ],
-                usable,
-                problem,
-                HasAny(card, "securityRequirements") || HasAny(card, "security")
-            ),
-            null
-        );
+        return $"the card declares only {string.Join(" and ", interfaceNames.Distinct())}. "
+            + $"This peer supports JSONRPC and HTTP+JSON for A2A 1.0, and JSONRPC for A2A 0.3.";
+    }
+
+    private static string ToToolName(string name)
+    {
+        var plain = Truncate(InvalidNameCharacters().Replace(name, "-").Trim('-'), MaxNameLength);
+        return plain.Length > 0 ? plain : "agent";
+    }
+
+    private static List<string> GetTags(List<JsonElement> skills, bool isCallable)
+    {
+        List<string> tags = [A2aTag];
+        if (isCallable)
+        {
+            var skillIds = skills.Select(s => s.GetStringOrNull("id") ?? AsString(s)).OfType<string>();
+            tags.Add(WorkerTag);
+            tags.AddRange(skillIds.Select(id => ToTag(TaskTypeTagPrefix + id)));
+        }
+
+        tags.AddRange(skills.SelectMany(GetSkillTags).Select(ToTag).Where(tag => tag.Length > 0));
+        return tags;
     }
 
     private static (AgentProfile?, Refusal?) Refused(string reason) =>
@@ -138,12 +146,13 @@ internal sealed partial record AgentProfile(
             var isLegacy = version.StartsWith("0.", StringComparison.Ordinal);
             var isSupported = isRest ? !isLegacy : binding is null || binding.Equals("JSONRPC", StringComparison.OrdinalIgnoreCase);
             var isUsable = isSupported && IsHttpUrl(url);
-            return (isUsable ? new AgentInterface(url!, isRest, isLegacy, tenant, streams) : null, $"{binding} {version} at '{Truncate(url ?? "", 100)}'");
+            var usable = isUsable ? new AgentInterface(url!, isRest, isLegacy, tenant, streams) : null;
+            return (usable, $"{binding} {version} at '{Truncate(url ?? "", MaxQuotedUrlLength)}'");
         }
     }
 
     private static bool IsHttpUrl(string? url) =>
-        url is { Length: <= 2048 } && Uri.TryCreate(url, UriKind.Absolute, out var uri) && uri.Scheme is "http" or "https";
+        url is { Length: <= MaxUrlLength } && Uri.TryCreate(url, UriKind.Absolute, out var uri) && uri.Scheme is "http" or "https";
 
     // An agent that does not know its own host name declares only a path, or the wildcard address on which it listens.
     private static string? CompleteUrl(string? url, Uri source)
@@ -155,9 +164,8 @@ internal sealed partial record AgentProfile(
 
         if (Uri.TryCreate(url, UriKind.Absolute, out var declared) && declared.Host is "0.0.0.0" or "[::]")
         {
-            return new UriBuilder(declared) { Host = source.Host }
-                .Uri
-                .AbsoluteUri;
+            var reachable = new UriBuilder(declared) { Host = source.Host };
+            return reachable.Uri.AbsoluteUri;
         }
 
         return url;

@@ -24,10 +24,9 @@ internal static class ToolJsonExtensions
         return null;
     }
 
+    /// <summary>Returns a string property, or null if the property is missing or is not a string.</summary>
     public static string? GetStringOrNull(this JsonElement element, string name) =>
-        element.ValueKind == JsonValueKind.Object && element.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String
-            ? value.GetString()
-            : null;
+        element.GetPropertyOrDefault(name) is { ValueKind: JsonValueKind.String } value ? value.GetString() : null;
 
     /// <summary>Returns a property's value, or an undefined element if the property is missing.</summary>
     public static JsonElement GetPropertyOrDefault(this JsonElement element, string name) =>
@@ -37,14 +36,18 @@ internal static class ToolJsonExtensions
     public static IEnumerable<JsonElement> GetArrayOrEmpty(this JsonElement element, string name) =>
         element.GetPropertyOrDefault(name) is { ValueKind: JsonValueKind.Array } array ? array.EnumerateArray() : [];
 
-    public static bool GetBooleanOrFalse(this JsonElement element, string name) =>
-        element.ValueKind == JsonValueKind.Object && element.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.True;
+    /// <summary>Returns whether a property has the value <c>true</c>.</summary>
+    public static bool GetBooleanOrFalse(this JsonElement element, string name) => element.GetPropertyOrDefault(name).ValueKind == JsonValueKind.True;
 
-    public static int GetClampedInt32(this JsonElement element, string name, int fallback, int max) =>
-        element.ValueKind == JsonValueKind.Object
-        && element.TryGetProperty(name, out var value)
-        && value.ValueKind == JsonValueKind.Number
-        && value.TryGetInt32(out var number)
-            ? Math.Clamp(number, 1, max)
-            : fallback;
+    /// <summary>Returns an integer property, limited to the range from 1 to a maximum. Returns the fallback if there is no such integer.</summary>
+    public static int GetClampedInt32(this JsonElement element, string name, int fallback, int max)
+    {
+        var value = element.GetPropertyOrDefault(name);
+        if (value.ValueKind != JsonValueKind.Number || !value.TryGetInt32(out var number))
+        {
+            return fallback;
+        }
+
+        return Math.Clamp(number, 1, max);
+    }
 }

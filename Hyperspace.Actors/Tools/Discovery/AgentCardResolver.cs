@@ -44,41 +44,51 @@ internal sealed class AgentCardResolver(PeerServices peer, ToolCatalog catalog, 
         using var limit = new CancellationTokenSource(FetchTimeout, peer.Time);
         try
         {
-            var tool =
-                provider == catalog.Self
-                    ? catalog.State.Tools.GetValueOrDefault(name)?.Definition
-                    : (
-                        store.FindInCircles(provider, name)
-                        ?? await fetcher.GetAsync(provider, limit.Token).ConfigureAwait(false)
-                        ?? store.GetAndTouch(provider)?.Record
-                    )?.Find(name);
-            if (tool is not null && !scope.CanCall(tool.Audience))
+            var tool = await FindToolAsync(provider, name, limit.Token).ConfigureAwait(false);
+            if (tool is null)
+            {
+                return new Refusal(ErrorCodes.ToolNotFound, $"Tool '{id}' was not found, or its provider is unreachable. Discover the tool again.");
+            }
+
+            if (!scope.CanCall(tool.Audience))
             {
                 return ProjectScope.Outside(ErrorCodes.ToolNotFound, "The agent");
             }
 
-            if (tool?.Card is not { } card)
+            if (tool.Card is not { } card)
             {
-                return tool is null
-                    ? new Refusal(ErrorCodes.ToolNotFound, $"Tool '{id}' was not found, or its provider is unreachable. Discover the tool again.")
-                    : new Refusal(ErrorCodes.NotFound, $"'{id}' is not an A2A agent, so it has no card.");
+                return new Refusal(ErrorCodes.NotFound, $"'{id}' is not an A2A agent, so it has no card.");
             }
 
-            var fullCard = card.Json is null
-                ? AnnouncedCard.FromJson(await FetchCardAsync(provider, name, limit.Token).ConfigureAwait(false))
-                : AnnouncedCard.FromJson(card.Json);
-            return fullCard.Sha256 == card.Sha256 && AgentProfile.Parse(fullCard.Json!).Profile is not null
-                ? new AgentCardFound(id, provider.ToString(), fullCard)
-                : new Refusal(
+            var json = card.Json ?? await FetchCardAsync(provider, name, limit.Token).ConfigureAwait(false);
+            var fullCard = AnnouncedCard.FromJson(json);
+            if (fullCard.Sha256 != card.Sha256 || AgentProfile.Parse(fullCard.Json!).Profile is null)
+            {
+                return new Refusal(
                     ErrorCodes.BadEnvelope,
                     $"The agent card from {provider} is invalid or does not match the hash that the provider announced. "
                         + $"If the agent was just updated, try again in a minute."
                 );
+            }
+            return new AgentCardFound(id, provider.ToString(), fullCard);
         }
         catch (Exception e) when (e is RpcException or OperationCanceledException)
         {
             return new Refusal(ErrorCodes.PeerUnreachable, $"Could not fetch the agent card from the provider of '{id}': {e.Message}");
         }
+    }
+
+    private async Task<ToolDefinition?> FindToolAsync(PeerId provider, string name, CancellationToken cancellationToken)
+    {
+        if (provider == catalog.Self)
+        {
+            return catalog.State.Tools.GetValueOrDefault(name)?.Definition;
+        }
+
+        var record = store.FindInCircles(provider, name);
+        record ??= await fetcher.GetAsync(provider, cancellationToken).ConfigureAwait(false);
+        record ??= store.GetAndTouch(provider)?.Record;
+        return record?.Find(name);
     }
 
     private async Task<string> FetchCardAsync(PeerId provider, string name, CancellationToken cancellationToken)

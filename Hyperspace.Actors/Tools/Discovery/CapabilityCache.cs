@@ -45,7 +45,13 @@ internal sealed record CapabilityCache(int Capacity, Func<PeerId, bool> IsTruste
         }
 
         var cache = MarkUsed(new CachedCapabilities(record, now, _clock + 1), known);
-        return cache.Count <= Capacity ? cache : cache.Remove(cache._byLastUse.Values.FirstOrDefault(peer => !IsTrusted(peer)) ?? _byLastUse.First().Value);
+        if (cache.Count <= Capacity)
+        {
+            return cache;
+        }
+
+        var oldestStranger = cache._byLastUse.Values.FirstOrDefault(peer => !IsTrusted(peer));
+        return cache.Remove(oldestStranger ?? _byLastUse.First().Value);
     }
 
     /// <summary>Returns a cache in which the peer is marked as most recently used.</summary>
@@ -59,11 +65,10 @@ internal sealed record CapabilityCache(int Capacity, Func<PeerId, bool> IsTruste
     public CapabilityCache Expire(DateTimeOffset oldest) =>
         _peers.Where(p => p.Value.ReceivedAt < oldest).Select(p => p.Key).Aggregate(this, (cache, peer) => cache.Remove(peer));
 
-    private CapabilityCache MarkUsed(CachedCapabilities now, CachedCapabilities? before) =>
-        this with
-        {
-            _peers = _peers.SetItem(now.Record.Peer, now),
-            _byLastUse = (before is null ? _byLastUse : _byLastUse.Remove(before.LastUsed)).Add(now.LastUsed, now.Record.Peer),
-            _clock = now.LastUsed,
-        };
+    private CapabilityCache MarkUsed(CachedCapabilities entry, CachedCapabilities? replaced)
+    {
+        var peer = entry.Record.Peer;
+        var others = replaced is null ? _byLastUse : _byLastUse.Remove(replaced.LastUsed);
+        return this with { _peers = _peers.SetItem(peer, entry), _byLastUse = others.Add(entry.LastUsed, peer), _clock = entry.LastUsed };
+    }
 }

@@ -26,6 +26,15 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
     public static readonly TimeSpan StartupTimeout = TimeSpan.FromMinutes(15);
 
     private const string StdioScheme = "stdio://";
+    private const int KeyLength = 16;
+    private const int MaxUrlLength = 2048;
+    private const int MaxServerNameLength = 128;
+    private const int MaxArgumentLength = 8192;
+
+    // The limits of the arguments, environment variables and headers.
+    private const int MaxEntries = 64;
+    private const int MaxEntryNameLength = 256;
+    private const int MaxEntryValueLength = 32768;
 
     // Part of the key of registered servers. Changing the list would separate them from their tools.
     private static readonly string[] RelativeScriptExtensions = [".js", ".mjs", ".cjs", ".ts", ".mts", ".py", ".rb", ".php", ".sh", ".dll", ".jar"];
@@ -65,7 +74,8 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
                 null when NeedsWorkingDirectory => [Url, Args, WorkingDirectory!],
                 null => [Url, Args],
             };
-            return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(JsonSerializer.Serialize(identity))))[..16];
+            var hash = SHA256.HashData(Encoding.UTF8.GetBytes(JsonSerializer.Serialize(identity)));
+            return Convert.ToHexStringLower(hash)[..KeyLength];
         }
     }
 
@@ -92,48 +102,7 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
     public string Label => Command is { } command ? $"'{Path.GetFileName(command)}'" : $"{Endpoint?.GetOrigin()}";
 
     /// <summary>Validates the spec. Returns a refusal, or null if the spec is valid.</summary>
-    public Refusal? Validate() =>
-        this switch
-        {
-            { Url.Length: > 2048 } => new Refusal(ErrorCodes.TooLarge, "The server's url exceeds 2048 characters."),
-            { Args.Count: > 64 } or { Env.Count: > 64 } or { Headers.Count: > 64 } => new Refusal(
-                ErrorCodes.TooLarge,
-                "Too many arguments, environment variables or headers; the maximum is 64 of each."
-            ),
-            _ when Args.Any(a => a.Length > 8192) || Env.Any(e => e.Key.Length is 0 or > 256 || e.Value.Length > 32768) => new Refusal(
-                ErrorCodes.TooLarge,
-                "Invalid args or env. An argument can have at most 8192 characters. "
-                    + "An environment variable's name must have 1 to 256 characters, and its value at most 32768."
-            ),
-            { Name: { } name } when string.IsNullOrWhiteSpace(name) || name.Length > 128 => new Refusal(
-                ErrorCodes.InvalidParams,
-                "Invalid server name: expected 1 to 128 characters."
-            ),
-            { Endpoint: not null, WorkingDirectory: not null } => new Refusal(ErrorCodes.InvalidParams, "An HTTP server has no working directory. Omit cwd."),
-            { WorkingDirectory: { } directory } when !Path.IsPathFullyQualified(directory) || directory.Contains('\0', StringComparison.Ordinal) => new Refusal(
-                ErrorCodes.InvalidParams,
-                $"Invalid working directory '{directory}': expected an absolute path."
-            ),
-            { Command.Length: > 0, Headers.Count: > 0 } => new Refusal(ErrorCodes.InvalidParams, "A stdio server does not accept headers. Use env instead."),
-            { Endpoint: not null } when Args.Count > 0 || Env.Count > 0 => new Refusal(
-                ErrorCodes.InvalidParams,
-                "An HTTP server does not accept args or env. Use headers instead."
-            ),
-            { Endpoint: not null, Sandbox: { AllowRead.Count: > 0 } or { AllowWrite.Count: > 0 } or { AllowHosts.Count: > 0 } } => new Refusal(
-                ErrorCodes.InvalidParams,
-                "An HTTP server does not run in this peer's sandbox. Omit allowRead, allowWrite and allowHosts."
-            ),
-            _ when Sandbox?.AllowHosts.Any(host => host != SandboxSettings.AllHosts && SandboxNetwork.ParseGrant(host) is null) == true => new Refusal(
-                ErrorCodes.InvalidParams,
-                "Invalid allowHosts: expected a host name or an IPv4 address with an optional port, such as localhost:5432, or '*'."
-            ),
-            { Endpoint: not null } when Headers.Keys.FirstOrDefault(name => !IsValidHeader(name, Headers[name])) is { } bad => new Refusal(
-                ErrorCodes.InvalidParams,
-                $"Invalid header '{bad}'. Either its name or value is malformed, or the header is reserved for the HTTP client."
-            ),
-            { Command.Length: > 0 } or { Endpoint: not null } => null,
-            _ => new Refusal(ErrorCodes.InvalidParams, "Invalid server url: expected stdio://COMMAND, http://… or https://…."),
-        };
+    public Refusal? Validate() => ValidateSizes() ?? ValidateWorkingDirectory() ?? ValidateTransportOptions() ?? ValidateSyntax();
 
     /// <summary>Returns whether both specs have the same server, working directory, environment, headers and sandbox settings.</summary>
     public bool IsSame(McpServerSpec other) =>
@@ -147,25 +116,138 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
     public CredentialMask CreateMask(params IEnumerable<string> secrets) =>
         new([.. Env, .. Headers, KeyValuePair.Create("URL", Url), .. secrets.Select(secret => KeyValuePair.Create("SECRET", secret))]);
 
+    private Refusal? ValidateSizes()
+    {
+        if (Url.Length > MaxUrlLength)
+        {
+            return new Refusal(ErrorCodes.TooLarge, $"The server's url exceeds {MaxUrlLength} characters.");
+        }
+
+        if (Args.Count > MaxEntries || Env.Count > MaxEntries || Headers.Count > MaxEntries)
+        {
+            return new Refusal(ErrorCodes.TooLarge, $"Too many arguments, environment variables or headers; the maximum is {MaxEntries} of each.");
+        }
+
+        if (Args.Any(argument => argument.Length > MaxArgumentLength) || Env.Any(HasInvalidLength))
+        {
+            return new Refusal(
+                ErrorCodes.TooLarge,
+                $"Invalid args or env. An argument can have at most {MaxArgumentLength} characters. "
+                    + $"An environment variable's name must have 1 to {MaxEntryNameLength} characters, and its value at most {MaxEntryValueLength}."
+            );
+        }
+
+        if (Name is not null && (string.IsNullOrWhiteSpace(Name) || Name.Length > MaxServerNameLength))
+        {
+            return Invalid($"Invalid server name: expected 1 to {MaxServerNameLength} characters.");
+        }
+
+        return null;
+    }
+
+    private Refusal? ValidateWorkingDirectory()
+    {
+        if (WorkingDirectory is not { } directory)
+        {
+            return null;
+        }
+
+        if (Endpoint is not null)
+        {
+            return Invalid("An HTTP server has no working directory. Omit cwd.");
+        }
+
+        if (!Path.IsPathFullyQualified(directory) || directory.Contains('\0', StringComparison.Ordinal))
+        {
+            return Invalid($"Invalid working directory '{directory}': expected an absolute path.");
+        }
+
+        return null;
+    }
+
+    private Refusal? ValidateTransportOptions()
+    {
+        if (!string.IsNullOrEmpty(Command) && Headers.Count > 0)
+        {
+            return Invalid("A stdio server does not accept headers. Use env instead.");
+        }
+
+        if (Endpoint is null)
+        {
+            return null;
+        }
+
+        if (Args.Count > 0 || Env.Count > 0)
+        {
+            return Invalid("An HTTP server does not accept args or env. Use headers instead.");
+        }
+
+        if (Sandbox is { AllowRead.Count: > 0 } or { AllowWrite.Count: > 0 } or { AllowHosts.Count: > 0 })
+        {
+            return Invalid("An HTTP server does not run in this peer's sandbox. Omit allowRead, allowWrite and allowHosts.");
+        }
+
+        return null;
+    }
+
+    private Refusal? ValidateSyntax()
+    {
+        if (Sandbox is not null && !Sandbox.AllowHosts.All(IsValidHostGrant))
+        {
+            return Invalid("Invalid allowHosts: expected a host name or an IPv4 address with an optional port, such as localhost:5432, or '*'.");
+        }
+
+        if (Endpoint is not null && Headers.Keys.FirstOrDefault(name => !IsValidHeader(name, Headers[name])) is { } bad)
+        {
+            return Invalid($"Invalid header '{bad}'. Either its name or value is malformed, or the header is reserved for the HTTP client.");
+        }
+
+        if (Endpoint is null && string.IsNullOrEmpty(Command))
+        {
+            return Invalid("Invalid server url: expected stdio://COMMAND, http://… or https://….");
+        }
+
+        return null;
+    }
+
+    private static Refusal Invalid(string message) => new(ErrorCodes.InvalidParams, message);
+
+    private static bool HasInvalidLength(KeyValuePair<string, string> variable) =>
+        variable.Key.Length is 0 or > MaxEntryNameLength || variable.Value.Length > MaxEntryValueLength;
+
+    private static bool IsValidHostGrant(string host) => host == SandboxSettings.AllHosts || SandboxNetwork.ParseGrant(host) is not null;
+
     private static bool IsSame(IReadOnlyDictionary<string, string> one, IReadOnlyDictionary<string, string> other) =>
         one.Count == other.Count && one.All(e => other.TryGetValue(e.Key, out var value) && value == e.Value);
 
-    private static bool IsSame(SandboxSettings? one, SandboxSettings? other) =>
-        one is null || other is null
-            ? one == other
-            : one.IsDisabled == other.IsDisabled
-                && one.AllowRead.SequenceEqual(other.AllowRead)
-                && one.AllowWrite.SequenceEqual(other.AllowWrite)
-                && one.AllowHosts.SequenceEqual(other.AllowHosts);
+    private static bool IsSame(SandboxSettings? one, SandboxSettings? other)
+    {
+        if (one is null || other is null)
+        {
+            return one == other;
+        }
 
-    private static bool IsRelativePath(string argument) =>
-        argument.Split('/', '\\')[0] is "." or ".." || (!Path.IsPathRooted(argument) && RelativeScriptExtensions.Contains(Path.GetExtension(argument)));
+        return one.IsDisabled == other.IsDisabled
+            && one.AllowRead.SequenceEqual(other.AllowRead)
+            && one.AllowWrite.SequenceEqual(other.AllowWrite)
+            && one.AllowHosts.SequenceEqual(other.AllowHosts);
+    }
+
+    private static bool IsRelativePath(string argument)
+    {
+        if (argument.Split('/', '\\')[0] is "." or "..")
+        {
+            return true;
+        }
+
+        return !Path.IsPathRooted(argument) && RelativeScriptExtensions.Contains(Path.GetExtension(argument));
+    }
 
     private static bool IsValidHeader(string name, string value)
     {
         using var request = new HttpRequestMessage();
-        return name.Length <= 256
-            && value.Length <= 32768
+        return name.Length <= MaxEntryNameLength
+            && value.Length <= MaxEntryValueLength
             && value.All(c => c is '\t' or (>= ' ' and <= '~'))
             && request.Headers.TryAddWithoutValidation(name, value);
     }

@@ -66,28 +66,30 @@ internal sealed record McpTool(string Name, string Description, string InputSche
     {
         var name = tool.GetStringOrNull("name")!;
         var schema = tool.TryGetProperty("inputSchema", out var schemaElement) ? schemaElement.GetRawText() : """{"type":"object"}""";
-        return new McpTool(name, tool.GetStringOrNull("description") ?? tool.GetStringOrNull("title") ?? name, schema)
+        var description = tool.GetStringOrNull("description") ?? tool.GetStringOrNull("title") ?? name;
+        var requiresTasks = tool.GetPropertyOrDefault("execution").GetStringOrNull("taskSupport") == "required";
+        return new McpTool(name, description, schema)
         {
             Hints = ParseHints(tool),
-            UnusableReason =
-                tool.TryGetProperty("execution", out var execution) && execution.GetStringOrNull("taskSupport") == "required"
-                    ? "it requires task-based execution (execution.taskSupport is \"required\"), which the bridge does not support"
-                    : null,
+            UnusableReason = requiresTasks
+                ? "it requires task-based execution (execution.taskSupport is \"required\"), which the bridge does not support"
+                : null,
         };
     }
 
     private static ToolHints? ParseHints(JsonElement tool)
     {
-        var annotations = tool.TryGetProperty("annotations", out var found) ? found : default;
+        var annotations = tool.GetPropertyOrDefault("annotations");
         var title = ToolHintsMapping.CleanTitle(tool.GetStringOrNull("title") ?? annotations.GetStringOrNull("title"));
         var hints = new ToolHints(title, Get("readOnlyHint"), Get("destructiveHint"), Get("idempotentHint"), Get("openWorldHint"));
         return hints == new ToolHints(null, null, null, null, null) ? null : hints;
 
         bool? Get(string name) =>
-            annotations.ValueKind == JsonValueKind.Object
-            && annotations.TryGetProperty(name, out var hint)
-            && hint.ValueKind is JsonValueKind.True or JsonValueKind.False
-                ? hint.GetBoolean()
-                : null;
+            annotations.GetPropertyOrDefault(name).ValueKind switch
+            {
+                JsonValueKind.True => true,
+                JsonValueKind.False => false,
+                _ => null,
+            };
     }
 }

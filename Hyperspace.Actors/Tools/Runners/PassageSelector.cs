@@ -13,31 +13,41 @@ internal static class PassageSelector
     public static IReadOnlyList<string> SelectBest(string text, IReadOnlyList<string> words, int maxCount)
     {
         var paragraphs = text.Split('\n').Where(line => line.Length >= MinParagraphLength).ToList();
-        var matches = paragraphs.ConvertAll(paragraph => words.Select(word => ContainsWord(paragraph, word)).ToList());
+        var scores = Score(paragraphs, words);
+        var matching = Enumerable.Range(0, paragraphs.Count).Where(index => scores[index] > 0);
+        var best = matching.OrderByDescending(index => scores[index]).ThenBy(index => index).Take(maxCount);
+        return [.. best.Order().Select(index => Truncate(paragraphs[index]))];
+    }
 
-        // Weight words by rarity, because a common word does not distinguish paragraphs.
-        var rarity = words.Select((_, i) => Math.Log(1 + ((double)paragraphs.Count / (1 + matches.Count(hits => hits[i]))))).ToList();
-        return
-        [
-            .. matches
-                .Select((hits, position) => (Place: position, Score: hits.Zip(rarity, (hit, weight) => hit ? weight : 0).Sum()))
-                .Where(paragraph => paragraph.Score > 0)
-                .OrderByDescending(paragraph => paragraph.Score)
-                .ThenBy(paragraph => paragraph.Place)
-                .Take(maxCount)
-                .OrderBy(paragraph => paragraph.Place)
-                .Select(paragraph => Truncate(paragraphs[paragraph.Place])),
-        ];
+    private static double[] Score(List<string> paragraphs, IReadOnlyList<string> words)
+    {
+        var scores = new double[paragraphs.Count];
+        foreach (var word in words)
+        {
+            var hits = Enumerable.Range(0, paragraphs.Count).Where(index => ContainsWord(paragraphs[index], word)).ToList();
+
+            // Weight words by rarity, because a common word does not distinguish paragraphs.
+            var rarity = Math.Log(1 + ((double)paragraphs.Count / (1 + hits.Count)));
+            foreach (var index in hits)
+            {
+                scores[index] += rarity;
+            }
+        }
+
+        return scores;
     }
 
     private static bool ContainsWord(string paragraph, string word)
     {
-        for (var at = 0; (at = paragraph.IndexOf(word, at, StringComparison.OrdinalIgnoreCase)) >= 0; at += word.Length)
+        var at = paragraph.IndexOf(word, StringComparison.OrdinalIgnoreCase);
+        while (at >= 0)
         {
             if (at == 0 || !char.IsLetterOrDigit(paragraph[at - 1]))
             {
                 return true;
             }
+
+            at = paragraph.IndexOf(word, at + word.Length, StringComparison.OrdinalIgnoreCase);
         }
 
         return false;

@@ -52,28 +52,24 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
     /// <param name="blocks">The result as content blocks, if the text is not the complete result.</param>
     public static ToolRunResult Success(string content, string? structured = null, IReadOnlyList<ContentBlock>? blocks = null)
     {
-        var run = Truncate(AdjustText(new ToolRunResult(true, content, structured, null) { Blocks = blocks ?? [] }));
+        var complete = new ToolRunResult(Ok: true, content, structured, Error: null) { Blocks = blocks ?? [] };
+        var run = Truncate(AdjustText(complete));
+
         var hasText = blocks is null or [] ? content.Length > 0 : blocks.Any(b => !string.IsNullOrWhiteSpace(ContentBlocks.GetText(b)));
-        return run is { TruncationNote: { } omitted, Structured: null, Blocks: [] } && !hasText
-            ? run with
-            {
-                Ok = false,
-                Error = ErrorText.Format(ErrorCodes.TooLarge, omitted),
-            }
-            : run;
+        var isEmpty = !hasText && run.Structured is null && run.Blocks.Count == 0;
+        if (isEmpty && run.TruncationNote is { } omitted)
+        {
+            return run with { Ok = false, Error = ErrorText.Format(ErrorCodes.TooLarge, omitted) };
+        }
+        return run;
     }
 
     /// <summary>Creates a failed result, including any output that the tool produced.</summary>
-    public static ToolRunResult Failure(
-        string code,
-        string message,
-        string content = "",
-        string? structured = null,
-        IReadOnlyList<ContentBlock>? blocks = null
-    ) =>
-        Truncate(
-            new ToolRunResult(false, content, structured, ErrorText.Format(code, Truncation.ToLength(message, MaxMessageLength))) { Blocks = blocks ?? [] }
-        );
+    public static ToolRunResult Failure(string code, string message, string content = "", string? structured = null, IReadOnlyList<ContentBlock>? blocks = null)
+    {
+        var error = ErrorText.Format(code, Truncation.ToLength(message, MaxMessageLength));
+        return Truncate(new ToolRunResult(Ok: false, content, structured, error) { Blocks = blocks ?? [] });
+    }
 
     /// <summary>
     /// Returns an error if the size limit truncated a result, or null otherwise. A result still counts as complete if the tool paginated it, or if only a
@@ -81,11 +77,17 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
     /// </summary>
     /// <param name="content">The result's text, which ends with the note if text or files were omitted.</param>
     /// <param name="note">The result's <see cref="TruncationNote"/>.</param>
-    public static Refusal? CheckComplete(string content, string? note) =>
-        note?.StartsWith(OverLimit, StringComparison.Ordinal) == true
-        && (content.EndsWith($"[{note}]", StringComparison.Ordinal) || Encoding.UTF8.GetByteCount(content) < ToolLimits.MaxResultBytes / 2)
-            ? new Refusal(ErrorCodes.TooLarge, note)
-            : null;
+    public static Refusal? CheckComplete(string content, string? note)
+    {
+        if (note is null || !note.StartsWith(OverLimit, StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        var isContentTruncated = content.EndsWith($"[{note}]", StringComparison.Ordinal);
+        var isTooShortForDuplicate = Encoding.UTF8.GetByteCount(content) < ToolLimits.MaxResultBytes / 2;
+        return isContentTruncated || isTooShortForDuplicate ? new Refusal(ErrorCodes.TooLarge, note) : null;
+    }
 
     /// <summary>Converts an outcome from another peer to a result, skipping parts that cannot be parsed.</summary>
     public static ToolRunResult FromOutcome(ToolOutcome outcome)
@@ -181,12 +183,12 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
 
         // Keep images and files first, because some servers repeat them in the structured result. Keep text blocks last, because the content already has their
         // text.
-        var isText = run.Blocks.ToLookup(ContentBlocks.IsPlainText);
-        var files = isText[false].Take(MaxBlocks).Where(b => TryReserve(b.CalculateSize())).ToList();
+        var allFiles = run.Blocks.Where(block => !ContentBlocks.IsPlainText(block)).ToList();
+        var files = ReserveBlocks(allFiles.Take(MaxBlocks));
         var structured = run.Structured is { } json && TryReserve(Encoding.UTF8.GetByteCount(json)) ? json : null;
-        var texts = isText[true].Take(MaxBlocks - files.Count).Where(b => TryReserve(b.CalculateSize())).ToList();
+        var texts = ReserveBlocks(run.Blocks.Where(ContentBlocks.IsPlainText).Take(MaxBlocks - files.Count));
         var retained = files.Concat(texts).ToHashSet<object>(ReferenceEqualityComparer.Instance);
-        if (retained.Count == run.Blocks.Count || !isText[false].Any())
+        if (retained.Count == run.Blocks.Count || allFiles.Count == 0)
         {
             // A text-only result does not need blocks.
             run = run with { Blocks = retained.Count == run.Blocks.Count ? run.Blocks : [] };
@@ -209,17 +211,43 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
             return run;
         }
 
-        var names =
-            string.Join("; ", omitted.Take(MaxListedOmissions)) + (omitted.Count > MaxListedOmissions ? $"; {omitted.Count - MaxListedOmissions} more" : "");
-        var truncationNote =
-            $"{OverLimit} of {ToolLimits.MaxResultBytes} bytes or {MaxBlocks} content blocks. Request less data per call. " + $"Omitted: {names}.";
+        var truncationNote = DescribeOmissions(omitted);
         return run with { Content = appendNote ? $"{content}\n[{truncationNote}]" : content, Structured = structured, TruncationNote = truncationNote };
 
         bool TryReserve(int bytes)
         {
-            var fits = bytes <= remainingBytes;
-            remainingBytes -= fits ? bytes : 0;
-            return fits;
+            if (bytes > remainingBytes)
+            {
+                return false;
+            }
+
+            remainingBytes -= bytes;
+            return true;
         }
+
+        List<ContentBlock> ReserveBlocks(IEnumerable<ContentBlock> candidates)
+        {
+            var reserved = new List<ContentBlock>();
+            foreach (var block in candidates)
+            {
+                if (TryReserve(block.CalculateSize()))
+                {
+                    reserved.Add(block);
+                }
+            }
+
+            return reserved;
+        }
+    }
+
+    private static string DescribeOmissions(List<string> omitted)
+    {
+        var names = string.Join("; ", omitted.Take(MaxListedOmissions));
+        if (omitted.Count > MaxListedOmissions)
+        {
+            names += $"; {omitted.Count - MaxListedOmissions} more";
+        }
+
+        return $"{OverLimit} of {ToolLimits.MaxResultBytes} bytes or {MaxBlocks} content blocks. Request less data per call. Omitted: {names}.";
     }
 }

@@ -37,12 +37,16 @@ internal static class SandboxNetwork
     public static string? UnavailableReason => ProbeResult.Value;
 
     /// <summary>Parses a grant of the form HOST or HOST:PORT. Returns null if it is invalid. The port is -1 if the grant has none.</summary>
-    public static Uri? ParseGrant(string grant) =>
-        grant.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_' or ':')
-        && Uri.TryCreate($"grant://{grant}", UriKind.Absolute, out var host)
-        && host is { Host.Length: > 0, Port: not 0 }
-            ? host
-            : null;
+    public static Uri? ParseGrant(string grant)
+    {
+        var hasValidCharacters = grant.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_' or ':');
+        if (!hasValidCharacters || !Uri.TryCreate($"grant://{grant}", UriKind.Absolute, out var host))
+        {
+            return null;
+        }
+
+        return host.Host.Length > 0 && host.Port != 0 ? host : null;
+    }
 
     /// <summary>Starts a bubblewrap command in a restricted network. Pass the router to <see cref="Stop"/> after the server has exited.</summary>
     /// <param name="start">The command, with all standard streams redirected.</param>
@@ -51,22 +55,7 @@ internal static class SandboxNetwork
     public static (Process Server, Process Router) Start(ProcessStartInfo start, IReadOnlyList<string> grants)
     {
         var slirp = Find("slirp4netns");
-        string[] arguments =
-        [
-            "--map-root-user",
-            "--net",
-            "/bin/sh",
-            "-c",
-            NamespaceScript,
-            "sh",
-            Find("nft"),
-            CreateRules(grants),
-            start.FileName,
-            .. start.ArgumentList,
-        ];
-        start.FileName = Find("unshare");
-        start.ArgumentList.Clear();
-        Array.ForEach(arguments, start.ArgumentList.Add);
+        WrapInNamespace(start, grants);
         var server = Bubblewrap.Start(start);
         Process? router = null;
         if (WaitUntilReady(server))
@@ -106,6 +95,26 @@ internal static class SandboxNetwork
         router.Dispose();
     }
 
+    private static void WrapInNamespace(ProcessStartInfo start, IReadOnlyList<string> grants)
+    {
+        string[] arguments =
+        [
+            "--map-root-user",
+            "--net",
+            "/bin/sh",
+            "-c",
+            NamespaceScript,
+            "sh",
+            Find("nft"),
+            CreateRules(grants),
+            start.FileName,
+            .. start.ArgumentList,
+        ];
+        start.FileName = Find("unshare");
+        start.ArgumentList.Clear();
+        Array.ForEach(arguments, start.ArgumentList.Add);
+    }
+
     private static bool WaitUntilReady(Process process)
     {
         using var timeout = new CancellationTokenSource(SetupTimeout, RealTime.Clock);
@@ -129,23 +138,38 @@ internal static class SandboxNetwork
             .Concat(PublicAddresses.SpecialPurposeNetworks.Select(network => (Address: network.BaseAddress, network.PrefixLength)))
             .Where(network => network.Address.AddressFamily == AddressFamily.InterNetwork)
             .Select(network => $"ip daddr {network.Address}/{network.PrefixLength} reject;");
-        var granted = (
-            from host in grants.Select(grant => ParseGrant(grant)!)
-            from address in Resolve(host.Host)
-            select (address, Match: $"ip daddr {address} {(host.Port > 0 ? $"meta l4proto {{ tcp, udp }} th dport {host.Port}" : "")}")
-        ).ToLookup(grant => grant.address.Equals(IPAddress.Loopback), grant => grant.Match);
+
+        var redirected = new List<string>();
+        var accepted = new List<string>();
+        foreach (var host in grants.Select(grant => ParseGrant(grant)!))
+        {
+            var portMatch = host.Port > 0 ? $"meta l4proto {{ tcp, udp }} th dport {host.Port}" : "";
+            foreach (var address in Resolve(host.Host))
+            {
+                var match = $"ip daddr {address} {portMatch}";
+                if (address.Equals(IPAddress.Loopback))
+                {
+                    redirected.Add($"{match} dnat to {HostLoopback};");
+                }
+                else
+                {
+                    accepted.Add($"{match} accept;");
+                }
+            }
+        }
+
         return $$"""
             table ip sandbox {
               chain redirects {
                 type nat hook output priority -100;
                 udp dport 53 dnat to {{Resolver}}; tcp dport 53 dnat to {{Resolver}};
-                {{string.Concat(granted[true].Select(match => $"{match} dnat to {HostLoopback};"))}}
+                {{string.Concat(redirected)}}
               }
               chain sources { type nat hook postrouting priority 100; ct status dnat masquerade; }
               chain egress {
                 type filter hook output priority 0;
                 ct status dnat accept; oifname lo accept;
-                {{string.Concat(granted[false].Select(match => $"{match} accept;"))}}
+                {{string.Concat(accepted)}}
                 {{string.Concat(blocked)}}
               }
             }

@@ -75,9 +75,13 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
         if (parameters.GetStringOrNull("path") is { } path)
         {
             var (found, accessRefusal) = allowedFolders.Resolve(path);
-            return found is null
-                ? Failed(accessRefusal!.Message)
-                : (await ReadFilesAsync(allowedFolders, found, cancellationToken).ConfigureAwait(false), null);
+            if (found is null)
+            {
+                return Failed(accessRefusal!.Message);
+            }
+
+            var selection = await ReadFilesAsync(allowedFolders, found, cancellationToken).ConfigureAwait(false);
+            return (selection, null);
         }
 
         if (parameters.GetStringOrNull("diff") is { } diff)
@@ -85,7 +89,8 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
             return await SelectChangedFilesAsync(diff, file => ReadChangedAsync(allowedFolders, file, cancellationToken)).ConfigureAwait(false);
         }
 
-        if (parameters.GetStringOrNull("repo") is not { } repository || parameters.GetClampedInt32("pr", 0, int.MaxValue) is not (> 0 and var number))
+        var number = parameters.GetClampedInt32("pr", fallback: 0, int.MaxValue);
+        if (parameters.GetStringOrNull("repo") is not { } repository || number <= 0)
         {
             return Failed("Nothing to review. Pass path, diff, or both repo and pr.");
         }
@@ -95,46 +100,54 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
             return Failed($"Invalid repository '{repository}': expected github.com/owner/name.");
         }
 
+        return await SelectPullRequestFilesAsync(request, allowedFolders, allowPrivate, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<(FileSelection? Chosen, ToolRunResult? Failure)> SelectPullRequestFilesAsync(
+        PullRequest request,
+        ToolFolders allowedFolders,
+        bool allowPrivate,
+        CancellationToken cancellationToken
+    )
+    {
         var (diffPage, refusal) = await pages.ReadAsync(request.DiffUrl, allowPrivate, cancellationToken).ConfigureAwait(false);
         if (diffPage is null)
         {
-            return (
-                null,
-                ToolRunResult.Failure(
-                    ErrorCodes.ToolFailed,
-                    $"Could not fetch {request.DiffUrl}. Check that this machine is online and the repository is public, or pass the change as diff "
-                        + $"text. Reason: {refusal!.Message}"
-                )
-            );
+            var message =
+                $"Could not fetch {request.DiffUrl}. Check that this machine is online and the repository is public, or pass the change as diff "
+                + $"text. Reason: {refusal!.Message}";
+            return (null, ToolRunResult.Failure(ErrorCodes.ToolFailed, message));
         }
 
         using var slots = new SemaphoreSlim(MaxConcurrentFetches);
-        return await SelectChangedFilesAsync(diffPage.Page.Text, async file =>
-            {
-                // The host has no known URL for raw files, so try a local checkout.
-                if (request.GetFileUrl(file.Path) is not { } url)
-                {
-                    return await ReadChangedAsync(allowedFolders, file, cancellationToken).ConfigureAwait(false);
-                }
+        return await SelectChangedFilesAsync(diffPage.Page.Text, FetchAsync).ConfigureAwait(false);
 
-                await slots.WaitAsync(cancellationToken).ConfigureAwait(false);
-                try
-                {
-                    return (await pages.ReadAsync(url, allowPrivate, cancellationToken).ConfigureAwait(false)).Page?.Page.Text;
-                }
-                finally
-                {
-                    slots.Release();
-                }
-            })
-            .ConfigureAwait(false);
+        async Task<string?> FetchAsync(ChangedFile file)
+        {
+            // The host has no known URL for raw files, so try a local checkout.
+            if (request.GetFileUrl(file.Path) is not { } url)
+            {
+                return await ReadChangedAsync(allowedFolders, file, cancellationToken).ConfigureAwait(false);
+            }
+
+            await slots.WaitAsync(cancellationToken).ConfigureAwait(false);
+            try
+            {
+                return (await pages.ReadAsync(url, allowPrivate, cancellationToken).ConfigureAwait(false)).Page?.Page.Text;
+            }
+            finally
+            {
+                slots.Release();
+            }
+        }
     }
 
     private static async Task<FileSelection> ReadFilesAsync(ToolFolders allowedFolders, string path, CancellationToken cancellationToken)
     {
         var selection = new List<ReviewedFile>();
         var skipped = new List<string>();
-        foreach (var file in (IEnumerable<string>)(File.Exists(path) ? [path] : allowedFolders.EnumerateFiles(path).Order(StringComparer.Ordinal)))
+        IEnumerable<string> candidates = File.Exists(path) ? [path] : allowedFolders.EnumerateFiles(path).Order(StringComparer.Ordinal);
+        foreach (var file in candidates)
         {
             var extension = Path.GetExtension(file);
             if (extension.Length > 0 && !SupportedExtensions.Contains(extension) && file != path)
@@ -178,27 +191,32 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
             .Where(file => SupportedExtensions.Contains(Path.GetExtension(file.Path)) || Path.GetExtension(file.Path).Length == 0)
             .Take(MaxFiles)
             .ToList();
-        var texts = await Task.WhenAll(
-                supported.Select(async file =>
-                    file.IsNew
-                        ? string.Join('\n', file.Added.OrderBy(line => line.Key).Select(line => line.Value)) + "\n"
-                        : await readAsync(file).ConfigureAwait(false)
-                )
-            )
-            .ConfigureAwait(false);
-        var read = supported.Zip(texts, (file, text) => (File: file, Text: text is not null && file.IsAppliedTo(text) ? text : null)).ToList();
-        return (
-            new FileSelection(
-                [.. read.Where(r => r.Text is not null).Select(r => new ReviewedFile(r.File.Path, r.Text!, [.. r.File.Added.Keys]))],
-                [
-                    .. changed
-                        .Select(file => file.Path)
-                        .Except(read.Where(r => r.Text is not null).Select(r => r.File.Path))
-                        .Select(name => $"{name} ({GetSkipReason(name)})"),
-                ]
-            ),
-            null
-        );
+        var texts = await Task.WhenAll(supported.Select(ReadTextAsync)).ConfigureAwait(false);
+
+        var selected = new List<ReviewedFile>();
+        var selectedPaths = new List<string>();
+        foreach (var (file, text) in supported.Zip(texts))
+        {
+            if (text is not null && file.IsAppliedTo(text))
+            {
+                selected.Add(new ReviewedFile(file.Path, text, [.. file.Added.Keys]));
+                selectedPaths.Add(file.Path);
+            }
+        }
+
+        var skipped = changed.Select(file => file.Path).Except(selectedPaths).Select(name => $"{name} ({GetSkipReason(name)})");
+        return (new FileSelection(selected, [.. skipped]), null);
+
+        async Task<string?> ReadTextAsync(ChangedFile file)
+        {
+            if (!file.IsNew)
+            {
+                return await readAsync(file).ConfigureAwait(false);
+            }
+
+            var lines = file.Added.OrderBy(line => line.Key).Select(line => line.Value);
+            return string.Join('\n', lines) + "\n";
+        }
     }
 
     private static string GetSkipReason(string name) =>
@@ -206,10 +224,16 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
             ? "the diff has only part of the file, and the complete file is unavailable"
             : "no linter supports this file type";
 
-    private static async Task<string?> ReadChangedAsync(ToolFolders allowedFolders, ChangedFile file, CancellationToken cancellationToken) =>
-        allowedFolders.HasFolders && allowedFolders.Resolve(file.Path).Path is { } path && File.Exists(path) && new FileInfo(path).Length <= MaxFileBytes
-            ? await File.ReadAllTextAsync(path, cancellationToken).ConfigureAwait(false)
-            : null;
+    private static async Task<string?> ReadChangedAsync(ToolFolders allowedFolders, ChangedFile file, CancellationToken cancellationToken)
+    {
+        var path = allowedFolders.HasFolders ? allowedFolders.Resolve(file.Path).Path : null;
+        if (!File.Exists(path) || new FileInfo(path).Length > MaxFileBytes)
+        {
+            return null;
+        }
+
+        return await File.ReadAllTextAsync(path, cancellationToken).ConfigureAwait(false);
+    }
 
     private static async Task<ToolRunResult> ReviewAsync(FileSelection selection, ToolFolders allowedFolders, CancellationToken cancellationToken)
     {
@@ -238,10 +262,10 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
             return ReviewReport.Create(done, skipped);
         }
 
+        var reasons = skipped.Count > 0 ? $": {string.Join("; ", skipped.Take(MaxListedSkips))}" : "";
         return ToolRunResult.Failure(
             ErrorCodes.ToolFailed,
-            $"No files were reviewed{(skipped.Count > 0 ? $": {string.Join("; ", skipped.Take(MaxListedSkips))}" : "")}. "
-                + $"Supported linters, if installed: {string.Join(", ", Linter.All.Select(linter => linter.Name))}."
+            $"No files were reviewed{reasons}. " + $"Supported linters, if installed: {string.Join(", ", Linter.All.Select(linter => linter.Name))}."
         );
     }
 

@@ -28,6 +28,9 @@ internal sealed partial record Linter(
     Func<string, IEnumerable<LintFinding>> ParseOutput
 )
 {
+    private const int EslintWarning = 1;
+    private const int EslintError = 2;
+
     /// <summary>The supported linters, in order of preference.</summary>
     public static IReadOnlyList<Linter> All { get; } =
     [
@@ -40,33 +43,39 @@ internal sealed partial record Linter(
 
     /// <summary>Parses compiler-style output: <c>FILE:LINE:COLUMN: SEVERITY: MESSAGE</c>.</summary>
     public static IEnumerable<LintFinding> ParseLines(string output) =>
-        from line in output.Split('\n')
-        let match = FindingPattern().Match(line)
-        where match.Success
-        let defaultSeverity = match.Groups["message"].Value.Contains("syntax", StringComparison.OrdinalIgnoreCase) ? "error" : "warning"
-        select new LintFinding(
-            ParseNumber(match.Groups["file"].Value),
-            ParseNumber(match.Groups["line"].Value),
-            match.Groups["severity"].Value is { Length: > 0 } severity ? severity : defaultSeverity,
-            match.Groups["message"].Value.Trim()
-        );
+        output.Split('\n').Select(line => FindingPattern().Match(line)).Where(match => match.Success).Select(ToFinding);
 
     /// <summary>Parses ESLint's JSON output.</summary>
     public static IEnumerable<LintFinding> ParseEslintJson(string output)
     {
         using var document = StrictJson.Parse(output);
-        return
-        [
-            .. from file in document.RootElement.EnumerateArray()
-            let path = file.GetStringOrNull("filePath") ?? ""
-            from message in file.GetProperty("messages").EnumerateArray()
-            select new LintFinding(
-                ParseNumber(Path.GetFileName(Path.GetDirectoryName(path)) ?? ""),
-                message.GetClampedInt32("line", 1, int.MaxValue),
-                message.GetClampedInt32("severity", 1, 2) == 2 ? "error" : "warning",
-                $"{message.GetStringOrNull("message")} [{message.GetStringOrNull("ruleId") ?? "syntax"}]"
-            ),
-        ];
+        return [.. document.RootElement.EnumerateArray().SelectMany(ReadEslintFile)];
+    }
+
+    private static LintFinding ToFinding(Match match)
+    {
+        var message = match.Groups["message"].Value;
+        var severity = match.Groups["severity"].Value;
+        if (severity.Length == 0)
+        {
+            severity = message.Contains("syntax", StringComparison.OrdinalIgnoreCase) ? "error" : "warning";
+        }
+
+        return new LintFinding(ParseNumber(match.Groups["file"].Value), ParseNumber(match.Groups["line"].Value), severity, message.Trim());
+    }
+
+    private static IEnumerable<LintFinding> ReadEslintFile(JsonElement file)
+    {
+        // Each file is in a folder that is named after the file's index.
+        var folder = Path.GetDirectoryName(file.GetStringOrNull("filePath") ?? "");
+        var fileIndex = ParseNumber(Path.GetFileName(folder) ?? "");
+        foreach (var message in file.GetProperty("messages").EnumerateArray())
+        {
+            var line = message.GetClampedInt32("line", fallback: 1, int.MaxValue);
+            var isError = message.GetClampedInt32("severity", EslintWarning, EslintError) == EslintError;
+            var rule = message.GetStringOrNull("ruleId") ?? "syntax";
+            yield return new LintFinding(fileIndex, line, isError ? "error" : "warning", $"{message.GetStringOrNull("message")} [{rule}]");
+        }
     }
 
     // Without a configuration, ESLint checks only syntax. These rules detect bugs, not style issues.
