@@ -8,12 +8,15 @@ namespace Hyperspace.Actors.Common;
 /// </summary>
 internal static class SurrogatePairs
 {
-    private const int EscapeLength = 6;
+    private const int PrefixLength = 2;
+    private const int HexDigits = 4;
+    private const int EscapeLength = PrefixLength + HexDigits;
 
     /// <summary>Replaces each JSON escape of an unpaired surrogate with the replacement character U+FFFD. The buffer is modified in place.</summary>
     public static void ReplaceUnpaired(Span<byte> json)
     {
-        for (var at = 0; at < json.Length; )
+        var at = 0;
+        while (at < json.Length)
         {
             var next = json[at..].IndexOf((byte)'\\');
             if (next < 0)
@@ -24,14 +27,9 @@ internal static class SurrogatePairs
             at += next;
             if (ParseEscape(json[at..]) is not { } unit)
             {
-                at += 2;
+                at += PrefixLength;
             }
-            else if (
-                char.IsHighSurrogate(unit)
-                && at + EscapeLength < json.Length
-                && ParseEscape(json[(at + EscapeLength)..]) is { } low
-                && char.IsLowSurrogate(low)
-            )
+            else if (char.IsHighSurrogate(unit) && StartsWithLowSurrogate(json[(at + EscapeLength)..]))
             {
                 at += 2 * EscapeLength;
             }
@@ -47,12 +45,16 @@ internal static class SurrogatePairs
         }
     }
 
-    private static char? ParseEscape(ReadOnlySpan<byte> json) =>
-        json.Length >= EscapeLength
-        && json[0] == '\\'
-        && json[1] == 'u'
-        && Utf8Parser.TryParse(json[2..EscapeLength], out ushort unit, out var read, 'x')
-        && read == 4
-            ? (char)unit
-            : null;
+    private static bool StartsWithLowSurrogate(ReadOnlySpan<byte> json) => ParseEscape(json) is { } unit && char.IsLowSurrogate(unit);
+
+    private static char? ParseEscape(ReadOnlySpan<byte> json)
+    {
+        if (json.Length < EscapeLength || !json.StartsWith("\\u"u8))
+        {
+            return null;
+        }
+
+        var isHex = Utf8Parser.TryParse(json[PrefixLength..EscapeLength], out ushort unit, out var read, 'x');
+        return isHex && read == HexDigits ? (char)unit : null;
+    }
 }

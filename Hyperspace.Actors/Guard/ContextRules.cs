@@ -36,14 +36,23 @@ internal static partial class ContextRules
         value.Length >= minLength && value.Any(char.IsLetter) && Mixed.IsMatch(value) && !IsPlaceholder(value) && !Prose.IsMatch(value);
 
     private static RedactionRule Rule(Regex prefix, Func<string, Match, NamedValue, bool> isSecret) =>
-        new("secret", prefix, (text, match) =>
-            NamedValue.ParseAt(text, match.Index + match.Length) is { } value
-            && !IsPlaceholder(value.Head)
-            && (value.Quote is '"' or '\'' || !Code.IsMatch(value.Head))
-            && isSecret(text, match, value)
-                ? value.Start..value.FindEnd(text)
-                : null
-        );
+        new("secret", prefix, (text, match) => FindSecret(text, match, isSecret));
+
+    private static Range? FindSecret(string text, Match match, Func<string, Match, NamedValue, bool> isSecret)
+    {
+        if (NamedValue.ParseAt(text, match.Index + match.Length) is not { } value || IsPlaceholder(value.Head))
+        {
+            return null;
+        }
+
+        var isStringLiteral = value.Quote is '"' or '\'';
+        if (!isStringLiteral && Code.IsMatch(value.Head))
+        {
+            return null;
+        }
+
+        return isSecret(text, match, value) ? value.Start..value.FindEnd(text) : null;
+    }
 
     private static bool IsNamedSecret(string text, Match match, NamedValue value)
     {
@@ -107,11 +116,21 @@ internal static partial class ContextRules
     }
 
     // A plain word is a value only if the clause ends after it: "the password is swordfish", but not "the password is part of the URL".
-    private static bool IsLiteral(string text, NamedValue value) =>
-        value.IsQuoted
-            ? !Message.IsMatch(value.Head)
-            : !Prose.IsMatch(value.Head)
-                && (!value.Head.All(char.IsLetter) || Mixed.IsMatch(value.Head) || ClauseEnd.IsMatch(text, value.Start + value.Head.Length));
+    private static bool IsLiteral(string text, NamedValue value)
+    {
+        if (value.IsQuoted)
+        {
+            return !Message.IsMatch(value.Head);
+        }
+
+        if (Prose.IsMatch(value.Head))
+        {
+            return false;
+        }
+
+        var isPlainWord = value.Head.All(char.IsLetter) && !Mixed.IsMatch(value.Head);
+        return !isPlainWord || ClauseEnd.IsMatch(text, value.Start + value.Head.Length);
+    }
 
     private static bool IsRandom(string value, int minLength) => IsGenerated(value, minLength) && !ResourceName.IsMatch(value);
 

@@ -55,11 +55,22 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
                 return run;
             }
 
-            var backslashes = i - run;
-            if (text[i] == quote && (backslashes < escapes || (backslashes - escapes) % (2 * (escapes + 1)) == 0))
+            if (text[i] != quote)
             {
-                // Trailing backslashes that are not part of the closing quote belong to the value.
-                return backslashes < escapes ? run : i - escapes;
+                continue;
+            }
+
+            var backslashes = i - run;
+            if (backslashes < escapes)
+            {
+                return run;
+            }
+
+            // Trailing backslashes that are not part of the closing quote belong to the value.
+            var literalBackslashLength = 2 * (escapes + 1);
+            if ((backslashes - escapes) % literalBackslashLength == 0)
+            {
+                return i - escapes;
             }
         }
 

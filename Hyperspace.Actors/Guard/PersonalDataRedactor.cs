@@ -151,13 +151,19 @@ public sealed partial class PersonalDataRedactor
     /// <summary>Returns whether a match should be redacted as a name. A short name must be a whole word, or a whole part of a camel-case identifier.</summary>
     private static bool IsName(string text, Match match)
     {
-        var end = match.Index + match.Length;
-        return match.Length >= MinSubstringMatchLength
-            || (
-                (match.Index == 0 || !char.IsLetterOrDigit(text[match.Index - 1]) || (char.IsLower(text[match.Index - 1]) && char.IsUpper(text[match.Index])))
-                && (end == text.Length || !char.IsLetterOrDigit(text[end]) || (char.IsLower(text[end - 1]) && char.IsUpper(text[end])))
-            );
+        if (match.Length >= MinSubstringMatchLength)
+        {
+            return true;
+        }
+
+        var start = match.Index;
+        var end = start + match.Length;
+        var startsWord = start == 0 || !char.IsLetterOrDigit(text[start - 1]) || IsCamelCaseBoundary(text, start);
+        var endsWord = end == text.Length || !char.IsLetterOrDigit(text[end]) || IsCamelCaseBoundary(text, end);
+        return startsWord && endsWord;
     }
+
+    private static bool IsCamelCaseBoundary(string text, int index) => char.IsLower(text[index - 1]) && char.IsUpper(text[index]);
 
     /// <summary>
     /// Returns whether a match is a file path, such as an absolute path, a home-relative path or a path with a file extension. Web URLs, system directories and
@@ -172,15 +178,13 @@ public sealed partial class PersonalDataRedactor
         }
 
         var endsTag = path[0] == '/' && match.Index > 0 && text[match.Index - 1] == '<';
-        return !endsTag
-            && !SystemFolder().IsMatch(path)
-            && (
-                path[0] is '/' or '\\' or '~' or '.' or '$'
-                || path.Contains(":\\", StringComparison.Ordinal)
-                || Extension().IsMatch(path)
-                || path.Count(c => c is '/' or '\\') > 1
-            )
-            && path.Any(char.IsLetter);
+        if (endsTag || SystemFolder().IsMatch(path) || !path.Any(char.IsLetter))
+        {
+            return false;
+        }
+
+        var hasPathPrefix = path[0] is '/' or '\\' or '~' or '.' or '$' || path.Contains(":\\", StringComparison.Ordinal);
+        return hasPathPrefix || Extension().IsMatch(path) || path.Count(c => c is '/' or '\\') > 1;
     }
 
     [GeneratedRegex(@"^/(?:usr|bin|sbin|dev|proc|sys)(?:/|$)", RegexOptions.CultureInvariant)]

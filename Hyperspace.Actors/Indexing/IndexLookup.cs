@@ -90,7 +90,11 @@ internal sealed class IndexLookup(PeerId self, int quorum, int hitsToFinish, int
         foreach (var target in step.Keys.Select(key => _targets[key]))
         {
             target.Responses++;
-            target.Hits += hits.Contains(target.Key) ? 1 : 0;
+            if (hits.Contains(target.Key))
+            {
+                target.Hits++;
+            }
+
             AddCandidates(target, closer);
         }
     }
@@ -119,19 +123,29 @@ internal sealed class IndexLookup(PeerId self, int quorum, int hitsToFinish, int
     private List<Candidate> Advance(Target target)
     {
         var canAsk = target.Requests < IndexLimits.MaxRequestsPerKey;
-        var closest = target.Candidates.Where(c => c.Status != Status.Slow && (canAsk || c.Status != Status.Unasked)).Take(quorum + 1).ToList();
+        var closest = target.Candidates.Where(IsViable).Take(quorum + 1).ToList();
         var responded = closest.Count(c => c.Status == Status.Responded);
 
         // A slow peer is awaited only while nobody has responded.
-        var isExhausted = responded == closest.Count && (target.Responses > 0 || !target.Candidates.Exists(c => c.Status == Status.Slow));
+        var awaitsSlowPeer = target.Responses == 0 && target.Candidates.Exists(c => c.Status == Status.Slow);
+        var isExhausted = responded == closest.Count && !awaitsSlowPeer;
         target.IsFinished = target.Hits >= hitsToFinish || responded >= quorum || isExhausted;
-        target.IsNear |= closest is [var first, ..] && (first.Status == Status.Responded || first.Distance <= target.NearDistance);
+        if (closest.Count > 0 && IsNear(closest[0]))
+        {
+            target.IsNear = true;
+        }
+
         if (target.IsFinished)
         {
             return [];
         }
 
-        return [.. closest.Take(target.IsNear ? quorum + 1 : Alpha).Where(c => c.Status == Status.Unasked)];
+        var width = target.IsNear ? quorum + 1 : Alpha;
+        return [.. closest.Take(width).Where(c => c.Status == Status.Unasked)];
+
+        bool IsViable(Candidate candidate) => candidate.Status == Status.Unasked ? canAsk : candidate.Status != Status.Slow;
+
+        bool IsNear(Candidate candidate) => candidate.Status == Status.Responded || candidate.Distance <= target.NearDistance;
     }
 
     private void AddCandidates(Target target, IEnumerable<IndexContact> contacts)

@@ -37,31 +37,55 @@ internal sealed class HedgedRequests<T>(MemoryServices services, IReadOnlyList<P
     {
         while (true)
         {
-            foreach (var request in _inFlight.FindAll(request => request.Response.IsCompleted))
-            {
-                _inFlight.Remove(request);
-                _results.Add((request.Peer, await request.Response.ConfigureAwait(false)));
-                _successes += isSuccess(_results[^1].Result) ? 1 : 0;
-            }
-
+            await CollectResultsAsync().ConfigureAwait(false);
             var now = services.Time.GetElapsedTime(_started);
-            while (_next < peers.Count && _successes + _inFlight.Count(request => request.LateAt > now || !CanHedge(request.Peer, peers[_next])) < wanted)
-            {
-                var peer = peers[_next++];
-                _inFlight.Add(new InFlightRequest(peer, now + GetDelay(peer), send(peer)));
-            }
+            SendRequests(wanted, now);
 
             var remaining = _inFlight.Where(request => request.LateAt > now).Min(request => (TimeSpan?)(request.LateAt - now));
-            if (_inFlight.Count == 0 || (_successes >= required && (!waitUntilLate || remaining is null)))
+            var awaitsTimelyRequest = waitUntilLate && remaining is not null;
+            var isSatisfied = _successes >= required && !awaitsTimelyRequest;
+            if (_inFlight.Count == 0 || isSatisfied)
             {
                 return;
             }
 
             // Timers round down to milliseconds.
-            var timeout = remaining + TimeSpan.FromMilliseconds(1) ?? Timeout.InfiniteTimeSpan;
+            var timeout = remaining is { } untilLate ? untilLate + TimeSpan.FromMilliseconds(1) : Timeout.InfiniteTimeSpan;
             Task next = Task.WhenAny(_inFlight.Select(request => request.Response)).WaitAsync(timeout, services.Time, cancellationToken);
             await next.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
+        }
+    }
+
+    private async Task CollectResultsAsync()
+    {
+        foreach (var request in _inFlight.FindAll(request => request.Response.IsCompleted))
+        {
+            _inFlight.Remove(request);
+            var result = await request.Response.ConfigureAwait(false);
+            _results.Add((request.Peer, result));
+            if (isSuccess(result))
+            {
+                _successes++;
+            }
+        }
+    }
+
+    private void SendRequests(int wanted, TimeSpan now)
+    {
+        while (_next < peers.Count)
+        {
+            var peer = peers[_next];
+
+            // A late request still counts if this peer may not replace it.
+            var expected = _inFlight.Count(request => request.LateAt > now || !CanHedge(request.Peer, peer));
+            if (_successes + expected >= wanted)
+            {
+                return;
+            }
+
+            _next++;
+            _inFlight.Add(new InFlightRequest(peer, now + GetDelay(peer), send(peer)));
         }
     }
 

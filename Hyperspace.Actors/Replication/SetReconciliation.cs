@@ -82,12 +82,9 @@ internal sealed class SetReconciliation(string set, IdSet localIds, int maxReque
     {
         var pending = _pending ?? throw new InvalidOperationException("Received a reply while no request is pending.");
         _pending = null;
-        if (
-            reply.LookedFor > pending.Want.Count
-            || reply.Ranges.Count > pending.Prefixes.Count
-            || reply.Envelopes.Count > reply.LookedFor
-            || (reply.LookedFor == 0 && reply.Ranges.Count == 0)
-        )
+        var exceedsRequest = reply.LookedFor > pending.Want.Count || reply.Ranges.Count > pending.Prefixes.Count || reply.Envelopes.Count > reply.LookedFor;
+        var makesProgress = reply.LookedFor > 0 || reply.Ranges.Count > 0;
+        if (exceedsRequest || !makesProgress)
         {
             Failure = "the peer's reply does not match the request";
             return;

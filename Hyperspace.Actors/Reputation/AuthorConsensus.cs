@@ -26,17 +26,12 @@ internal sealed record AuthorOpinions(string PeerId, IReadOnlyList<(ulong Key, i
     /// tie. Keys must be distinct.
     /// </param>
     /// <param name="authors">The number of authors that will be compared.</param>
-    public static AuthorOpinions Create(string peerId, IEnumerable<KeyValuePair<ulong, int>> opinions, int authors) =>
-        new(
-            peerId,
-            [
-                .. opinions
-                    .Where(o => o.Value != 0)
-                    .Select(o => (Key: Mix(o.Key), Sign: Math.Sign(o.Value)))
-                    .OrderBy(o => o.Key)
-                    .Take(Math.Clamp(MaxTotalKeys / Math.Max(1, authors), MinKeys, MaxKeys)),
-            ]
-        );
+    public static AuthorOpinions Create(string peerId, IEnumerable<KeyValuePair<ulong, int>> opinions, int authors)
+    {
+        var sampleSize = Math.Clamp(MaxTotalKeys / Math.Max(1, authors), MinKeys, MaxKeys);
+        var signs = opinions.Where(o => o.Value != 0).Select(o => (Key: Mix(o.Key), Sign: Math.Sign(o.Value))).OrderBy(o => o.Key);
+        return new AuthorOpinions(peerId, [.. signs.Take(sampleSize)]);
+    }
 
     /// <summary>Scrambles a key with the splitmix64 function, so that keys sort in a pseudo-random order. Distinct keys stay distinct.</summary>
     private static ulong Mix(ulong key)
@@ -86,11 +81,23 @@ internal static class AuthorConsensus
             jury = [.. jury.OrderByDescending(j => weights[j]).Take(MaxJurySize)];
         }
 
-        var votes = signs.Select((s, i) => jury.Select(j => i == j ? 0 : ComputeVote(s, signs[j])).ToArray()).ToArray();
-        var shares = ComputeVoteShares(signs, jury, votes).Select((share, j) => share * weights[jury[j]]).ToArray();
-        var first = votes.Select(v => TallyVotes(v, shares)).ToArray();
-        var trustedShares = shares.Select((share, j) => first[jury[j]].For > first[jury[j]].Against ? share : 0).ToArray();
-        return [.. votes.Select((v, i) => TallyVotes(v, trustedShares)).Select((tally, i) => new Replay(authors[i].PeerId, tally.For, tally.Against))];
+        // Each row holds the jurors' votes on one author. No juror votes on itself.
+        var votes = new double[authors.Count][];
+        for (var author = 0; author < votes.Length; author++)
+        {
+            votes[author] = Array.ConvertAll(jury, juror => juror == author ? 0 : ComputeVote(signs[author], signs[juror]));
+        }
+
+        var shares = ComputeVoteShares(signs, jury, votes).Select((share, seat) => share * weights[jury[seat]]).ToArray();
+        var trustedShares = shares.Select((share, seat) => HasSupport(jury[seat]) ? share : 0).ToArray();
+        var tallies = votes.Select(row => TallyVotes(row, trustedShares));
+        return [.. authors.Zip(tallies, (author, tally) => new Replay(author.PeerId, tally.For, tally.Against))];
+
+        bool HasSupport(int juror)
+        {
+            var tally = TallyVotes(votes[juror], shares);
+            return tally.For > tally.Against;
+        }
     }
 
     /// <summary>
@@ -124,23 +131,39 @@ internal static class AuthorConsensus
     {
         var sharedKeys = 0;
         var agreed = 0;
-        for (int l = 0, r = 0; l < left.Count && r < right.Count; )
+        var leftIndex = 0;
+        var rightIndex = 0;
+        while (leftIndex < left.Count && rightIndex < right.Count)
         {
-            var order = left[l].Key.CompareTo(right[r].Key);
+            var order = left[leftIndex].Key.CompareTo(right[rightIndex].Key);
             if (order == 0)
             {
                 sharedKeys++;
-                agreed += left[l].Sign == right[r].Sign ? 1 : 0;
+                if (left[leftIndex].Sign == right[rightIndex].Sign)
+                {
+                    agreed++;
+                }
             }
 
-            l += order <= 0 ? 1 : 0;
-            r += order >= 0 ? 1 : 0;
+            if (order <= 0)
+            {
+                leftIndex++;
+            }
+
+            if (order >= 0)
+            {
+                rightIndex++;
+            }
         }
 
-        return sharedKeys == 0
-            ? 0
-            : Math.Clamp(((2 * agreed) - sharedKeys) / Math.Sqrt(sharedKeys) / FullVoteDeviations, -1, 1)
-                * Math.Min(1, sharedKeys / AuthorTrustRules.MinEvidence);
+        if (sharedKeys == 0)
+        {
+            return 0;
+        }
+
+        var deviations = ((2 * agreed) - sharedKeys) / Math.Sqrt(sharedKeys);
+        var confidence = Math.Min(1, sharedKeys / AuthorTrustRules.MinEvidence);
+        return Math.Clamp(deviations / FullVoteDeviations, -1, 1) * confidence;
     }
 
     /// <summary>

@@ -26,8 +26,14 @@ internal static class AuthorTrustRules
     /// </summary>
     public static readonly TimeSpan RecoveryTime = TimeSpan.FromDays(1);
 
+    // The widths of confidence intervals, in standard errors.
     private const double Z = 1;
+    private const double RecentZ = 2;
     private const double HighConfidenceZ = 2.5;
+
+    // The agreement rate of random guesses.
+    private const double Chance = 0.5;
+
     private const double MinEvidenceOfLying = 16;
     private const double MinEvidenceToRecover = 64;
     private const double MinReference = 0.1;
@@ -39,16 +45,15 @@ internal static class AuthorTrustRules
     /// </summary>
     public static bool IsLying(PeerEvidence record)
     {
-        var watched = record.LieDetectedAt is null ? record.RecentPredictions : record.PredictionsSinceLie.CappedAt(RecentWindow);
-        return IsWorseThanChance(watched)
-            || (
-                record.LieDetectedAt is null
-                && (
-                    IsWorseThanChance(record.MatrixAgreement)
-                    || IsWorseThanChance(record.RunAgreement)
-                    || IsWorseThanChance(record.Replays.GetValueOrDefault(ReplaySources.Recent))
-                )
-            );
+        if (record.LieDetectedAt is not null)
+        {
+            return IsWorseThanChance(record.PredictionsSinceLie.CappedAt(RecentWindow));
+        }
+
+        return IsWorseThanChance(record.RecentPredictions)
+            || IsWorseThanChance(record.MatrixAgreement)
+            || IsWorseThanChance(record.RunAgreement)
+            || IsWorseThanChance(record.Replays.GetValueOrDefault(ReplaySources.Recent));
     }
 
     /// <summary>
@@ -88,7 +93,7 @@ internal static class AuthorTrustRules
     /// observations. Such an author does not get the initial trust that new authors can receive.
     /// </summary>
     public static bool IsDoubted(PeerEvidence record) =>
-        record.LieDetectedAt is not null || record.Consensus.Against > record.Consensus.For || record.Agreement.UpperBound(Z) < 0.5;
+        record.LieDetectedAt is not null || record.Consensus.Against > record.Consensus.For || record.Agreement.UpperBound(Z) < Chance;
 
     /// <summary>
     /// Returns an author's raw trust score, based on a conservative estimate of how often its published outcomes match local observations. The score is 0 up to
@@ -102,13 +107,11 @@ internal static class AuthorTrustRules
             return 0;
         }
 
-        var prior = IsConfirmed(record, confirmations) ? record.Consensus.For / (record.Consensus.Count + 1) : 0.5;
-        var agreement = new[]
-        {
-            EstimateAgreement(record.Agreement.Count > 0 ? record.Agreement : record.Predictions, prior),
-            record.RecentPredictions.UpperBound(Z * 2),
-            record.Replays.GetValueOrDefault(ReplaySources.Recent).UpperBound(Z * 2),
-        }.Min();
+        var prior = IsConfirmed(record, confirmations) ? record.Consensus.For / (record.Consensus.Count + 1) : Chance;
+        var outcomes = record.Agreement.Count > 0 ? record.Agreement : record.Predictions;
+        var recentReplays = record.Replays.GetValueOrDefault(ReplaySources.Recent);
+        var recentCeiling = Math.Min(record.RecentPredictions.UpperBound(RecentZ), recentReplays.UpperBound(RecentZ));
+        var agreement = Math.Min(EstimateAgreement(outcomes, prior), recentCeiling);
         return Math.Max(0, (2 * agreement) - 1) * GetRecoveryFactor(record, now);
     }
 
@@ -118,8 +121,17 @@ internal static class AuthorTrustRules
     /// by copying this peer's outcomes, but that barely moves the median.
     /// </summary>
     /// <param name="rawScores">The raw scores of the authors that set the standard. Only positive scores are used.</param>
-    public static double GetReferenceScore(IEnumerable<double> rawScores) =>
-        rawScores.Where(raw => raw > 0).Order().ToList() is { Count: > 0 } ordered ? Math.Max(MinReference, ordered[ordered.Count / 2] / 2) : MinReference;
+    public static double GetReferenceScore(IEnumerable<double> rawScores)
+    {
+        var positive = rawScores.Where(raw => raw > 0).Order().ToList();
+        if (positive.Count == 0)
+        {
+            return MinReference;
+        }
+
+        var median = positive[positive.Count / 2];
+        return Math.Max(MinReference, median / 2);
+    }
 
     // The agreement rate, shrunk toward the prior and reduced by one standard error.
     private static double EstimateAgreement(Tally outcomes, double prior)
@@ -136,7 +148,7 @@ internal static class AuthorTrustRules
             return 1;
         }
 
-        if (record.PredictionsSinceLie.Count < MinEvidenceToRecover || record.PredictionsSinceLie.LowerBound(Z) <= 0.5)
+        if (record.PredictionsSinceLie.Count < MinEvidenceToRecover || record.PredictionsSinceLie.LowerBound(Z) <= Chance)
         {
             return 0;
         }
@@ -144,5 +156,5 @@ internal static class AuthorTrustRules
         return Math.Clamp((now - caught) / RecoveryTime, 0, 1);
     }
 
-    private static bool IsWorseThanChance(Tally tally) => tally.Count >= MinEvidenceOfLying && tally.UpperBound(HighConfidenceZ) < 0.5;
+    private static bool IsWorseThanChance(Tally tally) => tally.Count >= MinEvidenceOfLying && tally.UpperBound(HighConfidenceZ) < Chance;
 }

@@ -45,22 +45,12 @@ internal static class ReputationEviction
             return isTrusted(rater) ? 1 : 2;
         }
 
-        return state
-            .Peers.SelectMany(p => p.Value.Ratings.Raters.SelectMany(r => r.Value.Values.Select(entry => (Ratee: p.Key, Rater: r.Key, Entry: entry))))
+        var ranked = ListRatings(state.Peers)
             .GroupBy(r => r.Rater, StringComparer.Ordinal)
-            .SelectMany(raterRatings =>
-                raterRatings
-                    .OrderByDescending(r => r.Entry.Stamp)
-                    .ThenBy(r => r.Ratee, StringComparer.Ordinal)
-                    .ThenBy(r => r.Entry.ReceiptId, StringComparer.Ordinal)
-                    .Select((r, later) => (Rating: r, Rank: Rank(raterRatings.Key), Later: later))
-            )
-            .OrderBy(r => r.Rank)
-            .ThenBy(r => r.Later)
-            .ThenBy(r => r.Rating.Rater, StringComparer.Ordinal)
-            .Skip(retainCount)
-            .Where(r => r.Rank > 0)
-            .ToLookup(r => r.Rating.Ratee, r => (r.Rating.Rater, r.Rating.Entry.ReceiptId), StringComparer.Ordinal);
+            .SelectMany(ratings => OrderNewestFirst(ratings).Select((rating, newer) => (Rating: rating, Rank: Rank(ratings.Key), NewerCount: newer)));
+        var bestFirst = ranked.OrderBy(r => r.Rank).ThenBy(r => r.NewerCount).ThenBy(r => r.Rating.Rater, StringComparer.Ordinal);
+        var evicted = bestFirst.Skip(retainCount).Select(r => r.Rating).Where(rating => rating.Rater != state.Self);
+        return evicted.ToLookup(rating => rating.Ratee, rating => (rating.Rater, rating.Entry.ReceiptId), StringComparer.Ordinal);
     }
 
     /// <summary>Returns the evidence to include in a snapshot. See <see cref="ReputationLimits.MaxStoredStrangerEntries"/>.</summary>
@@ -79,10 +69,8 @@ internal static class ReputationEviction
             peers.Remove(id);
         }
 
-        var surplus = peers
-            .SelectMany(p =>
-                p.Value.Ratings.Raters.Where(r => state.IsStranger(r.Key)).SelectMany(r => r.Value.Values.Select(e => (Ratee: p.Key, Rater: r.Key, Entry: e)))
-            )
+        var surplus = ListRatings(peers)
+            .Where(r => state.IsStranger(r.Rater))
             .OrderByDescending(r => isTrusted(r.Rater))
             .ThenByDescending(r => r.Entry.Stamp)
             .Skip(Limit)
@@ -95,18 +83,46 @@ internal static class ReputationEviction
         return peers;
     }
 
-    private static (int Kind, double Count) GetPriority(PeerEvidence record, string self, Func<string, bool> isTrusted) =>
-        record switch
-        {
-            { Calls.Count: > 0 } or { PaidCalls: > 0 } => (LocalCallsPriority, record.Calls.Count),
-            _ when record.Ratings.Raters.ContainsKey(self) => (LocalCallsPriority, 1),
-            { LieDetectedAt: not null } => (KnownLiarPriority, record.Predictions.Count),
-            _ when record.Predictions is { Count: > 0 } predictions => (LocalOutcomesPriority, predictions.Count),
-            _ when record.Ratings.Raters.Keys.Count(isTrusted) is > 0 and var raters => (TrustedRatingPriority, raters),
+    private static IEnumerable<GivenRating> ListRatings(IEnumerable<KeyValuePair<string, PeerEvidence>> peers) =>
+        from peer in peers
+        from rater in peer.Value.Ratings.Raters
+        from entry in rater.Value.Values
+        select new GivenRating(peer.Key, rater.Key, entry);
 
-            // Lowest priority, because it is easy to agree with outcomes that this peer has already published.
-            _ => (0, record.Consensus.Count + record.Agreement.Count),
-        };
+    private static IEnumerable<GivenRating> OrderNewestFirst(IEnumerable<GivenRating> ratings) =>
+        ratings.OrderByDescending(r => r.Entry.Stamp).ThenBy(r => r.Ratee, StringComparer.Ordinal).ThenBy(r => r.Entry.ReceiptId, StringComparer.Ordinal);
+
+    private static (int Kind, double Count) GetPriority(PeerEvidence record, string self, Func<string, bool> isTrusted)
+    {
+        if (record.Calls.Count > 0 || record.PaidCalls > 0)
+        {
+            return (LocalCallsPriority, record.Calls.Count);
+        }
+
+        if (record.Ratings.Raters.ContainsKey(self))
+        {
+            return (LocalCallsPriority, 1);
+        }
+
+        if (record.LieDetectedAt is not null)
+        {
+            return (KnownLiarPriority, record.Predictions.Count);
+        }
+
+        if (record.Predictions.Count > 0)
+        {
+            return (LocalOutcomesPriority, record.Predictions.Count);
+        }
+
+        var trustedRaters = record.Ratings.Raters.Keys.Count(isTrusted);
+        if (trustedRaters > 0)
+        {
+            return (TrustedRatingPriority, trustedRaters);
+        }
+
+        // Lowest priority, because it is easy to agree with outcomes that this peer has already published.
+        return (0, record.Consensus.Count + record.Agreement.Count);
+    }
 
     private static Func<string, bool> CreateTrustPredicate(ReputationState state, DateTimeOffset now)
     {
@@ -122,4 +138,6 @@ internal static class ReputationEviction
             return trusted;
         };
     }
+
+    private readonly record struct GivenRating(string Ratee, string Rater, RatingEntry Entry);
 }

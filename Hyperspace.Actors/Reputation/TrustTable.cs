@@ -58,6 +58,11 @@ internal sealed class TrustTable
         // If local outcomes have verified any authors, only those authors set the reference score. Authors that are merely confirmed by other peers do not.
         var reference = AuthorTrustRules.GetReferenceScore(verified.Count > 0 ? verified.Select(p => rawScores[p]) : rawScores.Values);
         var strangerWeight = rawScores.Values.Count(raw => raw > 0) < state.RequiredConfirmations ? AuthorTrustRules.ProvisionalWeight : 0;
+
+        var rows = state.Peers.ToFrozenDictionary(peer => peer.Key, peer => CreateRow(peer.Key, peer.Value), StringComparer.Ordinal);
+        var witnessWeight = AuthorTrustRules.GetUnverifiedWitnessWeight(rows.Values.Sum(r => r.Verified), state.RequiredConfirmations);
+        return new TrustTable(state.Self, rows, strangerWeight, witnessWeight);
+
         double Earned(string peerId)
         {
             if (peerId == state.Self)
@@ -72,26 +77,17 @@ internal sealed class TrustTable
 
             return 0;
         }
-        var rows = state.Peers.ToFrozenDictionary(
-            p => p.Key,
-            p =>
-            {
-                var earned = Earned(p.Key);
-                var weight =
-                    earned > 0 || AuthorTrustRules.HasEvidence(p.Value, state.RequiredConfirmations) || AuthorTrustRules.IsDoubted(p.Value)
-                        ? earned
-                        : strangerWeight;
-                var (reputation, hasNegative) = ProviderReputation.Compute(state, p.Key, earned, state.GetRatings(p.Key, Earned, now), now);
-                return new Row(earned, weight, reputation, verified.Contains(p.Key) ? earned : 0, hasNegative);
-            },
-            StringComparer.Ordinal
-        );
-        return new TrustTable(
-            state.Self,
-            rows,
-            strangerWeight,
-            AuthorTrustRules.GetUnverifiedWitnessWeight(rows.Values.Sum(r => r.Verified), state.RequiredConfirmations)
-        );
+        Row CreateRow(string peerId, PeerEvidence evidence)
+        {
+            var earned = Earned(peerId);
+            var isJudged = earned > 0 || AuthorTrustRules.HasEvidence(evidence, state.RequiredConfirmations) || AuthorTrustRules.IsDoubted(evidence);
+            var weight = isJudged ? earned : strangerWeight;
+            var verifiedWeight = verified.Contains(peerId) ? earned : 0;
+
+            var ratings = state.GetRatings(peerId, Earned, now);
+            var (reputation, hasNegative) = ProviderReputation.Compute(state, peerId, earned, ratings, now);
+            return new Row(earned, weight, reputation, verifiedWeight, hasNegative);
+        }
     }
 
     /// <summary>Returns the weight, from 0 to 1, that is given to the outcomes that a peer publishes.</summary>

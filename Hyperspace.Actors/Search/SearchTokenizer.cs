@@ -90,7 +90,10 @@ internal static partial class SearchTokenizer
         foreach (var token in tokens)
         {
             CollectionsMarshal.GetValueRefOrAddDefault(terms, token.Term, out _)++;
-            length += token.IsPart ? 0 : 1;
+            if (!token.IsPart)
+            {
+                length++;
+            }
         }
 
         return new WordCounts(terms, length, IsQuestion(text));
@@ -116,19 +119,12 @@ internal static partial class SearchTokenizer
         text = UnicodeFolding.Fold(text);
         var tokens = new List<SearchToken>();
         var isAllCaps = !text.Any(char.IsLower) && text.Count(char.IsUpper) > MaxAcronymLetters;
-        for (var end = 0; end < text.Length; )
+        var end = 0;
+        while (end < text.Length)
         {
             var start = end;
-            var script = GetScript(text[end++]);
-            if (script == Script.Spaced)
-            {
-                end += Math.Max(0, text.AsSpan(end).IndexOfAnyExcept(PlainCharacters));
-            }
-
-            while (script != Script.None && end < text.Length && (GetScript(text[end]) == script || IsMark(text[end])))
-            {
-                end++;
-            }
+            var script = GetScript(text[start]);
+            end = FindRunEnd(text, start, script);
 
             switch (script)
             {
@@ -150,9 +146,30 @@ internal static partial class SearchTokenizer
     /// <summary>Returns the term of a lowercase word.</summary>
     public static uint GetTerm(string word) => Fnv1a.Hash(GetStem(word));
 
+    // Returns the end of the run of characters in one script that begins at an index.
+    private static int FindRunEnd(string text, int start, Script script)
+    {
+        var end = start + 1;
+        if (script == Script.Spaced)
+        {
+            end += Math.Max(0, text.AsSpan(end).IndexOfAnyExcept(PlainCharacters));
+        }
+
+        while (script != Script.None && end < text.Length && (GetScript(text[end]) == script || IsMark(text[end])))
+        {
+            end++;
+        }
+
+        return end;
+    }
+
     // Numbers and most IDs have no suffix to remove, and would flood the stemmer's cache.
-    private static string GetStem(string word) =>
-        (IsPlain(word) || word.All(IsLatinOrDigit)) && !(char.IsAsciiDigit(word[^1]) && Ascii.IsValid(word)) ? Stemmer.Stem(word) : word.Replace('ς', 'σ');
+    private static string GetStem(string word)
+    {
+        var isLatin = IsPlain(word) || word.All(IsLatinOrDigit);
+        var isNumberOrId = char.IsAsciiDigit(word[^1]) && Ascii.IsValid(word);
+        return isLatin && !isNumberOrId ? Stemmer.Stem(word) : word.Replace('ς', 'σ');
+    }
 
     private static bool IsPlain(ReadOnlySpan<char> word) => !word.ContainsAnyExcept(PlainCharacters);
 
@@ -182,7 +199,8 @@ internal static partial class SearchTokenizer
         var start = 0;
         for (var i = 1; i <= name.Length; i++)
         {
-            if (i == name.Length ? start > 0 : StartsPart(name, i))
+            var endsPart = i == name.Length ? start > 0 : StartsPart(name, i);
+            if (endsPart)
             {
                 var part = name[start..Math.Min(i, start + MaxWordLength)].ToString().ToLowerInvariant();
                 if (part.Length > 1 && !Stopwords.Contains(part))
@@ -221,7 +239,8 @@ internal static partial class SearchTokenizer
             return false;
         }
 
-        if (char.IsUpper(text[start + 1]) || (start > 1 && text[start - 1] == ' ' && char.IsLower(text[start - 2])))
+        var followsLowercaseWord = start > 1 && text[start - 1] == ' ' && char.IsLower(text[start - 2]);
+        if (char.IsUpper(text[start + 1]) || followsLowercaseWord)
         {
             return true;
         }
@@ -261,10 +280,13 @@ internal static partial class SearchTokenizer
             if (i == 0 || i < count - 1)
             {
                 var pair = text[offsets[i]..offsets[Math.Min(i + 2, count)]];
-                tokens.Add(new SearchToken(parent = Fnv1a.Hash(pair), pair));
+                parent = Fnv1a.Hash(pair);
+                tokens.Add(new SearchToken(parent, pair));
             }
 
-            if (count > 1 && text[offsets[i]] is >= '\u3400' and <= '\u9FFF' and var c && !ChineseStopCharacters.Contains(c, StringComparison.Ordinal))
+            var c = text[offsets[i]];
+            var isChinese = c is >= '\u3400' and <= '\u9FFF';
+            if (count > 1 && isChinese && !ChineseStopCharacters.Contains(c, StringComparison.Ordinal))
             {
                 tokens.Add(new SearchToken(Fnv1a.Hash(c.ToString()), c.ToString(), parent));
             }

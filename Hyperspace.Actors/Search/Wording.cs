@@ -23,14 +23,7 @@ public sealed class Wording(string text)
         .Split(' ')
         .ToFrozenSet();
 
-    private readonly (uint Term, bool IsDecisive)[] _words =
-    [
-        .. from raw in text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
-        let word = raw.Trim(Punctuation)
-        let lower = word.ToLowerInvariant()
-        where word.Length > 0 && !Fillers.Contains(lower)
-        select word.All(char.IsAsciiLetter) ? (SearchTokenizer.GetTerm(lower), Qualifiers.Contains(lower)) : (Fnv1a.Hash(word), true),
-    ];
+    private readonly Word[] _words = [.. ReadWords(text)];
 
     private string Text { get; } = text;
 
@@ -66,7 +59,8 @@ public sealed class Wording(string text)
         for (var start = 1; start < longer.Length; start++)
         {
             // One of the texts must start with a qualifier, as in "If X, do Y" and "Do Y if X".
-            if ((longer[start].IsDecisive || longer[0].IsDecisive) && longer[start] == shorter[0] && Contains(longer, start, shorter))
+            var startsWithQualifier = longer[start].IsDecisive || longer[0].IsDecisive;
+            if (startsWithQualifier && longer[start] == shorter[0] && Contains(longer, start, shorter))
             {
                 return true;
             }
@@ -75,7 +69,23 @@ public sealed class Wording(string text)
         return Contains(longer, 0, shorter);
     }
 
-    private static bool Contains((uint Term, bool IsDecisive)[] longer, int start, (uint Term, bool IsDecisive)[] shorter)
+    private static IEnumerable<Word> ReadWords(string text)
+    {
+        foreach (var raw in text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
+        {
+            var word = raw.Trim(Punctuation);
+            var lower = word.ToLowerInvariant();
+            if (word.Length == 0 || Fillers.Contains(lower))
+            {
+                continue;
+            }
+
+            var isOrdinary = word.All(char.IsAsciiLetter);
+            yield return isOrdinary ? new Word(SearchTokenizer.GetTerm(lower), Qualifiers.Contains(lower)) : new Word(Fnv1a.Hash(word), IsDecisive: true);
+        }
+    }
+
+    private static bool Contains(Word[] longer, int start, Word[] shorter)
     {
         var matched = 0;
         for (var i = 0; i < longer.Length; i++)
@@ -93,4 +103,7 @@ public sealed class Wording(string text)
 
         return matched == shorter.Length;
     }
+
+    /// <summary>A word of a text. A decisive word, such as a negation or a value, must also occur in a duplicate.</summary>
+    private readonly record struct Word(uint Term, bool IsDecisive);
 }

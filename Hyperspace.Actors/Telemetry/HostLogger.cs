@@ -42,7 +42,8 @@ internal sealed class HostLogger : ActorBase, IRequiresMessageQueue<ILoggerMessa
     {
         if (!_loggers.TryGetValue(evt.LogClass, out var logger))
         {
-            _loggers.Add(evt.LogClass, logger = _factory.CreateLogger(evt.LogClass));
+            logger = _factory.CreateLogger(evt.LogClass);
+            _loggers.Add(evt.LogClass, logger);
         }
 
         var level = evt.LogLevel() switch
@@ -60,13 +61,18 @@ internal sealed class HostLogger : ActorBase, IRequiresMessageQueue<ILoggerMessa
     /// Returns whether a log event only reports another failed attempt to reach a lost cluster process. Akka logs such an event, with a stack trace, on every
     /// attempt. These events are redundant, because <see cref="Actors.Cluster.Membership.ClusterMembershipActor"/> already logs the loss once.
     /// </summary>
-    private static bool IsUnreachableMemberNoise(LogEvent evt) =>
-        evt.Cause?.GetType().Name is "EndpointDisassociatedException" or "InvalidAssociation" or "ShutDownAssociation" or "HopelessAssociation"
-        || (
-            (evt is Warning || evt.Cause is null)
-            && evt.LogClass.Namespace is { } logNamespace
-            && (logNamespace.StartsWith("Akka.Remote", StringComparison.Ordinal) || logNamespace.StartsWith("Akka.Cluster", StringComparison.Ordinal))
-        );
+    private static bool IsUnreachableMemberNoise(LogEvent evt)
+    {
+        if (evt.Cause?.GetType().Name is "EndpointDisassociatedException" or "InvalidAssociation" or "ShutDownAssociation" or "HopelessAssociation")
+        {
+            return true;
+        }
+
+        var logNamespace = evt.LogClass.Namespace ?? "";
+        var isFromRemoting =
+            logNamespace.StartsWith("Akka.Remote", StringComparison.Ordinal) || logNamespace.StartsWith("Akka.Cluster", StringComparison.Ordinal);
+        return isFromRemoting && (evt is Warning || evt.Cause is null);
+    }
 }
 
 /// <summary>

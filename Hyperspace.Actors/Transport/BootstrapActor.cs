@@ -22,6 +22,8 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
     private static readonly TimeSpan SaveInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan EarlySaveDelay = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan SettleDelay = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan LimitedPeerCheckInterval = TimeSpan.FromMinutes(1);
+
     private readonly Libp2pSwitch _network;
     private readonly PeerOptions _options;
     private readonly IPeerDirectory _directory;
@@ -29,7 +31,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
     private readonly ILogger _logger;
     private BootstrapBackoff _backoff = BootstrapBackoff.Initial;
     private RecentPeers _knownPeers = RecentPeers.None;
-    private DialLogThrottle _failed = DialLogThrottle.None;
+    private DialLogThrottle _logThrottle = DialLogThrottle.None;
     private bool _hasNeighbors;
     private Action? _onNetworkChanged;
     private IDisposable? _observation;
@@ -41,55 +43,15 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         _directory = directory;
         _file = new PeersFile(options, loggers);
         _logger = loggers.CreateLogger<BootstrapActor>();
+
         Receive<Check>(_ => DialMissing());
-        Receive<DialCompleted>(m =>
-        {
-            bool shouldLog;
-            if (m.Error is null)
-            {
-                (_failed, shouldLog) = _failed.RecordSuccess(m.Address);
-                if (shouldLog)
-                {
-                    LogReached(m.Address);
-                }
-
-                return;
-            }
-
-            (_failed, shouldLog) = _failed.RecordFailure(m.Address, m.Error);
-            if (shouldLog)
-            {
-                LogDialFailed(m.Address, m.Error);
-            }
-        });
-        Receive<RoundEnded>(m =>
-        {
-            _backoff = _backoff.Next(m.AllConnected);
-
-            // The end of a limited connection is not reported.
-            if (!m.AllConnected || (_network.LimitedPeers.Count > 0 && !Timers.IsTimerActive(nameof(Check))))
-            {
-                Timers.StartSingleTimer(nameof(Check), Check.Instance, m.AllConnected ? SaveInterval : _backoff.Delay);
-            }
-        });
+        Receive<DialCompleted>(OnDialCompleted);
+        Receive<RoundEnded>(OnRoundEnded);
         Receive<SavedPeerFailed>(m => _knownPeers = _knownPeers.RecordFailure(m.Peer, m.Neighbors));
         Receive<PeerConnected>(m => OnConnected(m.Peer));
-        Receive<PeerLost>(_ =>
-        {
-            if (_options.JoinsNetwork && GetNeighbors().Count == 0 && _hasNeighbors)
-            {
-                _hasNeighbors = false;
-                Timers.StartSingleTimer(nameof(Check), Check.Instance, SettleDelay);
-            }
-
-            ScheduleCheck();
-        });
+        Receive<PeerLost>(_ => OnPeerLost());
         Receive<SavePeers>(_ => SaveConnectedPeers());
-        Receive<NetworkChanged>(_ =>
-        {
-            _backoff = BootstrapBackoff.Initial;
-            Timers.StartSingleTimer(nameof(Check), Check.Instance, SettleDelay);
-        });
+        Receive<NetworkChanged>(_ => OnNetworkChanged());
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -102,14 +64,16 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
     {
         _knownPeers = _file.Read();
         Self.Tell(Check.Instance);
+
         var self = Self;
-        _network.NetworkChanged += _onNetworkChanged = () => self.Tell(NetworkChanged.Instance);
+        _onNetworkChanged = () => self.Tell(NetworkChanged.Instance);
+        _network.NetworkChanged += _onNetworkChanged;
         _observation = _network.Observe(new Observer(self));
 
         // A bootstrap peer that is an IPFS node would otherwise be closed when idle, and then redialed.
         foreach (var peer in _options.Bootstrap.Select(address => address.PeerId).OfType<PeerId>())
         {
-            _network.Protect(peer, "bootstrap", true);
+            _network.Protect(peer, "bootstrap", needed: true);
         }
     }
 
@@ -125,8 +89,64 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
     private static bool MayDial(PeerId peer, PeerOptions options, IPeerDirectory directory) =>
         options.Network != NetworkMode.Circles || directory.IsKnown(peer.ToString());
 
-    private List<PeerRecord> GetNeighbors() =>
-        [.. _network.Connections.Select(c => c.Peer).Distinct().Select(_network.Find).OfType<PeerRecord>().Where(p => IsNeighbor(p, _options, _directory))];
+    private List<PeerRecord> GetNeighbors()
+    {
+        var connected = _network.Connections.Select(connection => connection.Peer).Distinct();
+        var records = connected.Select(_network.Find).OfType<PeerRecord>();
+        return [.. records.Where(peer => IsNeighbor(peer, _options, _directory))];
+    }
+
+    private void OnDialCompleted(DialCompleted dial)
+    {
+        bool shouldLog;
+        if (dial.Error is null)
+        {
+            (_logThrottle, shouldLog) = _logThrottle.RecordSuccess(dial.Address);
+            if (shouldLog)
+            {
+                LogReached(dial.Address);
+            }
+
+            return;
+        }
+
+        (_logThrottle, shouldLog) = _logThrottle.RecordFailure(dial.Address, dial.Error);
+        if (shouldLog)
+        {
+            LogDialFailed(dial.Address, dial.Error);
+        }
+    }
+
+    private void OnRoundEnded(RoundEnded round)
+    {
+        _backoff = _backoff.Next(round.AllConnected);
+        if (!round.AllConnected)
+        {
+            CheckAfter(_backoff.Delay);
+        }
+        else if (_network.LimitedPeers.Count > 0 && !Timers.IsTimerActive(nameof(Check)))
+        {
+            // The switch does not report the end of a limited connection, so such connections are polled.
+            CheckAfter(LimitedPeerCheckInterval);
+        }
+    }
+
+    private void OnPeerLost()
+    {
+        if (_options.JoinsNetwork && GetNeighbors().Count == 0 && _hasNeighbors)
+        {
+            _hasNeighbors = false;
+            CheckAfter(SettleDelay);
+        }
+
+        ScheduleCheck();
+    }
+
+    private void OnNetworkChanged()
+    {
+        _backoff = BootstrapBackoff.Initial;
+        CheckAfter(SettleDelay);
+    }
 
     private void OnConnected(PeerRecord peer)
     {
@@ -140,9 +160,9 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         _knownPeers = _knownPeers.RecordConnected([SelectAddresses(peer)]);
 
         // Saves early, so that a peer that is killed soon after it joined can rejoin.
-        if (!Timers.IsTimerActive(nameof(OnConnected)))
+        if (!Timers.IsTimerActive(nameof(SavePeers)))
         {
-            Timers.StartSingleTimer(nameof(OnConnected), SavePeers.Instance, _options.JoinsNetwork ? EarlySaveDelay : SaveInterval);
+            Timers.StartSingleTimer(nameof(SavePeers), SavePeers.Instance, _options.JoinsNetwork ? EarlySaveDelay : SaveInterval);
         }
     }
 
@@ -150,9 +170,11 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
     {
         if (!Timers.IsTimerActive(nameof(Check)))
         {
-            Timers.StartSingleTimer(nameof(Check), Check.Instance, _backoff.Next(allConnected: true).Delay);
+            CheckAfter(BootstrapBackoff.SteadyInterval);
         }
     }
+
+    private void CheckAfter(TimeSpan delay) => Timers.StartSingleTimer(nameof(Check), Check.Instance, delay);
 
     private void SaveConnectedPeers()
     {
@@ -176,8 +198,9 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         var saved = _knownPeers
             .GetPeersToDial(neighbors)
             .Where(peer => MayDial(peer.Peer, _options, _directory))
-            .Select(peer => peer with { Addresses = [.. peer.Addresses.Where(address => !missing.Contains(address.WithPeer(peer.Peer)))] })
+            .Select(peer => WithoutAddresses(peer, missing))
             .Where(peer => peer.Addresses.Count > 0);
+
         Task.WhenAll([.. missing.Select(DialBootstrapPeerAsync), .. saved.Select(DialSavedPeerAsync)])
             .PipeTo(self, success: results => new RoundEnded(results.All(isConnected => isConnected)));
 
@@ -191,7 +214,8 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         async Task<bool> DialSavedPeerAsync(PeerAddresses peer)
         {
             _network.AddAddresses(peer.Peer, peer.Addresses.Where(address => address.GetScope() != AddressScope.Public), AddressScope.Loopback);
-            var isConnected = await TryDialAsync(token => _network.ConnectAsync(peer, token)).ConfigureAwait(false) is null;
+            var error = await TryDialAsync(token => _network.ConnectAsync(peer, token)).ConfigureAwait(false);
+            var isConnected = error is null;
             if (!isConnected)
             {
                 self.Tell(new SavedPeerFailed(peer.Peer, neighbors));
@@ -199,6 +223,12 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 
             return isConnected;
         }
+    }
+
+    private static PeerAddresses WithoutAddresses(PeerAddresses peer, List<Multiaddr> excluded)
+    {
+        var remaining = peer.Addresses.Where(address => !excluded.Contains(address.WithPeer(peer.Peer)));
+        return peer with { Addresses = [.. remaining] };
     }
 
     private async Task<string?> TryDialAsync(Func<CancellationToken, Task> dial)
@@ -215,7 +245,8 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         }
         catch (IOException e)
         {
-            return (e.InnerException is SocketException socket ? socket.Message : e.Message).TrimEnd('.');
+            var message = e.InnerException is SocketException socket ? socket.Message : e.Message;
+            return message.TrimEnd('.');
         }
     }
 
@@ -270,7 +301,9 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 /// <param name="Failures">The number of consecutive rounds in which a dial failed.</param>
 internal sealed record BootstrapBackoff(TimeSpan Delay, int Failures)
 {
-    private static readonly TimeSpan SteadyInterval = TimeSpan.FromSeconds(10);
+    /// <summary>The delay of a check while all bootstrap peers are reachable.</summary>
+    public static readonly TimeSpan SteadyInterval = TimeSpan.FromSeconds(10);
+
     private const double MaxDelaySeconds = 60;
     private const int MaxFrequentRounds = 20;
     private static readonly TimeSpan OutageInterval = TimeSpan.FromMinutes(5);
@@ -289,6 +322,7 @@ internal sealed record BootstrapBackoff(TimeSpan Delay, int Failures)
             return new BootstrapBackoff(OutageInterval, Failures);
         }
 
-        return new BootstrapBackoff(TimeSpan.FromSeconds(Math.Min(MaxDelaySeconds, Math.Pow(2, Math.Min(Failures, 10)))), Failures + 1);
+        var seconds = Math.Min(MaxDelaySeconds, Math.Pow(2, Failures));
+        return new BootstrapBackoff(TimeSpan.FromSeconds(seconds), Failures + 1);
     }
 }

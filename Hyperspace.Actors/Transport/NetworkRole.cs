@@ -20,29 +20,39 @@ internal readonly record struct NetworkRole(bool ServesDht, bool HasClientLimits
         var isLight = options.Profile == PeerProfile.Light;
         if (!options.JoinsNetwork)
         {
-            return new NetworkRole(!isLight, isLight, options.MaxTraffic is long.MaxValue ? null : options.MaxTraffic);
+            return new NetworkRole(ServesDht: !isLight, HasClientLimits: isLight, NullIfUnlimited(options.MaxTraffic));
         }
 
         // Many peers have no IPv6, so a peer that is closed over IPv4 would be a server that they cannot dial.
-        var isPublic = !isLight && (ipv4 == Reachability.Public || (ipv6 == Reachability.Public && ipv4 == Reachability.Unknown));
+        var isPublicOverIpv6 = ipv6 == Reachability.Public && ipv4 == Reachability.Unknown;
+        var isPublic = !isLight && (ipv4 == Reachability.Public || isPublicOverIpv6);
         var isServer = isPublic || options.Profile == PeerProfile.Relay;
-        return new NetworkRole(
-            !isLight && options.Network == NetworkMode.Public && (isPublic || isCutOff),
-            !isServer,
-            GetTrafficCap(options, isServer, isCutOff)
-        );
+        var mayServeDht = !isLight && options.Network == NetworkMode.Public;
+        var servesDht = mayServeDht && (isPublic || isCutOff);
+        return new NetworkRole(servesDht, HasClientLimits: !isServer, GetTrafficCap(options, isServer, isCutOff));
     }
 
     private static long? GetTrafficCap(PeerOptions options, bool isServer, bool isCutOff)
     {
-        if (isCutOff && options.MaxTraffic is null)
+        if (options.MaxTraffic is not null)
+        {
+            return NullIfUnlimited(options.MaxTraffic);
+        }
+
+        if (isCutOff)
         {
             return null;
         }
 
+        if (!isServer)
+        {
+            return TransportLimits.ClientTraffic;
+        }
+
         // A relayed byte is received and sent.
-        var cap = options.MaxTraffic
-            ?? (isServer ? TransportLimits.ServerTraffic + (2 * (options.RelayBudget ?? RelayServiceLimits.DailyBudget)) : TransportLimits.ClientTraffic);
-        return cap == long.MaxValue ? null : cap;
+        var relayTraffic = 2 * (options.RelayBudget ?? RelayServiceLimits.DailyBudget);
+        return NullIfUnlimited(TransportLimits.ServerTraffic + relayTraffic);
     }
+
+    private static long? NullIfUnlimited(long? cap) => cap == long.MaxValue ? null : cap;
 }

@@ -26,6 +26,9 @@ public enum ScopeKind
 /// <param name="Kind">The reason for the audience.</param>
 public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.Bound)
 {
+    private const double OwnPathBonus = 0.2;
+    private const double MaxSidePenalty = 0.1;
+
     /// <summary>The prefix that distinguishes a project from a circle as an <see cref="Audience.Owner"/>.</summary>
     public const string ProjectPrefix = "project-";
 
@@ -103,10 +106,16 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
             return true;
         }
 
+        var isOrphaned = !IsProject(owner) && OtherCircles is not null && !OtherCircles.Contains(owner);
+        if (!isOrphaned)
+        {
+            return false;
+        }
+
         // A record from before the first circle, or from a circle that the user has left, stays available wherever it cannot reach the wrong circle.
-        return !IsProject(owner)
-            && OtherCircles?.Contains(owner) == false
-            && (Audience.IsPrivate || (project is not null && (project == Project || ProjectAliases.Contains(project))) || (owner.Length == 0 && IsOnlyScope));
+        var isOwnProject = project is not null && (project == Project || ProjectAliases.Contains(project));
+        var predatesOnlyScope = owner.Length == 0 && IsOnlyScope;
+        return Audience.IsPrivate || isOwnProject || predatesOnlyScope;
     }
 
     /// <summary>Returns whether a name refers to a project. A bare name such as <c>shop</c> matches <c>team/shop</c> and <c>shop@0b5bf91</c>.</summary>
@@ -175,10 +184,10 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
 
         if (shared == Math.Min(own.Length, other.Length))
         {
-            return 0.2;
+            return OwnPathBonus;
         }
 
-        return -0.1 / (shared + 1);
+        return -MaxSidePenalty / (shared + 1);
     }
 
     /// <summary>Returns whether the scope may delete or replace one of this peer's records.</summary>

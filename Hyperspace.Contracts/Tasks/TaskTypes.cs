@@ -13,6 +13,7 @@ public static class TaskTypes
     public const string Default = "general";
 
     private const int HashLength = 8;
+    private const int MaxHashedNameLength = MaxLength - HashLength - 1;
 
     /// <summary>
     /// Converts any tag to a valid task type, with the same result on every peer. A valid task type is unchanged. Otherwise, letters are converted to lower
@@ -26,18 +27,20 @@ public static class TaskTypes
             return lower;
         }
 
-        var words = string.Concat(lower.EnumerateRunes().Select(rune => Rune.IsLetterOrDigit(rune) || rune.Value is '.' or '_' ? rune.ToString() : " "));
+        var words = string.Concat(lower.EnumerateRunes().Select(rune => IsWordCharacter(rune) ? rune.ToString() : " "));
         var full = JoinWords(words.Replace("..", " ", StringComparison.Ordinal));
-        if (full.Length == 0 || IsTaskType(full))
+        if (full.Length == 0)
         {
-            return full.Length == 0 ? Default : full;
+            return Default;
         }
 
-        var ascii = JoinWords(string.Concat(full.Select(c => char.IsAscii(c) && c != '-' ? c : ' ')));
-        var name = ascii.Length == 0 ? "tag" : ascii[..Math.Min(ascii.Length, MaxLength - HashLength - 1)].TrimEnd('-');
-        return $"{name}-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(lower)), 0, HashLength / 2)}";
+        if (IsTaskType(full))
+        {
+            return full;
+        }
 
-        static string JoinWords(string text) => string.Join('-', text.Split(' ', StringSplitOptions.RemoveEmptyEntries)).Trim('.', '_', '-');
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(lower));
+        return $"{ToShortAsciiName(full)}-{Convert.ToHexStringLower(hash, 0, HashLength / 2)}";
     }
 
     /// <summary>Returns whether a string is a valid task type.</summary>
@@ -53,4 +56,20 @@ public static class TaskTypes
             ErrorCodes.InvalidParams,
             "Invalid taskType: expected 1 to 64 lowercase letters, digits, dots, underscores or hyphens. Start with a letter or digit, and do not use '..'."
         );
+
+    private static bool IsWordCharacter(Rune rune) => Rune.IsLetterOrDigit(rune) || rune.Value is '.' or '_';
+
+    private static string JoinWords(string text) => string.Join('-', text.Split(' ', StringSplitOptions.RemoveEmptyEntries)).Trim('.', '_', '-');
+
+    private static string ToShortAsciiName(string name)
+    {
+        var words = string.Concat(name.Select(c => char.IsAscii(c) && c != '-' ? c : ' '));
+        var ascii = JoinWords(words);
+        if (ascii.Length == 0)
+        {
+            return "tag";
+        }
+
+        return ascii[..Math.Min(ascii.Length, MaxHashedNameLength)].TrimEnd('-');
+    }
 }

@@ -9,6 +9,16 @@ namespace Hyperspace.Actors.Inference.Backends;
 /// <summary>Finds model servers, identifies their software and lists their models.</summary>
 internal static class ModelBackends
 {
+    private const string VersionPath = "/v1";
+
+    // The statuses that HttpModelBackend.QueryAsync returns.
+    private const int Unreachable = 0;
+    private const int Ok = 200;
+    private const int Unauthorized = 401;
+    private const int Forbidden = 403;
+    private const int NotImplemented = 501;
+    private const int Loading = 503;
+
     // The default ports of Ollama, llama.cpp, vLLM and LM Studio.
     private static readonly int[] DefaultPorts = [11434, 8080, 8000, 1234];
 
@@ -22,18 +32,14 @@ internal static class ModelBackends
     public static async Task<IReadOnlyList<BackendAddress>> DetectAsync(IEnumerable<int> ports, TimeProvider time, CancellationToken cancellationToken)
     {
         var probes = ports.Select(port => IdentifyAsync(new Uri($"http://127.0.0.1:{port}"), null, time, cancellationToken));
-        return [.. (await Task.WhenAll(probes).ConfigureAwait(false)).Select(found => found.Value).OfType<BackendAddress>()];
+        var results = await Task.WhenAll(probes).ConfigureAwait(false);
+        return [.. results.Select(found => found.Value).OfType<BackendAddress>()];
     }
 
     /// <summary>Identifies the software at a URL, which may end with <c>/v1</c>.</summary>
     public static async Task<Reply<BackendAddress>> IdentifyAsync(Uri url, string? apiKey, TimeProvider time, CancellationToken cancellationToken)
     {
-        if (
-            !url.IsAbsoluteUri
-            || url.Scheme is not ("http" or "https")
-            || url.UserInfo.Length + url.Query.Length > 0
-            || apiKey?.All(c => c is > ' ' and <= '~') == false
-        )
+        if (!IsValidUrl(url) || !IsValidKey(apiKey))
         {
             return new Refusal(
                 ErrorCodes.InvalidParams,
@@ -42,29 +48,25 @@ internal static class ModelBackends
         }
 
         var given = url.GetLeftPart(UriPartial.Path).TrimEnd('/');
-        var root = given.EndsWith("/v1", StringComparison.Ordinal) ? given[..^3] : given;
-        var status = 0;
-        foreach (
-            var (baseUrl, kind, path, field) in ((string, BackendKind, string, string)[])
-                [
-                    (root, BackendKind.LlamaCpp, "props", "total_slots"),
-                    (root, BackendKind.Ollama, "api/version", "version"),
-                    (root + "/v1", BackendKind.OpenAiCompatible, "v1/models", "data"),
-                    (given, BackendKind.OpenAiCompatible, "v1/models", "data"),
-                ]
-        )
+        var status = Unreachable;
+        foreach (var (baseUrl, kind, path, field) in CreateProbes(given))
         {
             var address = new BackendAddress(new Uri(baseUrl + "/"), kind, apiKey);
             using var backend = new HttpModelBackend(address, time);
             var response = await backend.QueryAsync(path, null, cancellationToken).ConfigureAwait(false);
-            if (response.Status == 200 && response.Body.At(field).ValueKind != JsonValueKind.Undefined)
+            if (response.Status == Ok && response.Body.At(field).ValueKind != JsonValueKind.Undefined)
             {
                 return address;
             }
 
             // llama.cpp lists its models without a key, even if it requires one for everything else.
-            status = status is 401 or 403 or 503 ? status : response.Status;
-            if (status == 0 || (status == 401 && apiKey is null))
+            if (status is not (Unauthorized or Forbidden or Loading))
+            {
+                status = response.Status;
+            }
+
+            var needsKey = status == Unauthorized && apiKey is null;
+            if (status == Unreachable || needsKey)
             {
                 break;
             }
@@ -80,56 +82,102 @@ internal static class ModelBackends
         CancellationToken cancellationToken
     )
     {
-        var (status, list) = await backend
-            .QueryAsync(address.Kind == BackendKind.Ollama ? "api/tags" : "v1/models", null, cancellationToken)
-            .ConfigureAwait(false);
-        if (status != 200)
+        var path = address.Kind == BackendKind.Ollama ? "api/tags" : "v1/models";
+        var (status, list) = await backend.QueryAsync(path, null, cancellationToken).ConfigureAwait(false);
+        if (status != Ok)
         {
             return Unusable(address.ToString(), status);
         }
 
-        var models = new List<BackendModel>();
         if (address.Kind == BackendKind.Ollama)
         {
-            // The context size that Ollama uses is known only while a model is loaded.
-            var loaded = (await QueryAsync("api/ps").ConfigureAwait(false)).At("models").Items().ToLookup(model => model.At("name").Text());
-
-            // A cloud model would send prompts to a third party, on the seller's account.
-            var local = list.At("models").Items().Where(model => string.IsNullOrEmpty(model.At("remote_host").Text()));
-            foreach (var name in local.Select(model => model.At("name").Text()).OfType<string>())
-            {
-                var shown = await QueryAsync("api/show", new JsonObject { ["model"] = name }).ConfigureAwait(false);
-                var features = shown.At("capabilities").Items().Aggregate(ModelFeatures.None, (all, capability) => all | ToFeature(capability.Text()));
-                models.Add(new(name, features, (int)loaded[name].FirstOrDefault().At("context_length").Count(), 0));
-            }
-
-            return models;
+            return await ListOllamaAsync(backend, list, cancellationToken).ConfigureAwait(false);
         }
 
-        var properties = address.Kind == BackendKind.LlamaCpp ? await QueryAsync("props").ConfigureAwait(false) : default;
+        if (address.Kind == BackendKind.LlamaCpp)
+        {
+            return await ListLlamaCppAsync(backend, list, cancellationToken).ConfigureAwait(false);
+        }
+
+        return ReadModels(list, properties: default, embeds: null);
+    }
+
+    private static bool IsValidUrl(Uri url) => url.IsAbsoluteUri && url.Scheme is "http" or "https" && url.UserInfo.Length == 0 && url.Query.Length == 0;
+
+    private static bool IsValidKey(string? key) => key is null || key.All(c => c is > ' ' and <= '~');
+
+    private static Probe[] CreateProbes(string given)
+    {
+        var root = given.EndsWith(VersionPath, StringComparison.Ordinal) ? given[..^VersionPath.Length] : given;
+        return
+        [
+            new(root, BackendKind.LlamaCpp, "props", "total_slots"),
+            new(root, BackendKind.Ollama, "api/version", "version"),
+            new(root + VersionPath, BackendKind.OpenAiCompatible, "v1/models", "data"),
+            new(given, BackendKind.OpenAiCompatible, "v1/models", "data"),
+        ];
+    }
+
+    private static async Task<List<BackendModel>> ListOllamaAsync(HttpModelBackend backend, JsonElement list, CancellationToken cancellationToken)
+    {
+        // The context size that Ollama uses is known only while a model is loaded.
+        var running = await backend.QueryAsync("api/ps", null, cancellationToken).ConfigureAwait(false);
+        var loaded = running.Body.At("models").Items().ToLookup(model => model.At("name").Text());
+
+        // A cloud model would send prompts to a third party, on the seller's account.
+        var local = list.At("models").Items().Where(model => string.IsNullOrEmpty(model.At("remote_host").Text()));
+        var models = new List<BackendModel>();
+        foreach (var name in local.Select(model => model.At("name").Text()).OfType<string>())
+        {
+            var (_, shown) = await backend.QueryAsync("api/show", new JsonObject { ["model"] = name }, cancellationToken).ConfigureAwait(false);
+            var features = shown.At("capabilities").Items().Aggregate(ModelFeatures.None, (all, capability) => all | ToFeature(capability.Text()));
+            var contextTokens = (int)loaded[name].FirstOrDefault().At("context_length").Count();
+            models.Add(new BackendModel(name, features, contextTokens, Slots: 0));
+        }
+
+        return models;
+    }
+
+    private static async Task<List<BackendModel>> ListLlamaCppAsync(HttpModelBackend backend, JsonElement list, CancellationToken cancellationToken)
+    {
+        var properties = await backend.QueryAsync("props", null, cancellationToken).ConfigureAwait(false);
 
         // llama.cpp does not announce embeddings. It rejects an empty input with 501 only if they are disabled.
-        bool? embeds =
-            address.Kind == BackendKind.LlamaCpp
-                ? (await backend.QueryAsync("v1/embeddings", new JsonObject { ["input"] = new JsonArray() }, cancellationToken).ConfigureAwait(false)).Status
-                    != 501
-                : null;
+        var embeddings = await backend.QueryAsync("v1/embeddings", new JsonObject { ["input"] = new JsonArray() }, cancellationToken).ConfigureAwait(false);
+        return ReadModels(list, properties.Body, embeds: embeddings.Status != NotImplemented);
+    }
+
+    // If it is unknown whether the server computes embeddings, each model's name decides.
+    private static List<BackendModel> ReadModels(JsonElement list, JsonElement properties, bool? embeds)
+    {
+        var models = new List<BackendModel>();
         foreach (var model in list.At("data").Items())
         {
             var name = model.At("id").Text() ?? "";
-            var chatFeatures =
-                ModelFeatures.Chat
-                | (properties.At("chat_template_caps").At("supports_tools").ValueKind == JsonValueKind.False ? 0 : ModelFeatures.Tools)
-                | (properties.At("modalities").At("vision").ValueKind == JsonValueKind.False ? 0 : ModelFeatures.Images);
-            var features = embeds ?? name.Contains("embed", StringComparison.OrdinalIgnoreCase) ? ModelFeatures.Embeddings : chatFeatures;
+            var isEmbedding = embeds ?? name.Contains("embed", StringComparison.OrdinalIgnoreCase);
+            var features = isEmbedding ? ModelFeatures.Embeddings : GetChatFeatures(properties);
             var context = Math.Max(properties.At("default_generation_settings").At("n_ctx").Count(), model.At("max_model_len").Count());
             models.Add(new(name, features, (int)context, (int)properties.At("total_slots").Count()));
         }
 
         return models;
+    }
 
-        async Task<JsonElement> QueryAsync(string path, JsonObject? body = null) =>
-            (await backend.QueryAsync(path, body, cancellationToken).ConfigureAwait(false)).Body;
+    // A feature is assumed unless the server denies it.
+    private static ModelFeatures GetChatFeatures(JsonElement properties)
+    {
+        var features = ModelFeatures.Chat;
+        if (properties.At("chat_template_caps").At("supports_tools").ValueKind != JsonValueKind.False)
+        {
+            features |= ModelFeatures.Tools;
+        }
+
+        if (properties.At("modalities").At("vision").ValueKind != JsonValueKind.False)
+        {
+            features |= ModelFeatures.Images;
+        }
+
+        return features;
     }
 
     private static ModelFeatures ToFeature(string? capability) =>
@@ -145,9 +193,15 @@ internal static class ModelBackends
     private static Refusal Unusable(string url, int status) =>
         status switch
         {
-            0 => new(ErrorCodes.PeerUnreachable, $"The model server at {url} is unreachable. Start it, or check the URL."),
-            401 or 403 => new(ErrorCodes.OperationDenied, $"The model server at {url} rejected the request with status {status}. Pass a valid backend key."),
-            503 => new(ErrorCodes.PeerUnreachable, $"The model server at {url} is still loading. Try again when it is ready."),
+            Unreachable => new(ErrorCodes.PeerUnreachable, $"The model server at {url} is unreachable. Start it, or check the URL."),
+            Unauthorized or Forbidden => new(
+                ErrorCodes.OperationDenied,
+                $"The model server at {url} rejected the request with status {status}. Pass a valid backend key."
+            ),
+            Loading => new(ErrorCodes.PeerUnreachable, $"The model server at {url} is still loading. Try again when it is ready."),
             _ => new(ErrorCodes.InvalidParams, $"The server at {url} lists no models (status {status}). Pass the URL of an OpenAI-compatible server."),
         };
+
+    /// <summary>A request that identifies a kind of server if the response has the given field.</summary>
+    private sealed record Probe(string BaseUrl, BackendKind Kind, string Path, string Field);
 }

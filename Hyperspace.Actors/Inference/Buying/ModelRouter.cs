@@ -11,6 +11,7 @@ internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvid
     // A cached prompt is several times faster, so a conversation moves only to a much better seller.
     private const double AffinityDiscount = 0.2;
     private const double NewMeasurementWeight = 0.3;
+    private const double MinReputation = 0.01;
 
     // Fewer tokens say too little about the speed of generation.
     private const int MinMeasuredTokens = 8;
@@ -31,18 +32,12 @@ internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvid
             var now = time.GetUtcNow();
             var fastest = sellers.Min(seller => _statistics.GetValueOrDefault(seller.Key)?.GetSeconds()) ?? 1;
             var previous = job is ChatJob chat ? _conversations.GetValueOrDefault((job.Model, chat.Request.PrefixHash)) : default;
-            return
-            [
-                .. from seller in sellers
-                let statistics = _statistics.GetValueOrDefault(seller.Key)
-                let price = 1.0
-                    + seller.Offer.Price.GetCost(new TokenUsage(job.EstimatedInputTokens, 0, job is ChatJob ? ModelRequestLimits.BatchTokens : 0)).MicroUnits
-                let seconds = (statistics?.GetSeconds() ?? fastest) * (1 + _inFlight.GetValueOrDefault(seller.Id))
-                let reputation = seller.Relation == SellerRelation.Own ? 1 : Math.Max(getReputation(seller.Id), 0.01)
-                orderby !SellerFilter.CanServe(seller.Offer, job), now - statistics?.FailedAt < ModelRequestLimits.FailureCooldown, seller.Relation
-                    == SellerRelation.Stranger, price * price * seconds / reputation * (seller.Key == previous ? AffinityDiscount : 1)
-                select seller,
-            ];
+            var ranked = sellers
+                .OrderBy(seller => !SellerFilter.CanServe(seller.Offer, job))
+                .ThenBy(seller => HasFailedRecently(seller, now))
+                .ThenBy(seller => seller.Relation == SellerRelation.Stranger)
+                .ThenBy(seller => GetCost(seller, job, fastest, hasConversation: seller.Key == previous));
+            return [.. ranked];
         }
     }
 
@@ -51,9 +46,14 @@ internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvid
     {
         lock (_gate)
         {
-            if ((_inFlight[seller.Id] = _inFlight.GetValueOrDefault(seller.Id) + change) == 0)
+            var load = _inFlight.GetValueOrDefault(seller.Id) + change;
+            if (load == 0)
             {
                 _inFlight.Remove(seller.Id);
+            }
+            else
+            {
+                _inFlight[seller.Id] = load;
             }
         }
     }
@@ -82,7 +82,23 @@ internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvid
         }
     }
 
-    private static double Average(double? old, double value) => old + (NewMeasurementWeight * (value - old)) ?? value;
+    private bool HasFailedRecently(ModelSeller seller, DateTimeOffset now) =>
+        _statistics.GetValueOrDefault(seller.Key)?.FailedAt is { } failedAt && now - failedAt < ModelRequestLimits.FailureCooldown;
+
+    private double GetCost(ModelSeller seller, ModelJob job, double unmeasuredSeconds, bool hasConversation)
+    {
+        var usage = new TokenUsage(job.EstimatedInputTokens, 0, job is ChatJob ? ModelRequestLimits.BatchTokens : 0);
+        var price = 1.0 + seller.Offer.Price.GetCost(usage).MicroUnits;
+
+        var idleSeconds = _statistics.GetValueOrDefault(seller.Key)?.GetSeconds() ?? unmeasuredSeconds;
+        var seconds = idleSeconds * (1 + _inFlight.GetValueOrDefault(seller.Id));
+        var reputation = seller.Relation == SellerRelation.Own ? 1 : Math.Max(getReputation(seller.Id), MinReputation);
+
+        var cost = price * price * seconds / reputation;
+        return hasConversation ? cost * AffinityDiscount : cost;
+    }
+
+    private static double Average(double? old, double value) => old is { } average ? average + (NewMeasurementWeight * (value - average)) : value;
 
     private static void Remember<TKey, TValue>(OrderedDictionary<TKey, TValue> recent, TKey key, TValue value)
         where TKey : notnull

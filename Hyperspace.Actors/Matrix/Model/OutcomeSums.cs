@@ -72,7 +72,11 @@ internal sealed class OutcomeSums
         var goods = new List<uint>(merged.Capacity);
         var bads = new List<uint>(merged.Capacity);
         var counts = good ? goods : bads;
-        for (int i = 0, j = 0; i < _terms.Length || j < terms.Length; )
+
+        // Merges the two sorted lists: i indexes the known terms, and j the outcome's terms.
+        var i = 0;
+        var j = 0;
+        while (i < _terms.Length || j < terms.Length)
         {
             var known = i < _terms.Length && (j == terms.Length || _terms[i] <= terms[j]);
             var hit = j < terms.Length && (i == _terms.Length || terms[j] <= _terms[i]);
@@ -163,22 +167,33 @@ internal sealed class OutcomeSums
     /// <summary>Parses success and failure counts from an untrusted source. Returns null if they are inconsistent or exceed a limit.</summary>
     public static OutcomeSums? FromWire(MatrixSums wire)
     {
-        var bad = wire.Outcomes - wire.Good;
-        var isValid =
-            wire.Outcomes is > 0 and <= MaxOutcomes
-            && wire.Good <= wire.Outcomes
-            && wire.Terms.Count <= MaxTerms
-            && wire.GoodCounts.Count == wire.Terms.Count
-            && wire.BadCounts.Count == wire.Terms.Count;
-        for (var i = 0; isValid && i < wire.Terms.Count; i++)
+        if (wire.Outcomes is 0 or > MaxOutcomes || wire.Good > wire.Outcomes)
         {
-            isValid =
-                (i == 0 || wire.Terms[i] > wire.Terms[i - 1])
-                && wire.GoodCounts[i] <= wire.Good
-                && wire.BadCounts[i] <= bad
-                && wire.GoodCounts[i] + (ulong)wire.BadCounts[i] > 0;
+            return null;
         }
 
-        return isValid ? new OutcomeSums(wire.Outcomes, wire.Good, [.. wire.Terms], [.. wire.GoodCounts], [.. wire.BadCounts]) : null;
+        if (wire.Terms.Count > MaxTerms || wire.GoodCounts.Count != wire.Terms.Count || wire.BadCounts.Count != wire.Terms.Count)
+        {
+            return null;
+        }
+
+        for (var i = 0; i < wire.Terms.Count; i++)
+        {
+            if (!IsValidTerm(wire, i))
+            {
+                return null;
+            }
+        }
+
+        return new OutcomeSums(wire.Outcomes, wire.Good, [.. wire.Terms], [.. wire.GoodCounts], [.. wire.BadCounts]);
+    }
+
+    private static bool IsValidTerm(MatrixSums wire, int index)
+    {
+        ulong good = wire.GoodCounts[index];
+        ulong bad = wire.BadCounts[index];
+        var isAscending = index == 0 || wire.Terms[index] > wire.Terms[index - 1];
+        var isWithinTotals = good <= wire.Good && bad <= wire.Outcomes - wire.Good;
+        return isAscending && isWithinTotals && good + bad > 0;
     }
 }

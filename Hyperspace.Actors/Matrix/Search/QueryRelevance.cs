@@ -38,7 +38,8 @@ internal sealed class QueryRelevance(string query)
     /// <summary>Returns whether two words share a long prefix or differ by one typo.</summary>
     internal static bool AreSimilar(string a, string b)
     {
-        var (shorter, longer) = a.Length < b.Length ? (a.Length, b.Length) : (b.Length, a.Length);
+        var shorter = Math.Min(a.Length, b.Length);
+        var longer = Math.Max(a.Length, b.Length);
         var common = a.AsSpan().CommonPrefixLength(b);
         if (common >= MinStemLength && common >= MinStemFraction * longer)
         {
@@ -50,25 +51,37 @@ internal sealed class QueryRelevance(string query)
             return false;
         }
 
-        var end = 0;
-        while (end < shorter - common && a[^(end + 1)] == b[^(end + 1)])
+        var suffix = 0;
+        while (suffix < shorter - common && a[^(suffix + 1)] == b[^(suffix + 1)])
         {
-            end++;
+            suffix++;
         }
 
-        // One inserted, deleted or substituted letter, or two transposed letters.
-        return longer - common - end <= 1 || (a.Length == b.Length && longer - common - end == 2 && a[common] == b[common + 1] && a[common + 1] == b[common]);
+        // One inserted, deleted or substituted letter.
+        var differing = longer - common - suffix;
+        if (differing <= 1)
+        {
+            return true;
+        }
+
+        // Two transposed letters.
+        return a.Length == b.Length && differing == 2 && a[common] == b[common + 1] && a[common + 1] == b[common];
     }
 
     private void MatchText(double[] scores, string text, double weight)
     {
+        var fuzzyWeight = weight * FuzzyMatchFactor;
         foreach (var word in SearchTokenizer.GetStems(text))
         {
             for (var i = 0; i < _words.Length; i++)
             {
-                if (scores[i] < weight && (_words[i] == word || (scores[i] < weight * FuzzyMatchFactor && AreSimilar(_words[i], word))))
+                if (scores[i] < weight && _words[i] == word)
                 {
-                    scores[i] = _words[i] == word ? weight : weight * FuzzyMatchFactor;
+                    scores[i] = weight;
+                }
+                else if (scores[i] < fuzzyWeight && AreSimilar(_words[i], word))
+                {
+                    scores[i] = fuzzyWeight;
                 }
             }
         }

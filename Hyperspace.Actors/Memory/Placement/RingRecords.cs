@@ -19,6 +19,7 @@ internal static class RingRecords
 
     private const int MaxBytes = 1024;
     private const int TopicBytesPerDay = 64 * MaxBytes;
+    private const int MaxTermLists = MemoryLimits.MaxIndexedTerms / TermsPerList;
 
     /// <summary>The index rules for ring records.</summary>
     public static IndexKind RingKind { get; } =
@@ -80,13 +81,15 @@ internal static class RingRecords
     /// <summary>Returns the members in a ring record, or null if the envelope is not a valid ring record.</summary>
     public static IReadOnlyList<PeerId>? ReadMembers(SignedEnvelope envelope)
     {
+        if (envelope.Type != EnvelopeTypes.MemoryRing)
+        {
+            return null;
+        }
+
         try
         {
-            return
-                envelope.Type == EnvelopeTypes.MemoryRing
-                && MemoryRing.Parser.ParseFrom(envelope.Payload.Span).Members is { Count: <= MemoryLimits.RingSize } members
-                ? [.. members.Select(member => PeerId.FromBytes(member.Span))]
-                : null;
+            var members = MemoryRing.Parser.ParseFrom(envelope.Payload.Span).Members;
+            return members.Count <= MemoryLimits.RingSize ? [.. members.Select(member => PeerId.FromBytes(member.Span))] : null;
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or FormatException or ArgumentException)
         {
@@ -97,8 +100,15 @@ internal static class RingRecords
     private static IndexPlacement? PlaceRing(SignedEnvelope envelope) =>
         ReadMembers(envelope) is null ? null : new(GetKey(envelope.Author)) { Topic = Topics.MemoryFor(envelope.Author.ToString()) };
 
-    private static IndexPlacement? PlaceTerms(SignedEnvelope envelope) =>
-        envelope.TryParse(MemoryTerms.Parser) is { Slot: < MemoryLimits.MaxIndexedTerms / TermsPerList, Keys.Count: <= TermsPerList } list
-            ? new(GetKey(envelope.Author), list.Slot.ToString(CultureInfo.InvariantCulture)) { Terms = [.. list.Keys.Distinct().Select(GetTermKey)] }
-            : null;
+    private static IndexPlacement? PlaceTerms(SignedEnvelope envelope)
+    {
+        var list = envelope.TryParse(MemoryTerms.Parser);
+        if (list is null || list.Slot >= MaxTermLists || list.Keys.Count > TermsPerList)
+        {
+            return null;
+        }
+
+        var slot = list.Slot.ToString(CultureInfo.InvariantCulture);
+        return new IndexPlacement(GetKey(envelope.Author), slot) { Terms = [.. list.Keys.Distinct().Select(GetTermKey)] };
+    }
 }

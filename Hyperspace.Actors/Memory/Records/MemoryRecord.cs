@@ -35,6 +35,7 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
 {
     // The end of the year 9999, which is the latest representable date.
     private const ulong MaxMilliseconds = 253_402_300_799_999;
+    private const int IdBytes = 32;
 
     /// <summary>The envelope's id.</summary>
     public string Id => Envelope.Id;
@@ -88,34 +89,44 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
     {
         var route = GetRoute(envelope, item.Published, RecordRoute.Encrypted);
         var hasExpectedContent = route == RecordRoute.Encrypted ? item is { Open: null, Sealed.Length: > 0 } : item.Open is not null;
-        var isValid =
-            item.Scope.Length == MemoryScope.KeyBytes
-            && item.ExpiresMs <= MaxMilliseconds
-            && item.Seq > 0
-            && (item.Open is null || IsValid(item.Open))
-            && hasExpectedContent
-            && envelope.Slot.Length == 0;
-        return isValid ? new ItemRecord(envelope, GetScope(envelope, item.Scope), item) { Route = route } : null;
+        if (!hasExpectedContent || envelope.Slot.Length > 0 || !IsValid(item))
+        {
+            return null;
+        }
+
+        return new ItemRecord(envelope, GetScope(envelope, item.Scope), item) { Route = route };
     }
 
-    private static ForgetRecord? ReadForget(SignedEnvelope envelope, MemoryForget forget) =>
-        forget.Scope.Length == MemoryScope.KeyBytes
-        && forget.Ids.Count <= MemoryLimits.MaxIdsPerRecord
-        && (forget.Ids.Count > 0 || forget.ThroughSeq > 0)
-        && forget.Ids.All(id => id.Length == 32)
-            ? new ForgetRecord(envelope, GetScope(envelope, forget.Scope), [.. forget.Ids.Select(Hex)], forget.ThroughSeq)
-            {
-                Route = GetRoute(envelope, forget.Published, RecordRoute.Amendment),
-            }
-            : null;
+    private static ForgetRecord? ReadForget(SignedEnvelope envelope, MemoryForget forget)
+    {
+        var deletesNotes = forget.Ids.Count > 0 || forget.ThroughSeq > 0;
+        var hasValidIds = forget.Ids.Count <= MemoryLimits.MaxIdsPerRecord && forget.Ids.All(id => id.Length == IdBytes);
+        if (forget.Scope.Length != MemoryScope.KeyBytes || !deletesNotes || !hasValidIds)
+        {
+            return null;
+        }
 
-    private static ReplacementRecord? ReadReplacement(SignedEnvelope envelope, MemoryReplace replace) =>
-        replace.Scope.Length == MemoryScope.KeyBytes && replace.Id.Length == 32 && NoteId.GetEnvelopeId(replace.By) is not null
-            ? new ReplacementRecord(envelope, GetScope(envelope, replace.Scope), Hex(replace.Id), replace.By)
-            {
-                Route = GetRoute(envelope, replace.Published, RecordRoute.Amendment),
-            }
-            : null;
+        return new ForgetRecord(envelope, GetScope(envelope, forget.Scope), [.. forget.Ids.Select(Hex)], forget.ThroughSeq)
+        {
+            Route = GetRoute(envelope, forget.Published, RecordRoute.Amendment),
+        };
+    }
+
+    private static ReplacementRecord? ReadReplacement(SignedEnvelope envelope, MemoryReplace replace)
+    {
+        if (replace.Scope.Length != MemoryScope.KeyBytes || replace.Id.Length != IdBytes || NoteId.GetEnvelopeId(replace.By) is null)
+        {
+            return null;
+        }
+
+        return new ReplacementRecord(envelope, GetScope(envelope, replace.Scope), Hex(replace.Id), replace.By)
+        {
+            Route = GetRoute(envelope, replace.Published, RecordRoute.Amendment),
+        };
+    }
+
+    private static bool IsValid(MemoryItem item) =>
+        item.Scope.Length == MemoryScope.KeyBytes && item.ExpiresMs <= MaxMilliseconds && item.Seq > 0 && (item.Open is null || IsValid(item.Open));
 
     private static bool IsValid(MemoryContent content) =>
         content.Padding.IsEmpty

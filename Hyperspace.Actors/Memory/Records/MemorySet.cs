@@ -77,12 +77,12 @@ internal sealed class MemorySet(MemoryIndex index)
     }
 
     /// <summary>Returns the notes in the set that a tombstone deletes.</summary>
-    public IEnumerable<NoteInfo> FindDeleted(ForgetRecord forget) =>
-        forget
-            .Ids.Select(Find)
-            .OfType<NoteInfo>()
-            .Union(forget.ThroughSeq > 0 ? Notes.Where(note => note.Scope == forget.Scope && note.Seq <= forget.ThroughSeq) : [])
-            .Where(note => note.Scope == forget.Scope);
+    public IEnumerable<NoteInfo> FindDeleted(ForgetRecord forget)
+    {
+        var byId = forget.Ids.Select(Find).OfType<NoteInfo>().Where(note => note.Scope == forget.Scope);
+        var bySequence = forget.ThroughSeq > 0 ? Notes.Where(note => note.Scope == forget.Scope && note.Seq <= forget.ThroughSeq) : [];
+        return byId.Union(bySequence);
+    }
 
     /// <summary>Returns a note, or null if it does not exist or was deleted.</summary>
     public NoteInfo? Find(string id) => _records.GetValueOrDefault(id)?.Note;
@@ -146,27 +146,9 @@ internal sealed class MemorySet(MemoryIndex index)
         switch (record)
         {
             case ItemRecord item:
-                if (HasForgotten(item))
-                {
-                    return false;
-                }
-
-                var content = item.Item.Open;
-                var note = NoteInfo.From(item, content);
-                Store(item, note);
-                if (content is not null)
-                {
-                    addToIndex(note, SearchTokenizer.CountWords(content.Text));
-                }
-
-                return true;
+                return AddNote(item, addToIndex);
             case ForgetRecord forget:
-                var tombstones = GetTombstones(forget.Scope);
-                tombstones.Ids.UnionWith(forget.Ids);
-                tombstones.ThroughSeq = Math.Max(tombstones.ThroughSeq, forget.ThroughSeq);
-                Store(forget, null);
-                var deleted = FindDeleted(forget).ToList();
-                deleted.ForEach(note => RemoveLocked(note.Id));
+                AddTombstone(forget);
                 return true;
             case ReplacementRecord replacement:
                 Store(replacement, null);
@@ -174,6 +156,36 @@ internal sealed class MemorySet(MemoryIndex index)
                 return true;
             default:
                 throw new ArgumentOutOfRangeException(nameof(record));
+        }
+    }
+
+    private bool AddNote(ItemRecord item, Action<NoteInfo, WordCounts> addToIndex)
+    {
+        if (HasForgotten(item))
+        {
+            return false;
+        }
+
+        var content = item.Item.Open;
+        var note = NoteInfo.From(item, content);
+        Store(item, note);
+        if (content is not null)
+        {
+            addToIndex(note, SearchTokenizer.CountWords(content.Text));
+        }
+
+        return true;
+    }
+
+    private void AddTombstone(ForgetRecord forget)
+    {
+        var tombstones = GetTombstones(forget.Scope);
+        tombstones.Ids.UnionWith(forget.Ids);
+        tombstones.ThroughSeq = Math.Max(tombstones.ThroughSeq, forget.ThroughSeq);
+        Store(forget, null);
+        foreach (var note in FindDeleted(forget).ToList())
+        {
+            RemoveLocked(note.Id);
         }
     }
 
@@ -198,9 +210,18 @@ internal sealed class MemorySet(MemoryIndex index)
 
     private void AddToFingerprints(RecordInfo record, ulong change)
     {
-        Fingerprint += record.Route == RecordRoute.Ring ? change : 0;
         var (published, unpublished) = _authors.GetValueOrDefault(record.Author);
-        _authors[record.Author] = record.Route == RecordRoute.Ring ? (published + change, unpublished) : (published, unpublished + change);
+        if (record.Route == RecordRoute.Ring)
+        {
+            Fingerprint += change;
+            published += change;
+        }
+        else
+        {
+            unpublished += change;
+        }
+
+        _authors[record.Author] = (published, unpublished);
         if (_authors[record.Author] == default)
         {
             _authors.Remove(record.Author);
@@ -211,7 +232,8 @@ internal sealed class MemorySet(MemoryIndex index)
     {
         if (!_tombstones.TryGetValue(scope, out var known))
         {
-            _tombstones[scope] = known = new ScopeTombstones();
+            known = new ScopeTombstones();
+            _tombstones[scope] = known;
         }
 
         return known;

@@ -58,38 +58,50 @@ internal static partial class NoteSimilarity
     /// <param name="similarities">The similarity of each note, or null if it is unknown. The mean is used for unknown values.</param>
     public static IReadOnlyList<MemoryNote> Rerank(IReadOnlyList<MemoryNote> notes, IReadOnlyList<double?> similarities)
     {
-        var mean = Math.Max(0, similarities.Average() ?? 0);
-        var nearest = Math.Max(0, similarities.Max() ?? 0);
-        var found = notes
-            .Zip(similarities, (note, one) => (Note: note, Near: Math.Max(0, one ?? mean) / Math.Max(nearest, double.Epsilon)))
-            .Where(one => one.Note.Score > 0 || (nearest > 0 && one.Near >= (mean + nearest) / (2 * nearest)))
-            .ToList();
+        var found = SelectRelevant(notes, similarities);
         if (found.Count == 0)
         {
             return [];
         }
 
         var sessions = found
-            .GroupBy(one => (one.Note.Author, one.Note.SessionId))
-            .ToDictionary(session => session.Key, session => session.Max(one => one.Near));
-        var best = found.Max(one => one.Note.Score);
-        var scored = found
-            .Select(one => (one.Note, Score: (one.Note.Score / Math.Max(best, double.Epsilon)) + (GetWeight(one.Note) * GetSemanticScore(one.Note, one.Near))))
-            .OrderByDescending(one => one.Score)
-            .ToList();
-        return
-        [
-            .. scored.Select(one =>
-                one.Note with
-                {
-                    Score = Math.Round((best > 0 ? best : nearest) * one.Score / Math.Max(scored[0].Score, double.Epsilon), 4),
-                }
-            ),
-        ];
+            .GroupBy(match => (match.Note.Author, match.Note.SessionId))
+            .ToDictionary(session => session.Key, session => session.Max(match => match.Nearness));
+        var bestKeywordScore = found.Max(match => match.Note.Score);
+        var scored = found.Select(match => (match.Note, Score: GetScore(match))).OrderByDescending(result => result.Score).ToList();
 
-        double GetSemanticScore(MemoryNote note, double own) => (NoteWeight * own) + (SessionWeight * sessions[(note.Author, note.SessionId)]);
+        var scale = bestKeywordScore > 0 ? bestKeywordScore : GetNearest(similarities);
+        var topScore = Math.Max(scored[0].Score, double.Epsilon);
+        return [.. scored.Select(result => result.Note with { Score = Math.Round(scale * result.Score / topScore, digits: 4) })];
 
-        static double GetWeight(MemoryNote note) => SearchTokenizer.IsQuestion(note.Content) ? RecallResult.QuestionWeight : 1;
+        double GetScore(NoteMatch match)
+        {
+            var note = match.Note;
+            var keywordScore = note.Score / Math.Max(bestKeywordScore, double.Epsilon);
+            var semanticScore = (NoteWeight * match.Nearness) + (SessionWeight * sessions[(note.Author, note.SessionId)]);
+            double weight = SearchTokenizer.IsQuestion(note.Content) ? RecallResult.QuestionWeight : 1;
+            return keywordScore + (weight * semanticScore);
+        }
+    }
+
+    private static double GetNearest(IReadOnlyList<double?> similarities) => Math.Max(0, similarities.Max() ?? 0);
+
+    private static List<NoteMatch> SelectRelevant(IReadOnlyList<MemoryNote> notes, IReadOnlyList<double?> similarities)
+    {
+        var mean = Math.Max(0, similarities.Average() ?? 0);
+        var nearest = GetNearest(similarities);
+        var relevant = new List<NoteMatch>();
+        foreach (var (note, similarity) in notes.Zip(similarities))
+        {
+            var nearness = Math.Max(0, similarity ?? mean) / Math.Max(nearest, double.Epsilon);
+            var isAmongNearest = nearest > 0 && nearness >= (mean + nearest) / (2 * nearest);
+            if (note.Score > 0 || isAmongNearest)
+            {
+                relevant.Add(new NoteMatch(note, nearness));
+            }
+        }
+
+        return relevant;
     }
 
     [GeneratedRegex(@"(?<=[.!?…])\s+|(?<=[。！？])|\n+")]
@@ -97,4 +109,7 @@ internal static partial class NoteSimilarity
 
     [GeneratedRegex(@"\b\p{Lu}\w*(['’]s\b)?")]
     private static partial Regex Capitalized();
+
+    /// <summary>A note and its similarity to the query, relative to the most similar note.</summary>
+    private readonly record struct NoteMatch(MemoryNote Note, double Nearness);
 }

@@ -37,16 +37,24 @@ internal static class PrefixSearch
         var index = new MemoryIndex();
         var notes = new Dictionary<string, (SignedEnvelope Envelope, string ReplacedBy)>(StringComparer.Ordinal);
         var bytes = 0;
-        foreach (var candidate in received.Candidates.Take(MaxNotes).TakeWhile(candidate => (bytes += candidate.Envelope.Length) <= MaxReplyBytes))
+        foreach (var candidate in received.Candidates.Take(MaxNotes))
         {
-            if (
-                SignedEnvelope.OpenStored(candidate.Envelope.Memory, Convert.ToHexStringLower(candidate.Id.Span)) is { } envelope
-                && MemoryRecord.Read(envelope, out _) is ItemRecord { Item.Open: { } content } item
-                && SearchTokenizer.CountWords(content.Text) is var words
-                && request.Terms.Any(words.Terms.ContainsKey)
-                && notes.TryAdd(item.Id, (envelope, candidate.ReplacedBy))
-            )
+            bytes += candidate.Envelope.Length;
+            if (bytes > MaxReplyBytes)
             {
+                break;
+            }
+
+            var envelope = SignedEnvelope.OpenStored(candidate.Envelope.Memory, Convert.ToHexStringLower(candidate.Id.Span));
+            if (envelope is null || MemoryRecord.Read(envelope, out _) is not ItemRecord { Item.Open: { } content } item)
+            {
+                continue;
+            }
+
+            var words = SearchTokenizer.CountWords(content.Text);
+            if (request.Terms.Any(words.Terms.ContainsKey) && !notes.ContainsKey(item.Id))
+            {
+                notes.Add(item.Id, (envelope, candidate.ReplacedBy));
                 index.Add(NoteInfo.From(item, content), words);
             }
         }

@@ -8,6 +8,11 @@ namespace Hyperspace.Actors.Memory.Search;
 /// <summary>Converts search results to and from the messages exchanged between peers.</summary>
 internal static class RecallWire
 {
+    private const int IdBytes = 32;
+
+    // Leaves room to add up the lengths that many peers report.
+    private const long MaxTotalLength = long.MaxValue / 1024;
+
     /// <summary>Converts document counts to their wire message.</summary>
     public static MemoryCounts Write(DocumentCounts counts) =>
         new()
@@ -35,36 +40,42 @@ internal static class RecallWire
         };
 
     /// <summary>Parses the document counts in a peer's search reply. Returns null if they are inconsistent.</summary>
-    public static DocumentCounts? Read(MemoryCounts? counts, int terms) =>
-        counts is not null && counts.WithTerm.Count == terms && counts.WithTerm.All(count => count <= counts.Count)
-            ? new DocumentCounts(counts.Count, (long)Math.Min(counts.Length, long.MaxValue / 1024), [.. counts.WithTerm.Select(count => (long)count)])
-            : null;
+    public static DocumentCounts? Read(MemoryCounts? counts, int terms)
+    {
+        if (counts is null || counts.WithTerm.Count != terms || counts.WithTerm.Any(count => count > counts.Count))
+        {
+            return null;
+        }
+
+        var length = (long)Math.Min(counts.Length, MaxTotalLength);
+        return new DocumentCounts(counts.Count, length, [.. counts.WithTerm.Select(count => (long)count)]);
+    }
 
     /// <summary>
     /// Parses a search candidate received from another peer. Returns null if the candidate is malformed or does not have one frequency per query term.
     /// </summary>
     public static Candidate? Read(MemoryCandidate candidate, int terms)
     {
-        if (
-            candidate.Id.Length == 32
-            && candidate.Frequencies.Count == terms
-            && candidate.ScopeFrequencies.Count == terms
-            && candidate.Frequencies.All(frequency => float.IsFinite(frequency) && frequency >= 0)
-        )
+        if (candidate.Id.Length != IdBytes || candidate.Frequencies.Count != terms || candidate.ScopeFrequencies.Count != terms)
         {
-            return new Candidate(
-                Convert.ToHexStringLower(candidate.Id.Span),
-                [.. candidate.Frequencies],
-                (int)Math.Min(candidate.Length, int.MaxValue),
-                [.. candidate.ScopeFrequencies.Select(count => (float)count)],
-                (int)Math.Min(candidate.ScopeLength, int.MaxValue),
-                candidate.Asks
-            )
-            {
-                ReplacedBy = Records.NoteId.Parse(candidate.ReplacedBy) is null ? null : candidate.ReplacedBy,
-            };
+            return null;
         }
 
-        return null;
+        if (!candidate.Frequencies.All(frequency => float.IsFinite(frequency) && frequency >= 0))
+        {
+            return null;
+        }
+
+        return new Candidate(
+            Convert.ToHexStringLower(candidate.Id.Span),
+            [.. candidate.Frequencies],
+            (int)Math.Min(candidate.Length, int.MaxValue),
+            [.. candidate.ScopeFrequencies.Select(count => (float)count)],
+            (int)Math.Min(candidate.ScopeLength, int.MaxValue),
+            candidate.Asks
+        )
+        {
+            ReplacedBy = Records.NoteId.Parse(candidate.ReplacedBy) is null ? null : candidate.ReplacedBy,
+        };
     }
 }

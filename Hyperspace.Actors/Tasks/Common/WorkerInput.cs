@@ -120,10 +120,15 @@ internal static class WorkerInput
     /// Parses a task's ancestors and inherited limits (its lineage) from a session's context. Returns <see cref="TaskLineage.None"/> if the context has no
     /// lineage.
     /// </summary>
-    public static TaskLineage ParseLineage(string? context) =>
-        context is not null && StrictJson.ParseNode(context) is JsonObject members && members[Lineage] is JsonObject lineage
-            ? Read<TaskLineage>(lineage.ToJsonString()) ?? TaskLineage.None
-            : TaskLineage.None;
+    public static TaskLineage ParseLineage(string? context)
+    {
+        if (context is null || StrictJson.ParseNode(context) is not JsonObject members || members[Lineage] is not JsonObject lineage)
+        {
+            return TaskLineage.None;
+        }
+
+        return Read<TaskLineage>(lineage.ToJsonString()) ?? TaskLineage.None;
+    }
 
     /// <summary>
     /// Parses the JSON in which a caller describes the task that it is calling a worker for. Returns null if the JSON is missing or malformed.
@@ -140,8 +145,14 @@ internal static class WorkerInput
             parameters[Data] = node;
         }
 
+        if (node is not JsonObject parts || !IsMultipart(parts))
+        {
+            return parameters;
+        }
+
         // Tools that accept files receive the text, data and files of a message separately. Other tools find the files in their data.
-        if (node is JsonObject parts && IsMultipart(parts) && (acceptsFiles || (parts.ContainsKey(Files) && acceptsData)))
+        var sendsFilesAsData = acceptsData && parts.ContainsKey(Files);
+        if (acceptsFiles || sendsFilesAsData)
         {
             var text = parts[Text]!.DeepClone();
             if (acceptsFiles)
@@ -158,12 +169,26 @@ internal static class WorkerInput
 
     // The input of a task that was sent as an A2A message: {"text", "data"?, "files"?}.
     private static bool IsMultipart(JsonObject input) =>
-        input.Count > 1
-        && input[Text]?.GetValueKind() == JsonValueKind.String
-        && input.All(p => p.Key is Text or Data || (p is { Key: Files, Value: JsonArray files } && files.All(IsFile)));
+        input.Count > 1 && input[Text]?.GetValueKind() == JsonValueKind.String && input.All(part => IsMessagePart(part.Key, part.Value));
 
-    private static bool IsFile(JsonNode? file) =>
-        file is JsonObject fields && (fields.ContainsKey(Data) || fields.ContainsKey("uri")) && fields.All(f => f.Key is Data or "uri" or "name" or "mimeType");
+    private static bool IsMessagePart(string name, JsonNode? value) =>
+        name switch
+        {
+            Text or Data => true,
+            Files => value is JsonArray files && files.All(IsFile),
+            _ => false,
+        };
+
+    private static bool IsFile(JsonNode? file)
+    {
+        if (file is not JsonObject fields)
+        {
+            return false;
+        }
+
+        var hasContent = fields.ContainsKey(Data) || fields.ContainsKey("uri");
+        return hasContent && fields.All(f => f.Key is Data or "uri" or "name" or "mimeType");
+    }
 
     private static T? Read<T>(string json)
         where T : class
@@ -185,12 +210,12 @@ internal static class WorkerInput
         try
         {
             using var schema = StrictJson.Parse(inputSchema);
-            return
-                schema.RootElement.ValueKind == JsonValueKind.Object
-                && schema.RootElement.TryGetProperty("properties", out var properties)
-                && properties.ValueKind == JsonValueKind.Object
-                ? [.. properties.EnumerateObject().Select(p => p.Name)]
-                : [];
+            if (schema.RootElement.ValueKind != JsonValueKind.Object || !schema.RootElement.TryGetProperty("properties", out var properties))
+            {
+                return [];
+            }
+
+            return properties.ValueKind == JsonValueKind.Object ? [.. properties.EnumerateObject().Select(p => p.Name)] : [];
         }
         catch (JsonException)
         {

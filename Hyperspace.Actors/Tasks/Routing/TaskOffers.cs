@@ -57,11 +57,11 @@ internal static class TaskOffers
     public static async Task<IReadOnlyList<T>> CollectBidsAsync<T>(ChannelReader<T> bids, TimeSpan roundTrip, TimeProvider time)
     {
         List<T> received = [];
-        using var timeout = new TimedCancellation(roundTrip * BidRoundTrips > MinBidTimeout ? roundTrip * BidRoundTrips : MinBidTimeout, time);
+        using var timeout = new TimedCancellation(Max(roundTrip * BidRoundTrips, MinBidTimeout), time);
         try
         {
             received.Add(await bids.ReadAsync(timeout.Token).ConfigureAwait(false));
-            timeout.Restart(roundTrip > MinLateBidTimeout ? roundTrip : MinLateBidTimeout);
+            timeout.Restart(Max(roundTrip, MinLateBidTimeout));
             while (received.Count < TargetBids)
             {
                 received.Add(await bids.ReadAsync(timeout.Token).ConfigureAwait(false));
@@ -75,20 +75,23 @@ internal static class TaskOffers
         return received;
     }
 
+    private static TimeSpan Max(TimeSpan first, TimeSpan second) => first > second ? first : second;
+
+    private static bool IsValid(TaskOffer message, string topic) =>
+        topic == Topics.Tasks(message.TaskType)
+        && TaskTypes.IsTaskType(message.TaskType)
+        && message.OfferId.Length is > 0 and <= MaxIdLength
+        && message.BudgetMicro <= Amount.MaxMicroUnits;
+
     private static Validation Read(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out VerifiedOffer? offer)
     {
         offer = null;
-        if (
-            data.Length > MaxBytes
-            || SignedEnvelope.Open(data, now, out _) is not { } envelope
-            || envelope.Type != EnvelopeTypes.TaskOffer
-            || envelope.TryParse(TaskOffer.Parser) is not { } message
-            || topic != Topics.Tasks(message.TaskType)
-            || !TaskTypes.IsTaskType(message.TaskType)
-            || message.OfferId.Length is 0 or > MaxIdLength
-            || message.BudgetMicro > Amount.MaxMicroUnits
-            || !Currency.TryParse(message.Currency, out var currency)
-        )
+        if (data.Length > MaxBytes || SignedEnvelope.Open(data, now, out _) is not { } envelope || envelope.Type != EnvelopeTypes.TaskOffer)
+        {
+            return Validation.Reject;
+        }
+        var message = envelope.TryParse(TaskOffer.Parser);
+        if (message is null || !IsValid(message, topic) || !Currency.TryParse(message.Currency, out var currency))
         {
             return Validation.Reject;
         }
