@@ -12,24 +12,21 @@ internal static class TranscriptTail
     private const int InitialBytes = 64 * 1024;
 
     /// <summary>Returns the user's latest prompt, or null if there is none.</summary>
-    public static string? FindPrompt(JsonElement input) =>
-        Find(input, "\"user\"", entry =>
-            (entry.FindString("role") ?? entry.FindString("type")) == "user"
-                ? entry.FindString("content") ?? entry.FindMember("content").EnumerateItems().LastOrDefault().FindString("text")
-                : null
-        );
+    public static string? FindPrompt(JsonElement input) => Find(input, "\"user\"", ReadPrompt);
 
     /// <summary>Reads the entries that contain a marker, in the transcript that a hook's input names. Returns the last value that is not null.</summary>
     public static string? Find(JsonElement input, string marker, Func<JsonElement, string?> read)
     {
         var transcript = input.FindString("transcript_path");
+        if (transcript is null || Path.GetExtension(transcript) != ".jsonl")
+        {
+            return null;
+        }
+
         try
         {
-            using var file =
-                Path.GetExtension(transcript) == ".jsonl"
-                    ? new FileStream(transcript!, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, 0)
-                    : null;
-            return file is null ? null : FindIn(file, InitialBytes) ?? FindIn(file, HookLimits.MaxTranscriptBytes);
+            using var file = new FileStream(transcript, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+            return FindIn(file, InitialBytes) ?? FindIn(file, HookLimits.MaxTranscriptBytes);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -45,11 +42,27 @@ internal static class TranscriptTail
             string? latest = null;
             foreach (var line in tail.AsSpan().Split((byte)'\n'))
             {
-                latest = tail.AsSpan(line).IndexOf(text) < 0 ? latest : Parse(tail.AsMemory(line), read) ?? latest;
+                var hasMarker = tail.AsSpan(line).IndexOf(text) >= 0;
+                if (hasMarker && Parse(tail.AsMemory(line), read) is { } value)
+                {
+                    latest = value;
+                }
             }
 
             return latest;
         }
+    }
+
+    private static string? ReadPrompt(JsonElement entry)
+    {
+        var role = entry.FindString("role") ?? entry.FindString("type");
+        if (role != "user")
+        {
+            return null;
+        }
+
+        // The content is a string or a list of blocks.
+        return entry.FindString("content") ?? entry.FindMember("content").EnumerateItems().LastOrDefault().FindString("text");
     }
 
     private static string? Parse(ReadOnlyMemory<byte> line, Func<JsonElement, string?> read)

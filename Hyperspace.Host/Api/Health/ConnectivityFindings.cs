@@ -18,17 +18,23 @@ internal static class ConnectivityFindings
     private const int MaxNamedMembers = 5;
 
     /// <summary>Returns the names of the checks that passed.</summary>
-    public static IEnumerable<string> ListPassed(NetworkSnapshot state) =>
-        [
-            .. state.Options.JoinsNetwork && state.Peers > 0 ? (string[])["peers"] : [],
-            .. state.Steps.Where(step => step.Succeeded).Select(step => ConnectivityAdvice.GetName(step.Step)),
-        ];
+    public static IEnumerable<string> ListPassed(NetworkSnapshot state)
+    {
+        var passed = state.Steps.Where(step => step.Succeeded).Select(step => ConnectivityAdvice.GetName(step.Step)).ToList();
+        if (state.Options.JoinsNetwork && state.Peers > 0)
+        {
+            passed.Insert(0, "peers");
+        }
+
+        return passed;
+    }
 
     /// <summary>Returns the problems that keep this peer from finding other peers or from being reached.</summary>
     public static IEnumerable<Finding> Check(NetworkSnapshot state)
     {
         var advice = new ConnectivityAdvice(state.Steps, state.Addresses, state.Options);
-        return ((Finding?[])[CheckJoin(state, advice), CheckPeers(state, advice), .. CheckReach(state, advice)]).OfType<Finding>();
+        Finding?[] findings = [CheckJoin(state, advice), CheckPeers(state, advice), .. CheckReach(state, advice)];
+        return findings.OfType<Finding>();
     }
 
     /// <summary>
@@ -54,10 +60,16 @@ internal static class ConnectivityFindings
         return "No peers are connected. Run 'hyperspace doctor' for the remedy.";
     }
 
-    private static Finding? CheckJoin(NetworkSnapshot state, ConnectivityAdvice advice) =>
-        state.Options.JoinsNetwork && advice.JoinFailure is { } failure
-            ? Create(failure, advice, isBroken: state.IsIsolated && (failure.Step != ConnectivityStep.Rendezvous || state.Uptime >= JoinGracePeriod))
-            : null;
+    private static Finding? CheckJoin(NetworkSnapshot state, ConnectivityAdvice advice)
+    {
+        if (!state.Options.JoinsNetwork || advice.JoinFailure is not { } failure)
+        {
+            return null;
+        }
+
+        var isStillSearching = failure.Step == ConnectivityStep.Rendezvous && state.Uptime < JoinGracePeriod;
+        return Create(failure, advice, isBroken: state.IsIsolated && !isStillSearching);
+    }
 
     private static Finding? CheckPeers(NetworkSnapshot state, ConnectivityAdvice advice)
     {
@@ -82,17 +94,19 @@ internal static class ConnectivityFindings
             );
         }
 
-        return state.Options.Network == NetworkMode.Circles
-            ? Findings.Broken(
+        if (state.Options.Network == NetworkMode.Circles)
+        {
+            return Findings.Broken(
                 "peers",
                 "No member of your circles is connected, and the network mode 'circles' excludes all other peers.",
                 "Check that another member's peer is running, or join a circle with 'hyperspace circle join TICKET'."
-            )
-            : Findings.Broken(
-                "peers",
-                "No other Hyperspace peer was found. The peer keeps searching.",
-                "Start a peer on a second machine. To connect the two, run 'hyperspace circle invite' on one and 'hyperspace circle join' on the other."
             );
+        }
+        return Findings.Broken(
+            "peers",
+            "No other Hyperspace peer was found. The peer keeps searching.",
+            "Start a peer on a second machine. To connect the two, run 'hyperspace circle invite' on one and 'hyperspace circle join' on the other."
+        );
     }
 
     private static IEnumerable<Finding> CheckReach(NetworkSnapshot state, ConnectivityAdvice advice)
@@ -112,7 +126,8 @@ internal static class ConnectivityFindings
 
         // A light peer offers nothing, so nobody needs to call it.
         var reservation = advice.FindFailure(ConnectivityStep.Reservation);
-        if (options.Profile != PeerProfile.Light && state.Relays.Count == 0 && (reservation is not null || state.Reachability == Reachability.Private))
+        var needsRelay = reservation is not null || state.Reachability == Reachability.Private;
+        if (options.Profile != PeerProfile.Light && state.Relays.Count == 0 && needsRelay)
         {
             reservation ??= new ConnectivityResult(ConnectivityStep.Reservation, false, "a NAT or firewall blocks inbound connections");
             yield return options.Relays.Count == 0

@@ -21,21 +21,25 @@ internal static class NetworkFindings
     /// <param name="offsets">The amount by which each peer's clock is ahead of the local clock.</param>
     public static Finding? CheckClockSkew(IReadOnlyCollection<TimeSpan> offsets)
     {
-        if (offsets.Count == 0 || offsets.Order().ElementAt(offsets.Count / 2) is var skew && skew.Duration() < MaxClockSkew)
+        if (offsets.Count == 0)
+        {
+            return null;
+        }
+
+        var skew = offsets.Order().ElementAt(offsets.Count / 2);
+        if (skew.Duration() < MaxClockSkew)
         {
             return null;
         }
 
         var direction = skew > TimeSpan.Zero ? "behind" : "ahead of";
-        return Findings.Broken(
-            "clock",
+        var offset = $"This machine's clock is {FormatDuration(skew.Duration())} {direction}";
+        var problem =
             offsets.Count == 1
-                ? $"This machine's clock is {FormatDuration(skew.Duration())} {direction} the clock of the only connected peer. "
-                    + $"As a result, the two peers reject each other's signed messages or treat them as stale."
-                : $"This machine's clock is {FormatDuration(skew.Duration())} {direction} the clocks of {offsets.Count} connected peers. "
-                    + $"As a result, those peers reject this peer's signed messages or treat the messages as stale.",
-            "Enable network time synchronization (on Linux: 'timedatectl set-ntp true'), then restart the peer."
-        );
+                ? $"{offset} the clock of the only connected peer. " + $"As a result, the two peers reject each other's signed messages or treat them as stale."
+                : $"{offset} the clocks of {offsets.Count} connected peers. "
+                    + $"As a result, those peers reject this peer's signed messages or treat the messages as stale.";
+        return Findings.Broken("clock", problem, "Enable network time synchronization (on Linux: 'timedatectl set-ntp true'), then restart the peer.");
     }
 
     /// <summary>Creates a diagnostic finding for a bootstrap peer that could not be reached on the last attempt.</summary>
@@ -140,10 +144,11 @@ internal static class NetworkFindings
             return null;
         }
 
+        var ownPause = budget.IsOwnPaused ? ", and has paused its own background refreshes" : "";
         return Findings.Warning(
             "traffic",
             $"Background traffic has reached the cap of {ByteSize.Format(cap)} per day. The peer has stopped serving the index and the DHT, forwarding "
-                + $"gossip and relaying for strangers{(budget.IsOwnPaused ? ", and has paused its own background refreshes" : "")}. "
+                + $"gossip and relaying for strangers{ownPause}. "
                 + "Searches, calls, payments and circles still work.",
             $"Wait at least {Math.Ceiling(budget.ResumesIn.TotalMinutes):0} minutes, or restart the peer with a higher --max-traffic. "
                 + "Run 'hyperspace status' to see the bytes by protocol."

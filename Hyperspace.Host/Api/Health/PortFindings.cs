@@ -10,25 +10,40 @@ namespace Hyperspace.Host.Api.Health;
 internal static class PortFindings
 {
     private const string TcpListenState = "0A";
+    private const int InodeColumn = 9;
+    private static readonly string[] SocketTables = ["/proc/net/tcp", "/proc/net/tcp6"];
 
     /// <summary>Returns a finding if the API port cannot be bound, or null otherwise.</summary>
-    public static Finding? CheckApiPort(int port) =>
-        port == 0 || GetBindError(IPAddress.Loopback, port) is not { } error
-            ? null
-            : Findings.Broken(
-                "ports",
-                $"Cannot use API port {port}: {error.Problem}.",
-                $"{error.Remedy} the peer with a different --api-port (0 selects a free port)."
-            );
+    public static Finding? CheckApiPort(int port)
+    {
+        if (port == 0 || GetBindError(IPAddress.Loopback, port) is not { } error)
+        {
+            return null;
+        }
+
+        return Findings.Broken(
+            "ports",
+            $"Cannot use API port {port}: {error.Problem}.",
+            $"{error.Remedy} the peer with a different --api-port (0 selects a free port)."
+        );
+    }
 
     /// <summary>Returns a finding if a listen address cannot be bound. Returns null if the port is free or the address is not a local TCP port.</summary>
-    public static Finding? CheckListenAddress(Multiaddr address) =>
-        (address.GetValue("ip4") ?? address.GetValue("ip6")) is { } ip
-        && int.TryParse(address.GetValue("tcp"), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
-        && port != 0
-        && GetBindError(IPAddress.Parse(ip), port) is { } error
-            ? Findings.Broken("ports", $"Cannot listen on {address}: {error.Problem}.", $"{error.Remedy} the peer with a different --listen address.")
-            : null;
+    public static Finding? CheckListenAddress(Multiaddr address)
+    {
+        var ip = address.GetValue("ip4") ?? address.GetValue("ip6");
+        if (ip is null || !int.TryParse(address.GetValue("tcp"), NumberStyles.None, CultureInfo.InvariantCulture, out var port))
+        {
+            return null;
+        }
+
+        if (port == 0 || GetBindError(IPAddress.Parse(ip), port) is not { } error)
+        {
+            return null;
+        }
+
+        return Findings.Broken("ports", $"Cannot listen on {address}: {error.Problem}.", $"{error.Remedy} the peer with a different --listen address.");
+    }
 
     /// <summary>Returns whether a TCP port can be bound.</summary>
     public static bool IsFree(IPAddress address, int port) => GetBindError(address, port) is null;
@@ -44,10 +59,8 @@ internal static class PortFindings
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
         {
-            return (
-                FindPortOwner(port) is { } program ? $"the port is in use by {program}" : "the port is in use by another program",
-                "Stop that program, or start"
-            );
+            var owner = FindPortOwner(port) ?? "another program";
+            return ($"the port is in use by {owner}", "Stop that program, or start");
         }
         catch (SocketException e)
         {
@@ -60,21 +73,24 @@ internal static class PortFindings
     /// </summary>
     internal static string? FindPortOwner(int port)
     {
-        var sockets = ((string[])["/proc/net/tcp", "/proc/net/tcp6"])
+        var sockets = SocketTables
             .Where(File.Exists)
             .SelectMany(File.ReadLines)
             .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
             .Where(columns => columns is [_, var local, _, TcpListenState, ..] && local.EndsWith($":{port:X4}", StringComparison.Ordinal))
-            .Select(columns => $"socket:[{columns[9]}]")
+            .Select(columns => $"socket:[{columns[InodeColumn]}]")
             .ToHashSet(StringComparer.Ordinal);
-        return sockets.Count == 0
-            ? null
-            : Directory
-                .EnumerateDirectories("/proc")
-                .Where(process => int.TryParse(Path.GetFileName(process), NumberStyles.None, CultureInfo.InvariantCulture, out _))
-                .Where(process => GetOpenHandles(process).Any(sockets.Contains))
-                .Select(process => $"'{File.ReadAllText(Path.Combine(process, "comm")).Trim()}' (process {Path.GetFileName(process)})")
-                .FirstOrDefault();
+        if (sockets.Count == 0)
+        {
+            return null;
+        }
+
+        return Directory
+            .EnumerateDirectories("/proc")
+            .Where(process => int.TryParse(Path.GetFileName(process), NumberStyles.None, CultureInfo.InvariantCulture, out _))
+            .Where(process => GetOpenHandles(process).Any(sockets.Contains))
+            .Select(process => $"'{File.ReadAllText(Path.Combine(process, "comm")).Trim()}' (process {Path.GetFileName(process)})")
+            .FirstOrDefault();
     }
 
     private static IEnumerable<string> GetOpenHandles(string process)

@@ -49,19 +49,26 @@ internal static class ApiPage
             text.Append($"Result: {FormatType(method.Result)}\n\n");
         }
 
+        AppendRecords(text, methods);
+        AppendErrors(text);
+        return text.ToString();
+    }
+
+    private static void AppendRecords(StringBuilder text, IReadOnlyCollection<ApiMethod> methods)
+    {
         text.Append("## Records\n\n");
         var requestRecords = ApiSchemas.CollectRecords(methods.SelectMany(m => m.Request.Members).Select(m => m.Type));
-        foreach (
-            var record in requestRecords
-                .Concat(ApiSchemas.CollectRecords(methods.Select(m => m.Result)))
-                .DistinctBy(r => r.Name)
-                .OrderBy(r => r.Name, StringComparer.Ordinal)
-        )
+        var resultRecords = ApiSchemas.CollectRecords(methods.Select(m => m.Result));
+        var records = requestRecords.Concat(resultRecords).DistinctBy(r => r.Name).OrderBy(r => r.Name, StringComparer.Ordinal);
+        foreach (var record in records)
         {
             text.Append($"### {record.Name}\n\n{record.Summary}\n\n");
             AppendMembers(text, record, requestRecords.Contains(record));
         }
+    }
 
+    private static void AppendErrors(StringBuilder text)
+    {
         text.Append(
             "## Errors\n\nProtocol errors use the standard JSON-RPC error numbers. All other errors have a number and a name in `data.code`. Both "
                 + "are stable.\nA name always has the same number, whether the API layer or a component behind it detected the error. "
@@ -71,8 +78,6 @@ internal static class ApiPage
         {
             text.Append($"| {number} | `{code}` |\n");
         }
-
-        return text.ToString();
     }
 
     private static void AppendMembers(StringBuilder text, ApiRecord record, bool isRequest)
@@ -85,17 +90,26 @@ internal static class ApiPage
         text.Append(isRequest ? "| parameter | type | | |\n|---|---|---|---|\n" : "| member | type | |\n|---|---|---|\n");
         foreach (var member in record.Members)
         {
-            var suffix = member.IsObject ? " object" : "";
-            var requiredCell = member.IsRequired ? "required | " : " | ";
-            var type = member.AllowedValues is { } allowed
-                ? string.Join("\\|", allowed.Select(a => JsonSerializer.Serialize(a)))
-                : FormatType(member.Type) + suffix;
-            text.Append(
-                $"| `{member.Name}` | {type}{(!isRequest && member.IsNullable ? "?" : "")} | " + $"{(isRequest ? requiredCell : "")}{Escape(member.Help)} |\n"
-            );
+            text.Append(FormatRow(member, isRequest));
         }
 
         text.Append('\n');
+    }
+
+    private static string FormatRow(ApiMember member, bool isRequest)
+    {
+        var suffix = member.IsObject ? " object" : "";
+        var type = member.AllowedValues is { } allowed
+            ? string.Join("\\|", allowed.Select(a => JsonSerializer.Serialize(a)))
+            : FormatType(member.Type) + suffix;
+        if (isRequest)
+        {
+            var required = member.IsRequired ? "required" : "";
+            return $"| `{member.Name}` | {type} | {required} | {Escape(member.Help)} |\n";
+        }
+
+        var nullableMark = member.IsNullable ? "?" : "";
+        return $"| `{member.Name}` | {type}{nullableMark} | {Escape(member.Help)} |\n";
     }
 
     private static string FormatType(Type type) =>

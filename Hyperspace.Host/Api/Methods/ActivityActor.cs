@@ -29,41 +29,11 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
     {
         _self = network.LocalPeer.ToString();
         _time = time;
-        Receive<CallServed>(served =>
-            Add("sale", served.Tool, served.Caller?.Value, e =>
-                e with
-                {
-                    Amount = served.Earned.ToDecimal(),
-                    Currency = served.Earned.Currency.Code,
-                    Ok = served.Ok,
-                    DurationMs = ApiResults.ToMilliseconds(served.Duration),
-                    Error = served.Error,
-                }
-            )
-        );
-        Receive<SessionStepDone>(done =>
-            Add("call", done.Step.Name, GetRemoteProvider(done.Step.Name), e =>
-                e with
-                {
-                    SessionId = done.SessionId.Value,
-                    Amount = done.Step.Cost.ToDecimal(),
-                    Currency = done.Step.Cost.Currency.Code,
-                    Ok = done.Step.Ok,
-                    DurationMs = ApiResults.ToMilliseconds(done.Step.Duration),
-                    Error = done.Step.Error,
-                }
-            )
-        );
-        Receive<ConnectionChanged>(change => Add(change.Kind, "", change.Peer.ToString()));
-        Receive<Watch>(watch =>
-        {
-            if (watch.Client is { } client)
-            {
-                _watchers[client] = (_total, _calls);
-            }
 
-            Sender.Tell(new Dto.PeerEvents([.. _events], 0));
-        });
+        Receive<CallServed>(OnCallServed);
+        Receive<SessionStepDone>(OnStepDone);
+        Receive<ConnectionChanged>(change => Add(CreateNextEvent(change.Kind, "", change.Peer.ToString())));
+        Receive<Watch>(OnWatch);
         Receive<Unwatch>(unwatch => _watchers.Remove(unwatch.Client));
         Receive<NotifyTick>(_ => NotifyWatchers());
         _observation = network.Observe(new Observer(Self));
@@ -79,22 +49,73 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
         Context.System.EventStream.Subscribe(Self, typeof(SessionStepDone));
     }
 
-    /// <summary>Extracts the provider's peer id from a tool id. Returns null if the provider is this peer or the string is not a tool id.</summary>
-    private string? GetRemoteProvider(string name) =>
-        name.IndexOf('/', StringComparison.Ordinal) is var end and > 0 && PeerId.TryParse(name[..end], out var peer) && peer.ToString() is var id && id != _self
-            ? id
-            : null;
-
-    private void Add(string kind, string name, string? peerId, Func<Dto.PeerEvent, Dto.PeerEvent>? with = null)
+    private void OnCallServed(CallServed served)
     {
-        var evt = new Dto.PeerEvent(++_total, _time.GetUtcNow(), kind, name, peerId, null, 0, null, true, null, null);
+        var sale = CreateNextEvent("sale", served.Tool, served.Caller?.Value) with
+        {
+            Amount = served.Earned.ToDecimal(),
+            Currency = served.Earned.Currency.Code,
+            Ok = served.Ok,
+            DurationMs = ApiResults.ToMilliseconds(served.Duration),
+            Error = served.Error,
+        };
+        Add(sale);
+    }
+
+    private void OnStepDone(SessionStepDone done)
+    {
+        var call = CreateNextEvent("call", done.Step.Name, GetRemoteProvider(done.Step.Name)) with
+        {
+            SessionId = done.SessionId.Value,
+            Amount = done.Step.Cost.ToDecimal(),
+            Currency = done.Step.Cost.Currency.Code,
+            Ok = done.Step.Ok,
+            DurationMs = ApiResults.ToMilliseconds(done.Step.Duration),
+            Error = done.Step.Error,
+        };
+        Add(call);
+    }
+
+    private void OnWatch(Watch watch)
+    {
+        if (watch.Client is { } client)
+        {
+            _watchers[client] = (_total, _calls);
+        }
+
+        Sender.Tell(new Dto.PeerEvents([.. _events], 0));
+    }
+
+    /// <summary>Extracts the provider's peer id from a tool id. Returns null if the provider is this peer or the string is not a tool id.</summary>
+    private string? GetRemoteProvider(string name)
+    {
+        var slash = name.IndexOf('/', StringComparison.Ordinal);
+        if (slash <= 0 || !PeerId.TryParse(name[..slash], out var peer))
+        {
+            return null;
+        }
+
+        var id = peer.ToString();
+        return id == _self ? null : id;
+    }
+
+    private Dto.PeerEvent CreateNextEvent(string kind, string name, string? peerId) =>
+        new(_total + 1, _time.GetUtcNow(), kind, name, peerId, SessionId: null, Amount: 0, Currency: null, Ok: true, DurationMs: null, Error: null);
+
+    private void Add(Dto.PeerEvent evt)
+    {
         if (_events.Count == DashboardLimits.MaxEvents)
         {
             _events.Dequeue();
         }
 
-        _events.Enqueue(with?.Invoke(evt) ?? evt);
-        _calls += IsCall(evt) ? 1 : 0;
+        _events.Enqueue(evt);
+        _total++;
+        if (IsCall(evt))
+        {
+            _calls++;
+        }
+
         if (_watchers.Count > 0 && !Timers.IsTimerActive(nameof(NotifyTick)))
         {
             Timers.StartSingleTimer(nameof(NotifyTick), NotifyTick.Instance, NotifyInterval);
@@ -106,11 +127,12 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
         foreach (var (client, seen) in _watchers.ToList())
         {
             var newEvents = _events.Where(e => e.Number > seen.Events).ToList();
+            var missedCalls = _calls - seen.Calls - newEvents.Count(IsCall);
             if (client.Closed.IsCancellationRequested)
             {
                 _watchers.Remove(client);
             }
-            else if (newEvents.Count > 0 && client.TryNotify(new Dto.PeerEvents(newEvents, _calls - seen.Calls - newEvents.Count(IsCall))))
+            else if (newEvents.Count > 0 && client.TryNotify(new Dto.PeerEvents(newEvents, missedCalls)))
             {
                 _watchers[client] = (_total, _calls);
             }

@@ -119,15 +119,16 @@ internal sealed class LessonMethods(
         return lessons.ToDetails(await lessons.ResolveAsync(id, cancellationToken));
     }
 
-    private async Task<Dto.Lesson> AskForLessonAsync(ILessonCommand command, string? audience, CancellationToken cancellationToken) =>
-        lessons.ToDetails(
-            new LessonEntry(
-                command.TaskType,
-                await AskAsync<BulletView>(command, audience, cancellationToken) is var lesson && command is LessonCommands.Publish
-                    ? lesson
-                    : lesson.In(actors.Scope) ?? lesson
-            )
-        );
+    private async Task<Dto.Lesson> AskForLessonAsync(ILessonCommand command, string? audience, CancellationToken cancellationToken)
+    {
+        var lesson = await AskAsync<BulletView>(command, audience, cancellationToken);
+        if (command is not LessonCommands.Publish && lesson.In(actors.Scope) is { } visible)
+        {
+            lesson = visible;
+        }
+
+        return lessons.ToDetails(new LessonEntry(command.TaskType, lesson));
+    }
 
     private Task<T> AskAsync<T>(ILessonCommand command, string? audience, CancellationToken cancellationToken) =>
         actors.AskAsync<ActorKeys.Learning, T>(command, cancellationToken: cancellationToken, scope: GetScope(audience));

@@ -26,33 +26,7 @@ internal static class MatrixMethods
         SkillMethods skills
     ) =>
         [
-            ApiMethod.Create(
-                async (Dto.MatrixSearch request, CancellationToken ct) =>
-                {
-                    var isVisible = await skills.PrepareSearchAsync();
-                    var search = new MatrixCommands.Search(request.Query, request.Types ?? [], request.Limit) { Scope = actors.Scope };
-                    var found = await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search, cancellationToken: ct);
-                    if (request.SuitableOnly)
-                    {
-                        return ApiResults.MapAll(found.Hits.Where(hit => hit.Fits && isVisible(hit)), hit => ToApi(hit, request.Query));
-                    }
-
-                    var load = new ToolCommands.LoadProviders(request.Query, [.. found.Hits.Select(hit => hit.Capability)]);
-                    if ((await actors.AskAsync<ActorKeys.Tools, ProvidersLoaded>(load, cancellationToken: ct)).HasChanged)
-                    {
-                        found = await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search, cancellationToken: ct);
-                    }
-
-                    var mode = request.LocalOnly || found.Hits.Any(hit => hit.Fits) ? MatrixSource.Local : options.Matrix.Mode;
-                    var remote = mode >= MatrixSource.Peers ? await peers.SearchAsync(search, ct) : [];
-                    if (remote.Count == 0 && mode == MatrixSource.Api)
-                    {
-                        remote = await api.SearchAsync(search, ct);
-                    }
-
-                    return ApiResults.MapAll((remote.Count > 0 ? remote : found.Hits).Where(isVisible), hit => ToApi(hit, request.Query));
-                }
-            ),
+            ApiMethod.Create((Dto.MatrixSearch request, CancellationToken ct) => SearchAsync(request, actors, options, peers, api, skills, ct)),
             ApiMethod.Create(
                 async (Dto.MatrixRegister request, CancellationToken ct) =>
                 {
@@ -70,26 +44,18 @@ internal static class MatrixMethods
             ),
             ApiMethod.Create(
                 async (Dto.MatrixUnregister request, CancellationToken ct) =>
-                    new Dto.CapabilityName(
-                        (
-                            await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(
-                                new ToolCommands.UnregisterCapability(request.Type, request.Name),
-                                cancellationToken: ct
-                            )
-                        ).ToolId
-                    )
+                {
+                    var unregister = new ToolCommands.UnregisterCapability(request.Type, request.Name);
+                    var removed = await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(unregister, cancellationToken: ct);
+                    return new Dto.CapabilityName(removed.ToolId);
+                }
             ),
             ApiMethod.Create(
                 async (Dto.MatrixFeedback request, CancellationToken ct) =>
                 {
-                    var feedback = new MatrixCommands.Feedback(
-                        GetCapabilityId(request),
-                        request.Query ?? request.Result?.Query ?? throw CreateMissingParameterError("query"),
-                        request.Vote
-                    )
-                    {
-                        Sharing = GetSharing(request, directory, options.Share),
-                    };
+                    var id = GetCapabilityId(request);
+                    var query = request.Query ?? request.Result?.Query ?? throw CreateMissingParameterError("query");
+                    var feedback = new MatrixCommands.Feedback(id, query, request.Vote) { Sharing = GetSharing(request, directory, options.Share) };
                     var vote = await actors.AskAsync<ActorKeys.Matrix, MatrixVoteRecorded>(feedback, cancellationToken: ct);
                     await skills.RecordVoteAsync(feedback.Id, request.Vote > 0, feedback.Sharing.Audience);
                     if (feedback.Id.Contains('/' + WorkerTags.TypePrefix, StringComparison.Ordinal))
@@ -108,6 +74,42 @@ internal static class MatrixMethods
             request.Audience is not null ? directory.ResolveAudience(request.Audience) : directory.GetSharingAudience(directory.GetRequestScope(), share),
             PublishesCounts: share != ShareMode.None && request.Audience != PeerDirectoryExtensions.PrivateName
         );
+
+    private static async Task<IReadOnlyList<Dto.Hit>> SearchAsync(
+        Dto.MatrixSearch request,
+        PeerActors actors,
+        PeerOptions options,
+        PeerSearch peers,
+        ApiSearch api,
+        SkillMethods skills,
+        CancellationToken ct
+    )
+    {
+        var isVisible = await skills.PrepareSearchAsync();
+        var search = new MatrixCommands.Search(request.Query, request.Types ?? [], request.Limit) { Scope = actors.Scope };
+        var found = await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search, cancellationToken: ct);
+        if (request.SuitableOnly)
+        {
+            return ApiResults.MapAll(found.Hits.Where(hit => hit.Fits && isVisible(hit)), hit => ToApi(hit, request.Query));
+        }
+
+        var load = new ToolCommands.LoadProviders(request.Query, [.. found.Hits.Select(hit => hit.Capability)]);
+        var providers = await actors.AskAsync<ActorKeys.Tools, ProvidersLoaded>(load, cancellationToken: ct);
+        if (providers.HasChanged)
+        {
+            found = await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search, cancellationToken: ct);
+        }
+
+        var mode = request.LocalOnly || found.Hits.Any(hit => hit.Fits) ? MatrixSource.Local : options.Matrix.Mode;
+        var remote = mode >= MatrixSource.Peers ? await peers.SearchAsync(search, ct) : [];
+        if (remote.Count == 0 && mode == MatrixSource.Api)
+        {
+            remote = await api.SearchAsync(search, ct);
+        }
+
+        var hits = remote.Count > 0 ? remote : found.Hits;
+        return ApiResults.MapAll(hits.Where(isVisible), hit => ToApi(hit, request.Query));
+    }
 
     private static string GetCapabilityId(Dto.MatrixFeedback request)
     {

@@ -49,14 +49,35 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
             IncludesRuns = kinds.Contains(RunKind),
         };
         var hits = await selector.RecallAsync(request.Query, options, kinds.Contains(NoteKind) ? FindNotesAsync : null, cancellationToken);
+        return await FitToBudgetAsync(hits, request.TokenBudget, options, cancellationToken);
 
-        var items = new List<Dto.RecalledItem>();
-        var remaining = request.TokenBudget;
-        foreach (var hit in hits.TakeWhile(_ => remaining > HeaderTokens))
+        async Task<IReadOnlyList<MemoryNote>> FindNotesAsync(string query)
         {
+            var recall = new MemoryCommands.Recall(query, MemoryScopes.Circles) { Limit = RecallLimits.MaxCandidates };
+            return (await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(recall, cancellationToken: cancellationToken)).Notes;
+        }
+    }
+
+    private async Task<List<Dto.RecalledItem>> FitToBudgetAsync(
+        IEnumerable<RecallHit> hits,
+        int tokenBudget,
+        RecallOptions options,
+        CancellationToken cancellationToken
+    )
+    {
+        var items = new List<Dto.RecalledItem>();
+        var remaining = tokenBudget;
+        foreach (var hit in hits)
+        {
+            if (remaining <= HeaderTokens)
+            {
+                break;
+            }
+
             var run = hit.Entry is RunEntry entry ? await ReadRunAsync(entry, cancellationToken) : null;
+            var isDeletedRun = hit.Entry is RunEntry && run is null;
             var tokens = HeaderTokens + TokenCounter.Count(hit.Text) + (run is null ? 0 : CountTokens(run));
-            if (tokens <= remaining && (run is not null || hit.Entry is not RunEntry))
+            if (tokens <= remaining && !isDeletedRun)
             {
                 items.Add(ToApi(hit, run, options));
                 remaining -= tokens;
@@ -64,12 +85,6 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
         }
 
         return items;
-
-        async Task<IReadOnlyList<MemoryNote>> FindNotesAsync(string query)
-        {
-            var recall = new MemoryCommands.Recall(query, MemoryScopes.Circles) { Limit = RecallLimits.MaxCandidates };
-            return (await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(recall, cancellationToken: cancellationToken)).Notes;
-        }
     }
 
     /// <summary>Reads a run and shortens its values. Returns null if the run was deleted after it was indexed.</summary>
@@ -95,7 +110,9 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
     // The result of a stranger's tool is the stranger's text. Trust may have changed since the run was recorded.
     private TrajectoryStepView Shorten(TrajectoryStepView step)
     {
-        var isTrusted = step.Name.Split('/') is not [var provider, _, ..] || directory.In(actors.Scope).IsTrusted(provider);
+        var nameParts = step.Name.Split('/');
+        var isLocalTool = nameParts.Length == 1;
+        var isTrusted = isLocalTool || directory.In(actors.Scope).IsTrusted(nameParts[0]);
         return step with
         {
             Thought = Shorten(step.Thought),
@@ -110,14 +127,27 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
     private static int CountTokens(TrajectoryView run) =>
         TokenCounter.Count(string.Concat(run.Steps.Select(step => $"{step.Name} {step.Thought} {step.Input} {step.Output} {step.Error}\n")) + run.Output);
 
+    private static string GetKind(RecallHit hit) =>
+        hit.Entry switch
+        {
+            LessonEntry => LessonKind,
+            RunEntry => RunKind,
+            _ => NoteKind,
+        };
+
+    private static Contracts.Wire.TextOrigin GetOrigin(RecallHit hit)
+    {
+        if (hit.Entry is LessonEntry entry)
+        {
+            return entry.Lesson.Origin;
+        }
+
+        return hit.Note?.Origin ?? default;
+    }
+
     private Dto.RecalledItem ToApi(RecallHit hit, TrajectoryView? run, RecallOptions options) =>
         new(
-            hit.Entry switch
-            {
-                LessonEntry => LessonKind,
-                RunEntry => RunKind,
-                _ => NoteKind,
-            },
+            GetKind(hit),
             hit.Id,
             hit.Id[..ShortIdLength],
             hit.Text,
@@ -130,6 +160,6 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
             hit.Confirmations,
             hit.Entry is LessonEntry lesson ? lessons.ToApi(lesson) : null,
             run is null ? null : ApiResults.From(run, directory),
-            OutsideText.GetName((hit.Entry as LessonEntry)?.Lesson.Origin ?? hit.Note?.Origin ?? default)
+            OutsideText.GetName(GetOrigin(hit))
         );
 }

@@ -50,7 +50,8 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
         }
 
         var search = new ToolCommands.Discover(query, [], null, null, MaxCandidates, SearchTimeout) { QuotesPrices = false };
-        var ranked = (await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(search, cancellationToken: ct)).Tools;
+        var discovery = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(search, cancellationToken: ct);
+        var ranked = discovery.Tools;
         var first = ranked.FirstOrDefault(tool => tool.Id == call.ToolId);
         var limit = call.MaxPrice ?? new ToolPrice(first?.Definition.Price ?? Amount.Zero(Currency.Usdc));
         var others = ranked.Where(tool => ToolPrice.From(tool.Definition).IsWithin(limit) && CanReplace(tool, first, call)).ToList();
@@ -92,14 +93,16 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
             var isUnavailable = UnavailableCodes.Contains(error?.StableCode);
 
             // An answer is no success until the caller judges it.
-            if (isUnavailable || (result is { IsLost: false } && ApiResults.From(result, call.Params).Score is not > 0))
+            if (isUnavailable || IsUseless(result, call))
             {
                 await RecordFailureAsync(call, query);
             }
 
             var isHarmless = IsFreeFailure(result) && ranked.Any(tool => tool.Id == call.ToolId && IsReadOnly(tool));
             var left = timeout - time.GetElapsedTime(started);
-            if (!(isUnavailable || isHarmless) || tried.Count == MaxTries || left <= TimeSpan.Zero || others.Find(IsUntried) is not { } next)
+            var mayFallBack = isUnavailable || isHarmless;
+            var isExhausted = tried.Count == MaxTries || left <= TimeSpan.Zero;
+            if (!mayFallBack || isExhausted || others.Find(IsUntried) is not { } next)
             {
                 return await ToResultAsync(attempt);
             }
@@ -113,6 +116,9 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
 
         async Task<Dto.ToolResult> ToResultAsync(Task<InvocationResult> final) => ApiResults.From(await final, call.Params) with { Tried = tried };
     }
+
+    private static bool IsUseless(InvocationResult? result, ToolCommands.Invoke call) =>
+        result is { IsLost: false } && ApiResults.From(result, call.Params).Score is not > 0;
 
     // A timeout also stands for a cancellation, after which no other tool may run.
     private static bool IsFreeFailure(InvocationResult? result) =>
@@ -135,13 +141,24 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
         var definition = other.Definition;
         var isAsTrusted = GetTrust(other.PeerId) >= GetTrust(named[0]) && (other.IsTrusted || other.Reputation >= first?.Reputation);
         using var parameters = StrictJson.Parse(call.Params);
-        return isAsTrusted
-            && directory.In(actors.Scope).Circles.All(circle => circle.Members.Contains(other.PeerId) || !circle.Members.Contains(named[0]))
-            && IsSameJob(other, first, named[^1])
-            && (first is null || IsReadOnly(first) == IsReadOnly(other))
-            && !definition.Streams
-            && JsonSchema.TryCompile(definition.InputSchema, out var schema, out _)
-            && schema.Validate(parameters.RootElement).Count == 0;
+        if (!isAsTrusted || !SharesCircles(other.PeerId, named[0]) || !IsSameJob(other, first, named[^1]))
+        {
+            return false;
+        }
+
+        var hasSameAccess = first is null || IsReadOnly(first) == IsReadOnly(other);
+        if (!hasSameAccess || definition.Streams)
+        {
+            return false;
+        }
+
+        return JsonSchema.TryCompile(definition.InputSchema, out var schema, out _) && schema.Validate(parameters.RootElement).Count == 0;
+    }
+
+    private bool SharesCircles(string peerId, string originalPeerId)
+    {
+        var circles = directory.In(actors.Scope).Circles.Where(circle => circle.Members.Contains(originalPeerId));
+        return circles.All(circle => circle.Members.Contains(peerId));
     }
 
     private static bool IsSameJob(DiscoveredTool other, DiscoveredTool? first, string name)
@@ -152,13 +169,15 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
             return true;
         }
 
-        // A query cannot show that two writing tools do the same job: "close an issue" and "delete an issue" match "issue" equally well.
-        return first is not null
-            && other.Score >= MinScore
-            && (IsReadOnly(other) || (definition.Description.Length > 0 && definition.Description == first.Definition.Description));
-    }
+        if (first is null)
+        {
+            return false;
+        }
 
-    private sealed record Candidates(IReadOnlyList<DiscoveredTool> Ranked, List<DiscoveredTool> Alternatives, ToolPrice MaxPrice);
+        // A query cannot show that two writing tools do the same job: "close an issue" and "delete an issue" match "issue" equally well.
+        var hasSameDescription = definition.Description.Length > 0 && definition.Description == first.Definition.Description;
+        return other.Score >= MinScore && (IsReadOnly(other) || hasSameDescription);
+    }
 
     private int GetTrust(string peerId) => Array.IndexOf(LeastTrustedFirst, directory.In(actors.Scope).GetRelation(peerId));
 
@@ -172,6 +191,9 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
             Situation = query,
             Occasion = $"{call.SessionId} {call.IdempotencyKey} {call.ToolId}",
         };
-        (await actors.GetAsync<ActorKeys.Matrix>(CancellationToken.None)).Tell(new MatrixCommands.Observe([outcome]), Akka.Actor.ActorRefs.Nobody);
+        var matrix = await actors.GetAsync<ActorKeys.Matrix>(CancellationToken.None);
+        matrix.Tell(new MatrixCommands.Observe([outcome]), Akka.Actor.ActorRefs.Nobody);
     }
+
+    private sealed record Candidates(IReadOnlyList<DiscoveredTool> Ranked, List<DiscoveredTool> Alternatives, ToolPrice MaxPrice);
 }

@@ -33,31 +33,13 @@ internal static class ToolMethods
 
     public static IEnumerable<ApiMethod> All(PeerActors actors, ActorSystem system, IPeerDirectory directory, InterruptedCalls calls, CachedTools cached) =>
         [
-            ApiMethod.Create(
-                async (Dto.ToolRegister request, CancellationToken ct) =>
-                {
-                    var definition = new ToolDefinition(
-                        request.Name,
-                        request.Description,
-                        request.Capabilities ?? [],
-                        request.InputSchema.GetRawText(),
-                        (request.Price ?? 0).ToAmount(request.Currency),
-                        request.PerTokens
-                    );
-                    var provider = new ToolProvider(request.Provider.Type, JsonSerializer.Serialize(request.Provider, ProviderJsonOptions));
-                    var register = new ToolCommands.Register(definition, provider)
-                    {
-                        IsPriceOmitted = request.Price is null,
-                        Audience = Offers.ResolveAudience(directory, request.Audience),
-                    };
-                    return ToApi(await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(register, cancellationToken: ct), directory);
-                }
-            ),
+            ApiMethod.Create((Dto.ToolRegister request, CancellationToken ct) => RegisterAsync(request, actors, directory, ct)),
             ApiMethod.Create(
                 async (Dto.ToolUnregister request, CancellationToken ct) =>
-                    new Dto.ToolName(
-                        (await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Unregister(request.Name), cancellationToken: ct)).ToolId
-                    )
+                {
+                    var removed = await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Unregister(request.Name), cancellationToken: ct);
+                    return new Dto.ToolName(removed.ToolId);
+                }
             ),
             ApiMethod.Create(
                 async (Dto.ToolPrice request, CancellationToken ct) =>
@@ -84,40 +66,16 @@ internal static class ToolMethods
                     return ApiResults.MapAll(history.Calls, call => ToApi(call, directory));
                 }
             ),
-            ApiMethod.Create(
-                async (Dto.ToolDiscover request, CancellationToken ct) =>
-                {
-                    var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs);
-                    var discover = new ToolCommands.Discover(
-                        request.Query,
-                        request.Capabilities ?? [],
-                        request.MinReputation,
-                        request.MaxPrice?.ToAmount(request.Currency),
-                        request.Limit,
-                        timeout
-                    )
-                    {
-                        MinScore = request.MinScore,
-                    };
-                    var found = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, timeout + TimeoutMargin, ct);
-                    var tools = ApiResults.MapAll(found.Tools, tool => ApiResults.From(tool, directory));
-                    return request.Explain
-                        ? new Dto.Either<IReadOnlyList<Dto.Tool>, Dto.Discovery>(
-                            new Dto.Discovery(
-                                tools,
-                                found.Reason,
-                                ApiResults.MapAll(found.Tiers, t => new Dto.DiscoveryTier(t.Name, t.Found, ApiResults.ToMilliseconds(t.Duration)))
-                            )
-                        )
-                        : new Dto.Either<IReadOnlyList<Dto.Tool>, Dto.Discovery>(tools);
-                }
-            ),
+            ApiMethod.Create((Dto.ToolDiscover request, CancellationToken ct) => DiscoverAsync(request, actors, directory, ct)),
             ApiMethod.Create(
                 (Dto.ToolInvoke request, INotificationSink? client, CancellationToken ct) => InvokeAsync(request, client, actors, system, directory, calls, ct)
             ),
             ApiMethod.Create(
                 async (Dto.ToolCancel request, CancellationToken _) =>
-                    new Dto.ToolCancellation(calls.Cancel((await actors.GetSessionAsync(request.SessionId, CancellationToken.None)).Id, request.IdempotencyKey))
+                {
+                    var session = await actors.GetSessionAsync(request.SessionId, CancellationToken.None);
+                    return new Dto.ToolCancellation(calls.Cancel(session.Id, request.IdempotencyKey));
+                }
             ),
             ApiMethod.Create(
                 (Dto.ToolStream request, INotificationSink? client, CancellationToken ct) => ToolStreams.ServeAsync(request, client, actors, system, ct)
@@ -127,10 +85,60 @@ internal static class ToolMethods
                 async (Dto.BridgeStoreMcpLogin request, CancellationToken ct) =>
                 {
                     var store = new ToolCommands.StoreMcpLogin(request.Url, request.Login.GetRawText());
-                    return new Dto.StoredLogin((await actors.AskAsync<ActorKeys.Tools, McpLoginStored>(store, cancellationToken: ct)).Servers);
+                    var stored = await actors.AskAsync<ActorKeys.Tools, McpLoginStored>(store, cancellationToken: ct);
+                    return new Dto.StoredLogin(stored.Servers);
                 }
             ),
         ];
+
+    private static async Task<Dto.ToolOffer> RegisterAsync(Dto.ToolRegister request, PeerActors actors, IPeerDirectory directory, CancellationToken ct)
+    {
+        var definition = new ToolDefinition(
+            request.Name,
+            request.Description,
+            request.Capabilities ?? [],
+            request.InputSchema.GetRawText(),
+            (request.Price ?? 0).ToAmount(request.Currency),
+            request.PerTokens
+        );
+        var provider = new ToolProvider(request.Provider.Type, JsonSerializer.Serialize(request.Provider, ProviderJsonOptions));
+        var register = new ToolCommands.Register(definition, provider)
+        {
+            IsPriceOmitted = request.Price is null,
+            Audience = Offers.ResolveAudience(directory, request.Audience),
+        };
+        return ToApi(await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(register, cancellationToken: ct), directory);
+    }
+
+    private static async Task<Dto.Either<IReadOnlyList<Dto.Tool>, Dto.Discovery>> DiscoverAsync(
+        Dto.ToolDiscover request,
+        PeerActors actors,
+        IPeerDirectory directory,
+        CancellationToken ct
+    )
+    {
+        var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs);
+        var discover = new ToolCommands.Discover(
+            request.Query,
+            request.Capabilities ?? [],
+            request.MinReputation,
+            request.MaxPrice?.ToAmount(request.Currency),
+            request.Limit,
+            timeout
+        )
+        {
+            MinScore = request.MinScore,
+        };
+        var found = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, timeout + TimeoutMargin, ct);
+        var tools = ApiResults.MapAll(found.Tools, tool => ApiResults.From(tool, directory));
+        if (!request.Explain)
+        {
+            return new(tools);
+        }
+
+        var tiers = ApiResults.MapAll(found.Tiers, t => new Dto.DiscoveryTier(t.Name, t.Found, ApiResults.ToMilliseconds(t.Duration)));
+        return new(new Dto.Discovery(tools, found.Reason, tiers));
+    }
 
     private static async Task<Dto.ToolResult> InvokeAsync(
         Dto.ToolInvoke request,
@@ -151,14 +159,22 @@ internal static class ToolMethods
             Traceparent = TraceContext.Current,
             // Naming a folder grants access to its files, which only the owner may do.
             Folder = RequestScope.Caller.IsOwner ? ValidateFolder(request.Folder) : null,
-            MaxPrice = request.MaxPrice is { } maxPrice
-                ? new ToolPrice(maxPrice.ToAmount((await actors.GetSessionAsync(request.SessionId, ct)).Budget.Max.Currency))
-                : null,
         };
+        if (request.MaxPrice is { } maxPrice)
+        {
+            var session = await actors.GetSessionAsync(request.SessionId, ct);
+            invoke = invoke with { MaxPrice = new ToolPrice(maxPrice.ToAmount(session.Budget.Max.Currency)) };
+        }
+
         var onProgress = ToolProgressObserver.Find(request.ProgressId, client);
-        return request.Fallback is { } query
-            ? await new ToolFallback(actors, directory, calls, system.GetClock()).InvokeAsync(invoke, query, onProgress, ct)
-            : ApiResults.From(await calls.InvokeAsync(invoke, onProgress, ct), invoke.Params);
+        if (request.Fallback is { } query)
+        {
+            var fallback = new ToolFallback(actors, directory, calls, system.GetClock());
+            return await fallback.InvokeAsync(invoke, query, onProgress, ct);
+        }
+
+        var result = await calls.InvokeAsync(invoke, onProgress, ct);
+        return ApiResults.From(result, invoke.Params);
     }
 
     private static async Task<Dto.BridgedTools> RegisterMcpServerAsync(
@@ -171,6 +187,12 @@ internal static class ToolMethods
         var isCommand = request.Url.StartsWith("stdio:", StringComparison.OrdinalIgnoreCase);
         var command = ToCommand(request, directory, isCommand);
         var registered = await actors.AskAsync<ActorKeys.Tools, McpServerRegistered>(command, command.StartTimeout + TimeoutMargin + TimeoutMargin, ct);
+
+        var notice = registered.Available is null
+            ? null
+            : "No tools were offered. Call this method again, and set \"tools\" to the names of the tools that other peers may "
+                + "run. You can also pass \"tools\":[\"*\"] to offer all of them.";
+        var sandboxProblem = isCommand && !request.NoSandbox ? SandboxStatus.UnavailableReason : null;
         return new Dto.BridgedTools(
             registered.ToolIds,
             registered.Skipped,
@@ -178,11 +200,8 @@ internal static class ToolMethods
             directory.GetAudienceName(registered.Audience),
             directory.DescribeAccess(registered.Audience),
             registered.Available,
-            registered.Available is null
-                ? null
-                : "No tools were offered. Call this method again, and set \"tools\" to the names of the tools that other peers may "
-                    + "run. You can also pass \"tools\":[\"*\"] to offer all of them.",
-            CreateWarning(isCommand && !request.NoSandbox ? SandboxStatus.UnavailableReason : null, registered)
+            notice,
+            CreateWarning(sandboxProblem, registered)
         );
     }
 

@@ -66,14 +66,20 @@ internal static class ToolResultReward
         };
 
     // With duplicate property names the last one wins, as in most JSON parsers.
-    private static double? GetDeclaredScore(JsonElement result) =>
-        result.ValueKind == JsonValueKind.Object
-        && result.TryGetProperty("score", out var value)
-        && value.ValueKind == JsonValueKind.Number
-        && value.TryGetDouble(out var score)
-        && score is >= 0 and <= 1
-            ? score
-            : null;
+    private static double? GetDeclaredScore(JsonElement result)
+    {
+        if (result.ValueKind != JsonValueKind.Object || !result.TryGetProperty("score", out var value))
+        {
+            return null;
+        }
+
+        if (value.ValueKind != JsonValueKind.Number || !value.TryGetDouble(out var score))
+        {
+            return null;
+        }
+
+        return score is >= 0 and <= 1 ? score : null;
+    }
 
     private static JsonDocument? ParseOrNull(string text)
     {
@@ -98,10 +104,10 @@ internal static class ToolResultReward
         [
             .. parameters?.RootElement.ValueKind == JsonValueKind.Object ? parameters.RootElement.EnumerateObject().Select(p => p.Value.GetRawText()) : [],
         ];
-        private int _numbers;
-        private int _zeros;
+        private bool _hasCounts;
+        private bool _hasZero;
 
-        public bool IsEmpty(JsonElement result) => HasNoContent("", result) && (_numbers == 0 || _zeros > 0);
+        public bool IsEmpty(JsonElement result) => HasNoContent("", result) && (!_hasCounts || _hasZero);
 
         private bool HasNoContent(string name, JsonElement value)
         {
@@ -112,14 +118,16 @@ internal static class ToolResultReward
                 case JsonValueKind.Object:
                     return value.EnumerateObject().All(member => HasNoContent(member.Name, member.Value));
                 case JsonValueKind.Number when !_parameterValues.Contains(value.GetRawText()):
-                    _numbers++;
-                    _zeros += value.GetRawText() == "0" ? 1 : 0;
+                    _hasCounts = true;
+                    _hasZero |= value.GetRawText() == "0";
                     return true;
                 case JsonValueKind.String:
-                    return name == "status" || value.GetRawText() is var text && (text == "\"\"" || _parameterValues.Contains(text));
+                    return name == "status" || IsBlankOrParameter(value.GetRawText());
                 default:
                     return true;
             }
         }
+
+        private bool IsBlankOrParameter(string json) => json == "\"\"" || _parameterValues.Contains(json);
     }
 }

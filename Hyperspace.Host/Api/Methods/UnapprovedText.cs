@@ -19,34 +19,49 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
     {
         var lessons = await inventory.ListAsync(actors.Scope, taskType: null, cancellationToken);
         var notes = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(new MemoryCommands.List(Limit: int.MaxValue, IsUnapproved: true));
-        return
-        [
-            .. from entry in lessons
-            let lesson = entry.Lesson
-            where (lesson.Origin >= TextOrigin.Web || lesson.HeldFor is not null) && lesson.ReplacedBy is null
-            orderby lesson.Origin descending, lesson.LearntAt descending
-            let text = string.Join(" | before ", lesson.Before.Select(TriggerRules.Describe).Prepend(lesson.Text))
-                + (lesson.WithheldReason is { } reason ? $" | {reason}" : "")
-            select Describe(lesson.Id, "lesson", text, lesson.Author, lesson.HeldFor ?? lesson.Audience, lesson.Origin, () => ApproveAsync(entry)),
-            .. from note in notes.Notes
-            where note.ReplacedBy is null
-            let text = string.Join(" | ", note.Tags.Prepend(note.Content))
-            select Describe(note.Id, "note", text, note.Author, note.HeldFor ?? note.Audience, note.Origin, () => ApproveAsync(note)),
-        ];
 
-        (Dto.PendingRecord, Func<Task<bool>>) Describe(
-            string id,
-            string kind,
-            string text,
-            string author,
-            Audience to,
-            TextOrigin origin,
-            Func<Task<bool>> approve
-        ) => (new(id, kind, text, author, directory.GetDisplayName(author), directory.GetAudienceName(to), OutsideText.GetName(origin)), approve);
+        var items = new List<(Dto.PendingRecord Record, Func<Task<bool>> ApproveAsync)>();
+        var held = lessons.Where(entry => NeedsApproval(entry.Lesson));
+        foreach (var entry in held.OrderByDescending(entry => entry.Lesson.Origin).ThenByDescending(entry => entry.Lesson.LearntAt))
+        {
+            items.Add((Describe(entry.Lesson), () => ApproveAsync(entry)));
+        }
+
+        foreach (var note in notes.Notes.Where(note => note.ReplacedBy is null))
+        {
+            items.Add((Describe(note), () => ApproveAsync(note)));
+        }
+
+        return items;
     }
 
-    private async Task<bool> ApproveAsync(LessonEntry lesson) =>
-        (await actors.AskAsync<ActorKeys.Learning, BulletView>(new LessonCommands.Approve(lesson.TaskType, lesson.Id))).IsWaiting == true;
+    private static bool NeedsApproval(BulletView lesson) => (lesson.Origin >= TextOrigin.Web || lesson.HeldFor is not null) && lesson.ReplacedBy is null;
+
+    private Dto.PendingRecord Describe(BulletView lesson)
+    {
+        var text = string.Join(" | before ", lesson.Before.Select(TriggerRules.Describe).Prepend(lesson.Text));
+        if (lesson.WithheldReason is { } reason)
+        {
+            text += $" | {reason}";
+        }
+
+        return Describe(lesson.Id, "lesson", text, lesson.Author, lesson.HeldFor ?? lesson.Audience, lesson.Origin);
+    }
+
+    private Dto.PendingRecord Describe(MemoryNote note)
+    {
+        var text = string.Join(" | ", note.Tags.Prepend(note.Content));
+        return Describe(note.Id, "note", text, note.Author, note.HeldFor ?? note.Audience, note.Origin);
+    }
+
+    private Dto.PendingRecord Describe(string id, string kind, string text, string author, Audience to, TextOrigin origin) =>
+        new(id, kind, text, author, directory.GetDisplayName(author), directory.GetAudienceName(to), OutsideText.GetName(origin));
+
+    private async Task<bool> ApproveAsync(LessonEntry lesson)
+    {
+        var approved = await actors.AskAsync<ActorKeys.Learning, BulletView>(new LessonCommands.Approve(lesson.TaskType, lesson.Id));
+        return approved.IsWaiting is true;
+    }
 
     private async Task<bool> ApproveAsync(MemoryNote note)
     {

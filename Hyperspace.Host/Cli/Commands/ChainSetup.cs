@@ -87,34 +87,50 @@ internal sealed class ChainSetup
         // A public facilitator cannot serve a chain that runs on this machine.
         var usesBuiltIn = entry["facilitatorUrl"] is null && !Read().RpcUrl.IsLoopback;
         var builtIn = usesBuiltIn ? KnownChains.Find(id)?.FacilitatorUrl?.OriginalString : null;
-        if ((ChainSelection.GetUrl(cli.Parsed, _facilitatorUrl) ?? builtIn) is { } facilitatorUrl)
+        var facilitatorUrl = ChainSelection.GetUrl(cli.Parsed, _facilitatorUrl) ?? builtIn;
+        if (facilitatorUrl is not null)
         {
             entry["facilitatorUrl"] = facilitatorUrl;
         }
 
         edit?.Invoke(entry, Read());
         var chain = Read();
-        var status = await ChainStatus.ReadAsync(chain, peer.Address, RpcTimeout, cli.Token);
+        var status = await CheckUsableAsync(chain, peer, cli.Token);
+
+        var facilitatorProblem = await ChainCheck.CheckFacilitatorAsync(chain, cli.Token);
+        var warnings = new List<string>();
+        if (facilitatorProblem is not null)
+        {
+            warnings.Add($"{facilitatorProblem} To use another facilitator, pass --facilitator-url URL.");
+        }
+
+        var saveWarning = await peer.SaveAsync(file, cli.Token);
+        if (saveWarning is not null)
+        {
+            warnings.Add(saveWarning);
+        }
+
+        return new ConfiguredChain(chain, status, before, warnings)
+        {
+            HasFacilitator = chain is { FacilitatorUrl: not null, UsesBatchEscrow: true } && facilitatorProblem is null,
+        };
+    }
+
+    private static async Task<ChainStatus> CheckUsableAsync(ChainOptions chain, WalletPeer peer, CancellationToken cancellationToken)
+    {
+        var status = await ChainStatus.ReadAsync(chain, peer.Address, RpcTimeout, cancellationToken);
         if (status.Problem is { } unusable)
         {
             throw new CommandException($"{unusable} Nothing was changed. To use another node, pass --rpc-url URL.");
         }
 
-        if (await ChainCheck.CheckEscrowAsync(chain, cli.Token) is { } noEscrow)
+        if (await ChainCheck.CheckEscrowAsync(chain, cancellationToken) is { } noEscrow)
         {
-            var remedy =
-                chain is { UsesBatchEscrow: true, Escrow: null } && KnownChains.Find(id)?.Token is null
-                    ? $" If the chain lacks the standard escrow, run 'hyperspace chain deploy --chain {chain.Name}' first."
-                    : "";
+            var mayNeedDeployment = chain is { UsesBatchEscrow: true, Escrow: null } && KnownChains.Find(chain.ChainId)?.Token is null;
+            var remedy = mayNeedDeployment ? $" If the chain lacks the standard escrow, run 'hyperspace chain deploy --chain {chain.Name}' first." : "";
             throw new CommandException($"{noEscrow} Nothing was changed.{remedy}");
         }
 
-        var facilitatorProblem = await ChainCheck.CheckFacilitatorAsync(chain, cli.Token);
-        var saveWarning = await peer.SaveAsync(file, cli.Token);
-        string?[] warnings = [facilitatorProblem is null ? null : $"{facilitatorProblem} To use another facilitator, pass --facilitator-url URL.", saveWarning];
-        return new ConfiguredChain(chain, status, before, [.. warnings.OfType<string>()])
-        {
-            HasFacilitator = chain is { FacilitatorUrl: not null, UsesBatchEscrow: true } && facilitatorProblem is null,
-        };
+        return status;
     }
 }

@@ -32,7 +32,7 @@ internal static class ChannelCommand
 
     private static void PrintChannels(IReadOnlyList<Channel> channels) =>
         new Table<Channel>("This peer has no channels. The first paid call opens one.")
-            .Label("PEER", channel => $"{(channel.Side == "payer" ? "to" : "from")} {PeerNames.Replace(channel.PeerId ?? "a wallet")}")
+            .Label("PEER", channel => $"{GetDirection(channel)} {PeerNames.Replace(channel.PeerId ?? "a wallet")}")
             .Label("STATE", channel => channel.Phase)
             .Number("PAID", channel => channel.Accepted)
             .Number("DEPOSIT", channel => Quantities.Money(channel.Deposit, channel.Currency))
@@ -44,7 +44,7 @@ internal static class ChannelCommand
     {
         string? Money(decimal? amount) => amount is { } known ? Quantities.Money(known, channel.Currency) : null;
         Print.Rows([
-            new(channel.Side == "payer" ? "to" : "from", channel.PeerId ?? "a wallet"),
+            new(GetDirection(channel), channel.PeerId ?? "a wallet"),
             new("state", DescribeState(channel)),
             new("funds", channel.OnChain ? $"escrow on chain {channel.ChainId}" : "credit"),
             new("deposit", Money(channel.Deposit)),
@@ -65,6 +65,8 @@ internal static class ChannelCommand
             Print.Lines("This channel ran on credit, so closing it moved no money. To see the debts, run 'hyperspace ledger balances --prefix peer:'.");
         }
     }
+
+    private static string GetDirection(Channel channel) => channel.Side == "payer" ? "to" : "from";
 
     private static string DescribeState(Channel channel) =>
         channel switch

@@ -43,75 +43,91 @@ internal static class ImportCommand
             share,
             audience,
             yes,
-        }.Runs(async cli =>
+        }.Runs(cli => RunAsync(cli, new ImportOptions(cli.Get(file), cli.Get(taskType), cli.Get(limit), cli.Get(audience), cli.Get(share), cli.Get(yes))));
+    }
+
+    private static async Task RunAsync(CommandContext cli, ImportOptions options)
+    {
+        var path = options.Path;
+        var target = options.Target;
+        if (target != "private" && ApiClient.User != CallerKind.Person)
         {
-            var path = cli.Get(file);
-            var target = cli.Get(audience) ?? (cli.Get(share) ? null : "private");
-            if (target != "private" && ApiClient.User != CallerKind.Person)
-            {
-                throw new CommandException(
-                    "Only a person can share an import. Import privately, or ask the user to run this in their own terminal.",
-                    ErrorCodes.OperationDenied
-                );
-            }
-
-            var imported = new ImportLog(cli.Data, isSharing: target != "private");
-            var instructions = await InstructionImport.PlanAsync(cli.Data, imported, path, target, cli.Token);
-            var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
-            var folders = TranscriptFolders.GetDefaults(home, Terminal.GetVariable);
-            FoundRuns found;
-            var previews = new List<PreviewedRun>();
-            using (ProgressIndicator.Start("Reading transcripts"))
-            {
-                found = FindRuns(TranscriptFolders.Find(path, folders), imported, cli.Get(limit), cli.Token);
-                foreach (var run in found.Runs)
-                {
-                    if (
-                        await PreviewAsync(cli, run, cli.Get(taskType), cli.Get(audience), target) is { } preview
-                        && !(preview.Preview.Audience == "private" && imported.Find(run.Id) is not null)
-                    )
-                    {
-                        previews.Add(preview);
-                    }
-                }
-            }
-
-            if (!cli.IsJson)
-            {
-                instructions.ForEach(project => project.PrintPreview());
-                ImportPreview.PrintRuns(previews, PreviewLength);
-                ImportPreview.PrintSummary(previews, found);
-            }
-
-            var added = instructions.Sum(project => project.Added.Count);
-            var removed = instructions.Sum(project => project.Removed.Count);
-            var hasChanges = previews.Count + added + removed > 0;
-            var isConfirmed = hasChanges && (cli.Get(yes) || (!cli.IsJson && Confirm(previews)));
-            if (isConfirmed)
-            {
-                using var waiting = ProgressIndicator.Start("Importing");
-                foreach (var project in instructions)
-                {
-                    added -= await project.ApplyAsync(cli.Data, imported, cli.Token);
-                }
-
-                await RecordAsync(cli, previews, imported);
-            }
-
-            await cli.ReportAsync(
-                ImportPreview.ToJson(previews, found, instructions, isConfirmed),
-                isConfirmed switch
-                {
-                    true =>
-                        $"Recorded {previews.Count} runs. Added {added} lessons from instruction files and removed {removed}. See 'hyperspace lessons list'.",
-                    false when found.Files + instructions.Count > 0 => "Nothing was recorded.",
-                    false => $"No instruction files or transcripts found in {path ?? string.Join(", ", folders)}. Pass a file or folder.",
-                },
-                isConfirmed && target == "private"
-                    ? "The additions are private. To send them to your team, run 'hyperspace lessons import' with --share."
-                    : null
+            throw new CommandException(
+                "Only a person can share an import. Import privately, or ask the user to run this in their own terminal.",
+                ErrorCodes.OperationDenied
             );
-        });
+        }
+
+        var imported = new ImportLog(cli.Data, isSharing: target != "private");
+        var instructions = await InstructionImport.PlanAsync(cli.Data, imported, path, target, cli.Token);
+        var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
+        var folders = TranscriptFolders.GetDefaults(home, Terminal.GetVariable);
+        FoundRuns found;
+        List<PreviewedRun> previews;
+        using (ProgressIndicator.Start("Reading transcripts"))
+        {
+            found = FindRuns(TranscriptFolders.Find(path, folders), imported, options.Limit, cli.Token);
+            previews = await PreviewAllAsync(cli, found, imported, options);
+        }
+
+        if (!cli.IsJson)
+        {
+            instructions.ForEach(project => project.PrintPreview());
+            ImportPreview.PrintRuns(previews, PreviewLength);
+            ImportPreview.PrintSummary(previews, found);
+        }
+
+        var added = instructions.Sum(project => project.Added.Count);
+        var removed = instructions.Sum(project => project.Removed.Count);
+        var hasChanges = previews.Count + added + removed > 0;
+        if (!hasChanges || !IsConfirmed(cli, options, previews))
+        {
+            var hasFiles = found.Files + instructions.Count > 0;
+            var message = hasFiles
+                ? "Nothing was recorded."
+                : $"No instruction files or transcripts found in {path ?? string.Join(", ", folders)}. Pass a file or folder.";
+            await cli.ReportAsync(ImportPreview.ToJson(previews, found, instructions, recorded: false), message);
+            return;
+        }
+
+        using (ProgressIndicator.Start("Importing"))
+        {
+            foreach (var project in instructions)
+            {
+                added -= await project.ApplyAsync(cli.Data, imported, cli.Token);
+            }
+
+            await RecordAsync(cli, previews, imported);
+        }
+
+        await cli.ReportAsync(
+            ImportPreview.ToJson(previews, found, instructions, recorded: true),
+            $"Recorded {previews.Count} runs. Added {added} lessons from instruction files and removed {removed}. See 'hyperspace lessons list'.",
+            target == "private" ? "The additions are private. To send them to your team, run 'hyperspace lessons import' with --share." : null
+        );
+    }
+
+    private static bool IsConfirmed(CommandContext cli, ImportOptions options, List<PreviewedRun> previews) =>
+        options.SkipsConfirmation || (!cli.IsJson && Confirm(previews));
+
+    private static async Task<List<PreviewedRun>> PreviewAllAsync(CommandContext cli, FoundRuns found, ImportLog imported, ImportOptions options)
+    {
+        var previews = new List<PreviewedRun>();
+        foreach (var run in found.Runs)
+        {
+            if (await PreviewAsync(cli, run, options.TaskType, options.Audience, options.Target) is not { } preview)
+            {
+                continue;
+            }
+
+            var repeatsPrivateImport = preview.Preview.Audience == "private" && imported.Find(run.Id) is not null;
+            if (!repeatsPrivateImport)
+            {
+                previews.Add(preview);
+            }
+        }
+
+        return previews;
     }
 
     /// <summary>Finds the newest runs that have not been imported yet.</summary>
@@ -142,8 +158,8 @@ internal static class ImportCommand
                 continue;
             }
 
-            read = read + 1;
-            skipped = skipped + transcript.SkippedLines;
+            read++;
+            skipped += transcript.SkippedLines;
             foreach (var run in transcript.Runs)
             {
                 if (imported.Contains(run.Id))
@@ -179,11 +195,10 @@ internal static class ImportCommand
                 }
             }
 
-            PersonalDataRedactor? details = null;
-            if (preview.Audience != "private" && (preview.Audience == "public" || preview.Audience != await GetAudienceAsync(cli.Api, folder, cli.Token)))
+            if (await IsOutsideProjectAsync(cli, preview.Audience, folder))
             {
                 // An audience outside the project may not see its paths and names either.
-                details = new PersonalDataRedactor(LocalUserIdentifiers.Collect(run.Locations).Concat(run.Locations), preview.Audience == "public");
+                var details = new PersonalDataRedactor(LocalUserIdentifiers.Collect(run.Locations).Concat(run.Locations), preview.Audience == "public");
                 parameters = TranscriptRunConverter.ToRecordParameters(run, taskType, details) with { Audience = preview.Audience };
                 preview = (await cli.Api.CallAsync(parameters with { Preview = true }, cli.Token)).Preview!;
             }
@@ -196,6 +211,14 @@ internal static class ImportCommand
             return null;
         }
     }
+
+    private static async Task<bool> IsOutsideProjectAsync(CommandContext cli, string audience, string folder) =>
+        audience switch
+        {
+            "private" => false,
+            "public" => true,
+            _ => audience != await GetAudienceAsync(cli.Api, folder, cli.Token),
+        };
 
     private static async Task<string?> GetAudienceAsync(ApiClient client, string folder, CancellationToken cancellationToken) =>
         (await client.CallAsync(new CircleGetDefault(folder), cancellationToken)).Audience;
@@ -242,5 +265,11 @@ internal static class ImportCommand
 
             ImportPreview.PrintRuns(previews, Print.UnlimitedWidth);
         }
+    }
+
+    private sealed record ImportOptions(string? Path, string? TaskType, int Limit, string? Audience, bool Shares, bool SkipsConfirmation)
+    {
+        /// <summary>The recipients of all items, or null if each item goes to the circle of its own project.</summary>
+        public string? Target => Audience ?? (Shares ? null : "private");
     }
 }

@@ -24,25 +24,15 @@ namespace Hyperspace.Host.Cli.Commands;
 internal sealed record InstructionImport(string Root, string Circle, IReadOnlyList<LessonsAdd> Added, IReadOnlyList<Lesson> Removed, int Unchanged, int Skipped)
 {
     private const string Private = "private";
+    private const int PageSize = 1000;
 
     /// <summary>Plans the import of a path, or else of the current project and the clients' memories. A null audience is the project's circle.</summary>
     public static async Task<List<InstructionImport>> PlanAsync(string data, ImportLog log, string? path, string? audience, CancellationToken cancellationToken)
     {
         var current = GitRepository.Find(Terminal.Folder);
-        var paths = path switch
-        {
-            null =>
-            [
-                .. InstructionFile.FindIn(current?.Root ?? ".", current is not null),
-                .. InstructionFile.UserFiles,
-                .. current is null ? [] : InstructionFile.FindMemories(current),
-            ],
-            _ when Directory.Exists(path) => InstructionFile.FindIn(path, isRecursive: true),
-            _ when InstructionFile.IsMarkdown(path) => [path],
-            _ => [],
-        };
+        var files = FindPaths(path, current).Where(File.Exists).Select(file => InstructionFile.At(file, current)).Distinct();
         var plans = new List<InstructionImport>();
-        foreach (var project in paths.Where(File.Exists).Select(file => InstructionFile.At(file, current)).Distinct().GroupBy(file => file.Root))
+        foreach (var project in files.GroupBy(file => file.Root))
         {
             using var client = ApiClient.ForDataDirectory(data).InProject(project.Key);
             var circle = (await client.CallAsync(new CircleGetDefault(project.Key), cancellationToken)).Audience;
@@ -52,17 +42,14 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
                 Print.Notices($"The instructions in {project.Key} stay private: only the project's circle can receive them. See 'hyperspace circle use'.");
             }
 
-            plans.Add(
-                await PlanAsync(
-                    client,
-                    log,
-                    circle,
-                    project,
-                    file => isShared && (!file.IsPersonal || File.Exists(path)) ? circle : Private,
-                    IsDeleted,
-                    cancellationToken
-                )
-            );
+            plans.Add(await PlanAsync(client, log, circle, project, GetAudience, IsDeleted, cancellationToken));
+
+            string GetAudience(InstructionFile file)
+            {
+                // A personal file is shared only if the user named it.
+                var isShareable = !file.IsPersonal || File.Exists(path);
+                return isShared && isShareable ? circle : Private;
+            }
         }
 
         return plans;
@@ -75,13 +62,18 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
 
         bool IsMissing(string file, string root, string source)
         {
-            return !File.Exists(file)
-                && new InstructionFile(file, root).Source == source
-                && (
-                    path is null
-                        ? root == current?.Root
-                        : FilePaths.IsInside(FilePaths.ResolveLinks(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path))), file)
-                );
+            if (File.Exists(file) || new InstructionFile(file, root).Source != source)
+            {
+                return false;
+            }
+
+            if (path is null)
+            {
+                return root == current?.Root;
+            }
+
+            var imported = FilePaths.ResolveLinks(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)));
+            return FilePaths.IsInside(imported, file);
         }
     }
 
@@ -129,6 +121,25 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
         return refused;
     }
 
+    private static IEnumerable<string> FindPaths(string? path, GitRepository? current)
+    {
+        if (path is null)
+        {
+            return
+            [
+                .. InstructionFile.FindIn(current?.Root ?? ".", current is not null),
+                .. InstructionFile.UserFiles,
+                .. current is null ? [] : InstructionFile.FindMemories(current),
+            ];
+        }
+        if (Directory.Exists(path))
+        {
+            return InstructionFile.FindIn(path, isRecursive: true);
+        }
+
+        return InstructionFile.IsMarkdown(path) ? [path] : [];
+    }
+
     private static async Task<InstructionImport> PlanAsync(
         ApiClient client,
         ImportLog log,
@@ -143,7 +154,6 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
         var tag = TaskTypes.Normalize($"instructions {GitRepository.Find(files.Key)?.Name}");
         var wanted = new Dictionary<string, LessonsAdd>();
         var sources = new HashSet<string>();
-        var known = new List<Lesson>();
         var skipped = 0;
         foreach (var file in files.OrderBy(file => file.IsPersonal))
         {
@@ -152,9 +162,12 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
                 var parsed = new MarkdownLessons(file.ReadText(), file.Location);
                 var source = PlaybookRules.Sanitize(file.Source);
                 var texts = parsed.Lessons.Select(text => Redactor.Apply(text, Audience.Private)).Where(PlaybookRules.IsValidText).ToList();
-                texts.ForEach(text =>
-                    wanted.TryAdd(GetKey(text), new(text, tag, Audience: getAudience(file), Folder: Path.Combine(file.Root, file.Location), Source: source))
-                );
+                foreach (var text in texts)
+                {
+                    var lesson = new LessonsAdd(text, tag, Audience: getAudience(file), Folder: Path.Combine(file.Root, file.Location), Source: source);
+                    wanted.TryAdd(GetKey(text), lesson);
+                }
+
                 skipped += parsed.Skipped + parsed.Lessons.Count - texts.Count;
                 sources.Add(source);
             }
@@ -164,31 +177,52 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
             }
         }
 
-        while (await client.CallAsync(new LessonsList(tag, Limit: 1000, Offset: known.Count), cancellationToken) is { Lessons.Count: > 0 } page)
+        var known = await ListAllAsync(client, tag, cancellationToken);
+        var self = (await client.CallAsync(new NodeInfo(), cancellationToken)).PeerId;
+        var stored = known.ToLookup(lesson => GetKey(lesson.Text));
+        var added = wanted.Values.Where(add => NeedsAdding(add, stored, log, circle)).ToList();
+        var unwanted = known.FindAll(old => old.Author == self && !wanted.ContainsKey(GetKey(old.Text)));
+        var removed = unwanted.FindAll(old => old.Source is { } source && (sources.Contains(source) || isDeleted(files.Key, source)));
+        if (!log.IsSharing)
+        {
+            KeepShared(removed);
+        }
+
+        return new(files.Key, circle, added, removed, wanted.Count - added.Count, skipped);
+    }
+
+    private static async Task<List<Lesson>> ListAllAsync(ApiClient client, string tag, CancellationToken cancellationToken)
+    {
+        var known = new List<Lesson>();
+        while (await client.CallAsync(new LessonsList(tag, Limit: PageSize, Offset: known.Count), cancellationToken) is { Lessons.Count: > 0 } page)
         {
             known.AddRange(page.Lessons);
         }
 
-        var self = (await client.CallAsync(new NodeInfo(), cancellationToken)).PeerId;
-        var stored = known.ToLookup(lesson => GetKey(lesson.Text));
-        var added = wanted
-            .Values.Where(add => !stored[GetKey(add.Text)].Any(old => add.Audience == Private || old.Audience != Private || old.ReplacedBy is not null))
-            .ToList();
+        return known;
+    }
+
+    private static bool NeedsAdding(LessonsAdd lesson, ILookup<string, Lesson> stored, ImportLog log, string circle)
+    {
+        var key = GetKey(lesson.Text);
+        if (stored.Contains(key))
+        {
+            // A stored lesson is added again only to share a private copy.
+            return lesson.Audience != Private && stored[key].All(old => old.Audience == Private && old.ReplacedBy is null);
+        }
 
         // An imported lesson that is gone was deleted by the user, unless the project has moved to another circle.
-        added.RemoveAll(add => !stored.Contains(GetKey(add.Text)) && log.Find(tag + GetKey(add.Text)) is [var then] && (then == circle || then == Private));
-        var removed = known.FindAll(old =>
-            old is { Source: { } source }
-            && old.Author == self
-            && !wanted.ContainsKey(GetKey(old.Text))
-            && (sources.Contains(source) || isDeleted(files.Key, source))
-        );
-        if (!log.IsSharing && removed.RemoveAll(old => old.Audience != Private) is > 0 and var kept)
+        var wasDeleted = log.Find(lesson.TaskType + key) is [var importedFor] && (importedFor == circle || importedFor == Private);
+        return !wasDeleted;
+    }
+
+    private static void KeepShared(List<Lesson> removed)
+    {
+        var kept = removed.RemoveAll(old => old.Audience != Private);
+        if (kept > 0)
         {
             Print.Notices($"{kept} shared lessons are no longer in their files. To retract them, pass --share.");
         }
-
-        return new(files.Key, circle, added, removed, wanted.Count - added.Count, skipped);
     }
 
     private static string GetKey(string text) => PlaybookRules.ComputeBulletId("", "", text);

@@ -30,17 +30,15 @@ internal static class LessonsExportCommand
     {
         target ??= new DirectoryInfo(Path.Combine(".agents", "skills", LessonSkill.GetDefaultName(filter.Project, filter.TaskType)));
         var name = LessonSkill.GetName(target);
-        var active = new List<Lesson>();
-        while (await cli.CallAsync(filter with { ForExport = true, Limit = PageSize, Offset = active.Count }) is { Lessons.Count: > 0 } page)
-        {
-            active.AddRange(page.Lessons);
-        }
-
-        // A lesson that arrives between two requests shifts the pages.
-        var selected = active.DistinctBy(lesson => lesson.Id).ToList();
+        var selected = await ListAllAsync(cli, filter);
 
         // The folder is usually committed, so private text needs an explicit request.
-        var withheld = filter.Audience is null ? selected.RemoveAll(lesson => lesson.Audience == "private") : 0;
+        var withheld = 0;
+        if (filter.Audience is null)
+        {
+            withheld = selected.RemoveAll(lesson => lesson.Audience == "private");
+        }
+
         var privacy = withheld > 0 ? $"Omitted {Count(withheld, "private lesson")}. To export private lessons, pass --audience private." : null;
         if (selected.Count == 0)
         {
@@ -62,6 +60,18 @@ internal static class LessonsExportCommand
         );
 
         static string Count(int count, string noun) => $"{count} {noun}{(count == 1 ? "" : "s")}";
+    }
+
+    private static async Task<List<Lesson>> ListAllAsync(CommandContext cli, LessonsList filter)
+    {
+        var active = new List<Lesson>();
+        while (await cli.CallAsync(filter with { ForExport = true, Limit = PageSize, Offset = active.Count }) is { Lessons.Count: > 0 } page)
+        {
+            active.AddRange(page.Lessons);
+        }
+
+        // A lesson that arrives between two requests shifts the pages.
+        return [.. active.DistinctBy(lesson => lesson.Id)];
     }
 
     private static async Task<List<string>> InstallAsync(ApiClient client, DirectoryInfo target, List<(string Path, string Text)> files, CancellationToken ct)

@@ -35,21 +35,31 @@ internal static class NotesCommand
             new ApiCommand<MemoryGetStatus>("status", "Count the notes and replicas on this peer.").Shows(PrintStatus),
         };
 
-        string? GetScope(CommandContext cli) => Array.Find([mine, network], cli.Get)?.Name.TrimStart('-');
+        string? GetScope(CommandContext cli)
+        {
+            if (cli.Get(mine))
+            {
+                return "mine";
+            }
+
+            return cli.Get(network) ? "network" : null;
+        }
     }
 
     private static void PrintStatus(MemoryState state) =>
         Print.Rows([new("your notes", state.Own), new("replicas stored here", state.Held), new("peers that store replicas", state.Holders)]);
 
-    private static void PrintStored(ParseResult parsed, StoredMemory stored) =>
-        Print.Fields(
-            (object?)stored.Preview
-                ?? stored with
-                {
-                    Notice = stored.Notice is { } notice ? CliErrorTranslator.Translate(parsed, notice) : null,
-                    Redacted = null,
-                }
-        );
+    private static void PrintStored(ParseResult parsed, StoredMemory stored)
+    {
+        if (stored.Preview is { } preview)
+        {
+            Print.Fields(preview);
+            return;
+        }
+
+        var notice = stored.Notice is null ? null : CliErrorTranslator.Translate(parsed, stored.Notice);
+        Print.Fields(stored with { Notice = notice, Redacted = null });
+    }
 
     private static void PrintNotes(IReadOnlyList<KeptMemory> notes) =>
         new Table<KeptMemory>("You have no notes. To store one, run 'hyperspace notes add TEXT'.")
@@ -100,7 +110,8 @@ internal static class NotesCommand
     {
         if (request.WithKey)
         {
-            string?[] key = [(await cli.CallAsync(request with { Limit = 1 })).Key];
+            var export = await cli.CallAsync(request with { Limit = 1 });
+            string?[] key = [export.Key];
             await cli.ReportAsync(key, key);
             return;
         }

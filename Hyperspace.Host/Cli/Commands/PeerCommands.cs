@@ -12,21 +12,7 @@ internal static class PeerCommands
     {
         var noOpen = new Option<bool>("--no-open") { Description = "Print the link without opening a browser." };
         return new ApiCommand<DashboardLink>("dashboard", "Open the running peer's dashboard in a browser.") { noOpen }.Runs(
-            async (cli, r) =>
-            {
-                // A follower also serves the dashboard, on its own port, so point the link at the process that was called.
-                var link = await cli.CallAsync(r);
-                var issued = new Uri(link.Url);
-                var url = new Uri(cli.Api.Address.Url, issued.PathAndQuery + issued.Fragment).ToString();
-                await cli.ReportAsync(link with { Url = url }, url);
-                if (!cli.IsJson)
-                {
-                    var isOpen = !cli.Get(noOpen) && Browser.TryOpen(url);
-                    Print.Notices(
-                        isOpen ? "Opened in your browser." : "Open this link in a browser on this machine. The link works once and expires in two minutes."
-                    );
-                }
-            }
+            (cli, request) => OpenDashboardAsync(cli, request, opensBrowser: !cli.Get(noOpen))
         );
     }
 
@@ -44,11 +30,13 @@ internal static class PeerCommands
     public static Command Reputation() =>
         new ApiCommand<ReputationExplain>("reputation", "Show a peer's reputation and the reasons for it.").Shows(view =>
         {
+            var quarantine = view.Quarantined ? ", quarantined" : "";
             Print.Rows([
                 new("peer", view.PeerId),
-                new("reputation", $"{Quantities.Score(view.Reputation)} of 1{(view.Quarantined ? ", quarantined" : "")}"),
+                new("reputation", $"{Quantities.Score(view.Reputation)} of 1{quarantine}"),
                 new("its reports", $"count with weight {Quantities.Score(view.Weight)}"),
             ]);
+
             var reasons = view.Reasons!.Select(r => $"+{Quantities.Score(r.For)} -{Quantities.Score(r.Against)}  {Print.EscapeLine(r.Text)}");
             Print.Lines("\n" + string.Join('\n', reasons.DefaultIfEmpty("There is no evidence about this peer.")));
         });
@@ -78,6 +66,20 @@ internal static class PeerCommands
             .With(r => r.Kind, r => r.To, r => r.All, r => r.Limit)
             .Option(r => r.Since, help: "The first local date to show, such as 2026-12-31.", parse: text => Values.Date(text, DateTimeKind.Local))
             .Runs((cli, r) => cli.ShowAsync(r, items => PrintShared(items, r.Limit)));
+
+    private static async Task OpenDashboardAsync(CommandContext cli, DashboardLink request, bool opensBrowser)
+    {
+        // A follower also serves the dashboard, on its own port, so point the link at the process that was called.
+        var link = await cli.CallAsync(request);
+        var issued = new Uri(link.Url);
+        var url = new Uri(cli.Api.Address.Url, issued.PathAndQuery + issued.Fragment).ToString();
+        await cli.ReportAsync(link with { Url = url }, url);
+        if (!cli.IsJson)
+        {
+            var isOpen = opensBrowser && Browser.TryOpen(url);
+            Print.Notices(isOpen ? "Opened in your browser." : "Open this link in a browser on this machine. The link works once and expires in two minutes.");
+        }
+    }
 
     private static void PrintPeers(IReadOnlyList<ConnectedPeer> peers) =>
         new Table<ConnectedPeer>("No peers are connected. To find the cause, run 'hyperspace doctor'.")

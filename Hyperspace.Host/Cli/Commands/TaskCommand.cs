@@ -15,6 +15,7 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class TaskCommand
 {
     private const int InputRequiredExitCode = 3;
+    private const int MaxTimeoutSeconds = 7 * 24 * 60 * 60;
 
     private static readonly TimeSpan LongPollTimeout = TimeSpan.FromMinutes(5);
 
@@ -33,7 +34,7 @@ internal static class TaskCommand
                 .Option(r => r.Budget, help: "The maximum cost, in USDC (default: the remaining budget of --session, or else 0).")
                 .Option(r => r.TimeoutMs, "--timeout", "The timeout for the whole task, in seconds (default: 600).", ToMilliseconds)
                 .With(r => r.SessionId, r => r.Audience, r => r.Reward)
-                .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, !cli.Get(noWait))),
+                .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, waits: !cli.Get(noWait))),
             new ApiCommand<RecursivePlan>("plan", "Generate a plan for 'task run --plan' without starting the task. Requires a peer started with --planner.")
                 .Argument(r => r.Task, parse: Values.JsonOrText)
                 .With(r => r.Audience)
@@ -45,11 +46,11 @@ internal static class TaskCommand
                 .Argument(r => r.TaskId)
                 .Argument(r => r.Input, "ANSWER", parse: Values.JsonOrText)
                 .Option(r => r.StepId, help: "The step that asked (default: the step with the only open question).")
-                .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, !cli.Get(noWait))),
+                .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, waits: !cli.Get(noWait))),
             new ApiCommand<RecursiveResume>("resume", "Continue a failed or canceled task without repeating its completed steps.") { noWait, folder }
                 .With(r => r.Budget, r => r.SessionId)
                 .Option(r => r.TimeoutMs, "--timeout", "The timeout for the remaining steps, in seconds (default: the task's timeout).", ToMilliseconds)
-                .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, !cli.Get(noWait))),
+                .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, waits: !cli.Get(noWait))),
             new ApiCommand<RecursiveList>("list", "List this peer's tasks, newest first.").With(r => r.Limit).Runs(ListAsync),
             new ApiCommand<RecursiveCancel>("cancel", "Cancel a task and all its subtasks.").Runs(
                 (cli, r) => cli.ShowAsync(r, task => PrintTask(cli.Parsed, task, () => { }))
@@ -80,12 +81,12 @@ internal static class TaskCommand
 
     private static JsonNode ToMilliseconds(string text)
     {
-        if (int.TryParse(text, out var seconds) && seconds is >= 1 and <= 604_800)
+        if (int.TryParse(text, out var seconds) && seconds is >= 1 and <= MaxTimeoutSeconds)
         {
             return seconds * 1000;
         }
 
-        throw CommandException.Usage("Specify 1 to 604800 seconds.");
+        throw CommandException.Usage($"Specify 1 to {MaxTimeoutSeconds} seconds.");
     }
 
     /// <summary>Long-polls until a task finishes or asks a question, because a task can outlast the timeout of a single API call.</summary>
@@ -134,6 +135,11 @@ internal static class TaskCommand
             Print.Notices($"To continue, run: hyperspace task answer {ShortIds.ForTask(task.TaskId)} {answer} --step {question.StepId}");
         }
 
+        PrintSummary(parsed, task);
+    }
+
+    private static void PrintSummary(ParseResult parsed, TaskResult task)
+    {
         var error = task.Error is null ? "" : $". {CliErrorTranslator.FormatError(parsed, task.Error)}";
         var results = task.SharedResults ? "with results" : "without results";
         Print.Notices([

@@ -26,9 +26,10 @@ internal sealed class TriggerOptions
     public List<LessonTrigger>? Read(CommandContext cli)
     {
         var exceptions = cli.Get(Unless) ?? [];
-        if (cli.Get(Before) is not [_, ..] triggers)
+        var triggers = cli.Get(Before) ?? [];
+        if (triggers.Length == 0)
         {
-            if (exceptions is not [])
+            if (exceptions.Length > 0)
             {
                 throw CommandException.Usage("--unless needs a trigger, as in: --before 'helm upgrade' --unless=--atomic");
             }
@@ -36,12 +37,15 @@ internal sealed class TriggerOptions
             return null;
         }
 
-        return [.. triggers.SelectMany(Parse).Select(trigger => trigger with { Unless = [.. trigger.Unless ?? [], .. exceptions] })];
+        return [.. triggers.SelectMany(Parse).Select(AddExceptions)];
+
+        LessonTrigger AddExceptions(LessonTrigger trigger) => trigger with { Unless = [.. trigger.Unless ?? [], .. exceptions] };
     }
 
     private static List<LessonTrigger> Parse(string text)
     {
-        if (text.TrimStart() is not ['{' or '[', ..] json)
+        var json = text.TrimStart();
+        if (!json.StartsWith('{') && !json.StartsWith('['))
         {
             return [new(Command: text)];
         }

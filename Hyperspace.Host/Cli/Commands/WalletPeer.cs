@@ -28,9 +28,12 @@ internal sealed class WalletPeer : IDisposable
         }
         catch (CommandException e) when (e.ExitCode == DataDirectoryLock.ExitCode)
         {
-            _client = File.Exists(Path.Combine(_data, PeerLocation.UrlFileName))
-                ? ApiClient.ForDataDirectory(_data)
-                : throw new CommandException($"The peer in {_data} is starting or stopping. Try again in a moment.");
+            if (!File.Exists(Path.Combine(_data, PeerLocation.UrlFileName)))
+            {
+                throw new CommandException($"The peer in {_data} is starting or stopping. Try again in a moment.");
+            }
+
+            _client = ApiClient.ForDataDirectory(_data);
         }
     }
 
@@ -44,7 +47,12 @@ internal sealed class WalletPeer : IDisposable
     public async Task<WalletSummary> GetSummaryAsync(CancellationToken cancellationToken)
     {
         using var waiting = ProgressIndicator.Start("Reading balances");
-        return await (_client?.CallAsync(new WalletGet(), cancellationToken) ?? WalletReport.CreateAsync(ReadSavedOptions(), Address, null, cancellationToken));
+        if (_client is null)
+        {
+            return await WalletReport.CreateAsync(ReadSavedOptions(), Address, null, cancellationToken);
+        }
+
+        return await _client.CallAsync(new WalletGet(), cancellationToken);
     }
 
     /// <summary>Opens the peer's chains file for editing. Also returns the wallet summary, which includes the peer's limits.</summary>
@@ -73,9 +81,15 @@ internal sealed class WalletPeer : IDisposable
         bool isCluster;
         try
         {
-            isCluster = _client is null
-                ? ReadSavedOptions().Database?.Cluster is not null
-                : (await _client.CallAsync(new WalletReloadChains(), cancellationToken)).RestartRequired;
+            if (_client is null)
+            {
+                isCluster = ReadSavedOptions().Database?.Cluster is not null;
+            }
+            else
+            {
+                var reload = await _client.CallAsync(new WalletReloadChains(), cancellationToken);
+                isCluster = reload.RestartRequired;
+            }
         }
         catch (CommandException e) when (e.JsonRpcCode is not null && file.HasChanges)
         {
@@ -83,10 +97,13 @@ internal sealed class WalletPeer : IDisposable
             throw new CommandException($"{e.Message} {file.Path} was not changed.", e.Code);
         }
 
-        return isCluster && file.HasChanges
-            ? $"This peer is a cluster, so the new settings are not in effect yet. Copy {file.Path} to every process, "
-                + $"run 'hyperspace config set chains {file.Path}', then restart all processes, the leader last."
-            : null;
+        if (!isCluster || !file.HasChanges)
+        {
+            return null;
+        }
+
+        return $"This peer is a cluster, so the new settings are not in effect yet. Copy {file.Path} to every process, "
+            + $"run 'hyperspace config set chains {file.Path}', then restart all processes, the leader last.";
     }
 
     public void Dispose() => _client?.Dispose();

@@ -98,7 +98,12 @@ internal abstract class ConfigurationEditor
             return;
         }
 
-        Insert(array.HasItems ? array : throw Invalid($"'{string.Join('.', path)}' is not an array"), path, null, item);
+        if (!array.HasItems)
+        {
+            throw Invalid($"'{string.Join('.', path)}' is not an array");
+        }
+
+        Insert(array, path, name: null, item);
     }
 
     /// <summary>Removes the matching items from the array at a path. An array that becomes empty is removed as by <see cref="Remove"/>.</summary>
@@ -140,7 +145,9 @@ internal abstract class ConfigurationEditor
         {
             // A comment after the last child stays on that child's line.
             var end = Source.AsSpan(0, parent.End - 1).TrimEnd().Length;
-            var (before, after) = FindComma(last) is null ? (",", "") : ("", ",");
+            var hasTrailingComma = FindComma(last) is not null;
+            var before = hasTrailingComma ? "" : ",";
+            var after = hasTrailingComma ? "," : "";
             Splice(last.End..end, $"{before}{Source[last.End..end]}{NewLine}{indent}{Format(name, value, indent)}{after}");
         }
     }
@@ -181,19 +188,31 @@ internal abstract class ConfigurationEditor
     }
 
     /// <summary>Returns the white space before an offset on its line, or null if other text precedes the offset.</summary>
-    protected string? GetIndent(int offset) => Source[GetLineStart(offset)..offset] is var before && string.IsNullOrWhiteSpace(before) ? before : null;
+    protected string? GetIndent(int offset)
+    {
+        var before = Source[GetLineStart(offset)..offset];
+        return string.IsNullOrWhiteSpace(before) ? before : null;
+    }
 
     protected int GetLineStart(int offset) => Source.AsSpan(0, offset).LastIndexOf('\n') + 1;
 
     /// <summary>Returns the offset after the next line break, or the end of the text.</summary>
-    protected int GetLineEnd(int offset) => Source.IndexOf('\n', offset) is >= 0 and var found ? found + 1 : Source.Length;
+    protected int GetLineEnd(int offset)
+    {
+        var lineBreak = Source.IndexOf('\n', offset);
+        return lineBreak >= 0 ? lineBreak + 1 : Source.Length;
+    }
 
     protected CommandException Invalid(string reason) =>
         new($"Cannot use {_file}: {reason.TrimEnd('.')}. Nothing was written. Correct the file, then run the command again.");
 
     private ConfigurationNode? Find(string[] path) => path.Aggregate<string, ConfigurationNode?>(Root, (node, name) => node?.Find(name));
 
-    private int? FindComma(ConfigurationNode node) => SkipTrivia(node.End) is var next && Source[next] == ',' ? next : null;
+    private int? FindComma(ConfigurationNode node)
+    {
+        var next = SkipTrivia(node.End);
+        return Source[next] == ',' ? next : null;
+    }
 
     private JsonNode? Read(ConfigurationNode node)
     {
@@ -261,10 +280,21 @@ internal abstract class ConfigurationEditor
         {
             RemoveIfEmpty(path[..^1]);
         }
-        else if (node.Children.Count == 0 && (node.Kind == ConfigurationNodeKind.Table || Source.AsSpan((node.ValueStart + 1)..(node.End - 1)).IsWhiteSpace()))
+        else if (node.Children.Count == 0 && IsBlank(node))
         {
             Delete(Find(path[..^1])!, node);
             RemoveIfEmpty(path[..^1]);
         }
+    }
+
+    private bool IsBlank(ConfigurationNode container)
+    {
+        if (container.Kind == ConfigurationNodeKind.Table)
+        {
+            return true;
+        }
+
+        var betweenBrackets = Source.AsSpan((container.ValueStart + 1)..(container.End - 1));
+        return betweenBrackets.IsWhiteSpace();
     }
 }

@@ -18,13 +18,10 @@ internal static partial class MisspelledOptions
         {
             argument.Validators.Add(result =>
             {
-                if (result.Tokens.FirstOrDefault(t => OptionPattern().IsMatch(t.Value)) is { } unknown && !CommandEnvironment.Current.Arguments.Contains("--"))
+                var unknown = result.Tokens.FirstOrDefault(token => OptionPattern().IsMatch(token.Value));
+                if (unknown is not null && !CommandEnvironment.Current.Arguments.Contains("--"))
                 {
-                    var isVariadic = argument.Arity.MaximumNumberOfValues > 1;
-                    result.AddError(
-                        NameSuggestions.Validate([unknown.Value], [.. GetOptionNames(command)], "option")!
-                            + (isVariadic ? $" To pass values that start with a dash, put -- before {argument.Name}." : "")
-                    );
+                    result.AddError(DescribeUnknown(unknown.Value, command, argument));
                 }
             });
         }
@@ -44,13 +41,27 @@ internal static partial class MisspelledOptions
         var command = parsed.CommandResult.Command;
 
         // Echo only plain words, because other tokens may be passwords.
-        var word = parsed.UnmatchedTokens is [var first, ..] && first.All(c => c is '-' || char.IsAsciiLetterLower(c)) ? first : "";
-        return word switch
+        var word = parsed.UnmatchedTokens.Count > 0 ? parsed.UnmatchedTokens[0] : "";
+        if (word.Length == 0 || !word.All(c => c is '-' || char.IsAsciiLetterLower(c)))
         {
-            ['-', ..] when NameSuggestions.FindClosest(word, GetOptionNames(command)) is { } option => $"Unknown option '{word}'. Did you mean '{option}'?",
-            [not '-', ..] when command.Subcommands.Count > 0 => CommandSuggestions.Describe(command, word),
-            _ => null,
-        };
+            return null;
+        }
+
+        if (word.StartsWith('-'))
+        {
+            var option = NameSuggestions.FindClosest(word, GetOptionNames(command));
+            return option is null ? null : $"Unknown option '{word}'. Did you mean '{option}'?";
+        }
+
+        return command.Subcommands.Count > 0 ? CommandSuggestions.Describe(command, word) : null;
+    }
+
+    private static string DescribeUnknown(string option, Command command, Argument argument)
+    {
+        var error = NameSuggestions.Validate([option], [.. GetOptionNames(command)], "option");
+        var isVariadic = argument.Arity.MaximumNumberOfValues > 1;
+        var hint = isVariadic ? $" To pass values that start with a dash, put -- before {argument.Name}." : "";
+        return error + hint;
     }
 
     private static IEnumerable<string> GetOptionNames(Command command) =>

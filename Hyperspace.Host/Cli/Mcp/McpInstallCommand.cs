@@ -41,12 +41,7 @@ internal static class McpInstallCommand
         }.WithHandler(
             async (parsed, cancellationToken) =>
             {
-                bool? withHooks = (parsed.GetValue(hooks), parsed.GetValue(noHooks)) switch
-                {
-                    (true, true) => throw CommandException.Usage("--hooks and --no-hooks cannot be combined. Pass one of them."),
-                    (false, false) => null,
-                    var (isWanted, _) => isWanted,
-                };
+                var withHooks = ChooseHooks(parsed.GetValue(hooks), parsed.GetValue(noHooks));
                 var client = parsed.GetValue(name) is { } given ? FindClient(given) : null;
                 var server = GetServerCommand(parsed, client);
                 var data = server.DataDirectory ?? PeerLocation.DefaultDataDirectory;
@@ -68,17 +63,7 @@ internal static class McpInstallCommand
                     return 0;
                 }
 
-                var installer = new ClientInstaller(client, GetPatchDirectory(server)) { WithHooks = withHooks };
-                var changes = installer.PlanInstall(server);
-                if (changes.Changed.Count == 0)
-                {
-                    Print.Lines($"{client.Title} is already configured.");
-                    return 0;
-                }
-
-                changes.Notes.ForEach(Print.Lines);
-                var done = $"Installed. Restart {client.Title}, then ask it to find a tool with hyperspace.";
-                return await ApplyAsync(parsed.GetValue(yes), () => installer.Install(server), done, cancellationToken);
+                return await InstallAsync(client, server, withHooks, parsed.GetValue(yes), cancellationToken);
             }
         );
     }
@@ -111,6 +96,38 @@ internal static class McpInstallCommand
                 return ApplyAsync(parsed.GetValue(yes), installer.Uninstall, $"Uninstalled. Restart {client.Title}.", cancellationToken);
             }
         );
+    }
+
+    // Returns null to keep the choice of an earlier install.
+    private static bool? ChooseHooks(bool isRequested, bool isDeclined)
+    {
+        if (isRequested && isDeclined)
+        {
+            throw CommandException.Usage("--hooks and --no-hooks cannot be combined. Pass one of them.");
+        }
+
+        return isRequested || isDeclined ? isRequested : null;
+    }
+
+    private static async Task<int> InstallAsync(
+        McpClientConfiguration client,
+        ServerCommand server,
+        bool? withHooks,
+        bool isConfirmed,
+        CancellationToken cancellationToken
+    )
+    {
+        var installer = new ClientInstaller(client, GetPatchDirectory(server)) { WithHooks = withHooks };
+        var changes = installer.PlanInstall(server);
+        if (changes.Changed.Count == 0)
+        {
+            Print.Lines($"{client.Title} is already configured.");
+            return 0;
+        }
+
+        changes.Notes.ForEach(Print.Lines);
+        var done = $"Installed. Restart {client.Title}, then ask it to find a tool with hyperspace.";
+        return await ApplyAsync(isConfirmed, () => installer.Install(server), done, cancellationToken);
     }
 
     // HYPERSPACE_NETWORK is ignored, because the client may start the peer without this shell's variables.
@@ -155,7 +172,9 @@ internal static class McpInstallCommand
     private static async Task<string> CreatePinAsync(string dataDirectory, string id, CancellationToken cancellationToken)
     {
         using var api = ApiClient.ForDataDirectory(dataDirectory);
-        var found = (await api.CallAsync(new ToolDiscover(id[(id.LastIndexOf('/') + 1)..], Limit: 100), cancellationToken)).List!;
+        var name = id[(id.LastIndexOf('/') + 1)..];
+        var discovery = await api.CallAsync(new ToolDiscover(name, Limit: 100), cancellationToken);
+        var found = discovery.List!;
         var tool = found.FirstOrDefault(t => t.Id == id) ?? throw new CommandException($"Tool '{id}' not found. Run 'hyperspace discover' to list tool IDs.");
         Print.Lines($"{tool.Id} ({PinnedTool.FormatPrice(tool)}): {Print.EscapeLine(tool.Description)}");
         return $"{id}#{PinnedTool.ComputeFingerprint(tool)}";

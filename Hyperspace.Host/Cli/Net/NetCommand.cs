@@ -54,26 +54,32 @@ internal static class NetCommand
         return command.WithHandler(
             async (parsed, cancellationToken) =>
             {
+                var addresses = parsed.GetValue(listen) is { Length: > 0 } given ? given : ["/ip4/127.0.0.1/tcp/0"];
                 var options = new NetOptions(
-                    [.. (parsed.GetValue(listen) is { Length: > 0 } given ? given : ["/ip4/127.0.0.1/tcp/0"]).Select(ParseAddress)],
+                    [.. addresses.Select(ParseAddress)],
                     parsed.GetValue(seed) is { } number ? ParseSeed(number) : null,
                     ParseProtocolId(parsed.GetValue(protocol)!),
                     ParseChoice(mode.Name, parsed.GetValue(mode)!, ("server", KademliaMode.Server), ("client", KademliaMode.Client)),
                     ParseChoice(messageId.Name, parsed.GetValue(messageId)!, ("js", MessageIdForm.KeyAndSequence), ("spec", MessageIdForm.AuthorAndSequence))
                 );
-                try
-                {
-                    await using var peer = await NetPeer.StartAsync(options, cancellationToken);
-                    using var output = new NetOutput(Terminal.OpenStandardOutput());
-                    await new NetSession(peer, output).RunAsync(Terminal.OpenStandardInput(), cancellationToken);
-                    return 0;
-                }
-                catch (IOException e)
-                {
-                    throw new CommandException(e.Message);
-                }
+                return await RunAsync(options, cancellationToken);
             }
         );
+    }
+
+    private static async Task<int> RunAsync(NetOptions options, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var peer = await NetPeer.StartAsync(options, cancellationToken);
+            using var output = new NetOutput(Terminal.OpenStandardOutput());
+            await new NetSession(peer, output).RunAsync(Terminal.OpenStandardInput(), cancellationToken);
+            return 0;
+        }
+        catch (IOException e)
+        {
+            throw new CommandException(e.Message);
+        }
     }
 
     private static Multiaddr ParseAddress(string text)

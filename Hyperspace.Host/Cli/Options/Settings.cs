@@ -14,6 +14,8 @@ namespace Hyperspace.Host.Cli.Options;
 /// </summary>
 internal sealed class Settings
 {
+    private static readonly string[] InboundSettings = ["relay", "wss-port", "cluster"];
+
     private readonly string _directory;
     private readonly bool _isAutomatic;
     private readonly Dictionary<Setting, SettingValue> _given = [];
@@ -38,15 +40,15 @@ internal sealed class Settings
         environment ??= Terminal.GetVariable;
         foreach (var setting in PeerSettings.All)
         {
-            var value = options?.GetValueOrDefault(setting) is { } option ? setting.CreateValue(option, setting.Option) : null;
-            value ??= environment(setting.Variable) is { Length: > 0 } variable ? setting.CreateValue(variable, setting.Variable) : null;
+            var value = FindGivenValue(setting, options, environment);
             if (value is null)
             {
                 continue;
             }
 
             // Editing a variable and starting the peer by hand changes a value that came from that variable.
-            var mayLoosen = setting.IsDeployment || IsExplicit(setting, value) || !(isAutomatic || File.IsExplicit(setting));
+            var isProtected = isAutomatic || File.IsExplicit(setting);
+            var mayLoosen = setting.IsDeployment || IsExplicit(setting, value) || !isProtected;
             if (!mayLoosen && File.Find(setting) is { } saved && setting.MayLoosen(value, saved))
             {
                 Warnings.Add($"Warning: {value.Source} is ignored, because it could loosen a saved setting. Run 'hyperspace config set {setting.Name} VALUE'.");
@@ -71,13 +73,18 @@ internal sealed class Settings
     public bool HasUnsavedValues => _given.Any(given => given.Value.Text != File.Get(given.Key).Text);
 
     /// <summary>The effective value of a setting.</summary>
-    public SettingValue this[Setting setting] =>
-        setting == PeerSettings.Listen && !IsSelected(setting)
-            ? setting.DefaultValue with
+    public SettingValue this[Setting setting]
+    {
+        get
+        {
+            if (setting == PeerSettings.Listen && !IsSelected(setting))
             {
-                Text = GetDefaultListen(PeerOptions.DefaultPort),
+                return setting.DefaultValue with { Text = GetDefaultListen(PeerOptions.DefaultPort) };
             }
-            : _given.GetValueOrDefault(setting) ?? File.Get(setting);
+
+            return _given.GetValueOrDefault(setting) ?? File.Get(setting);
+        }
+    }
 
     /// <summary>Reads the settings for a command that has their options.</summary>
     /// <exception cref="CommandException">The file or a value is invalid.</exception>
@@ -94,7 +101,7 @@ internal sealed class Settings
     {
         var isOff = IsSelected(PeerSettings.Network) && SettingTypes.Is(this[PeerSettings.Network], SettingTypes.Off);
         var invitesOthers =
-            Array.Exists(["relay", "wss-port", "cluster"], name => this[PeerSettings.Get(name)].Text.Length > 0)
+            Array.Exists(InboundSettings, name => this[PeerSettings.Get(name)].Text.Length > 0)
             || SettingTypes.Is(this[PeerSettings.Get("profile")], "relay")
             || (this[PeerSettings.Get("mdns")] is { Text.Length: > 0 } mdns && SettingTypes.AllowFlag.Parse(mdns));
         return isOff && !invitesOthers ? $"/ip4/127.0.0.1/tcp/{port}" : PeerOptions.GetWildcardListen(port);
@@ -105,23 +112,37 @@ internal sealed class Settings
     /// <exception cref="CommandException">A value is invalid.</exception>
     public (PeerOptions Options, int ApiPort) Read(Func<Setting, string?>? replaceDefault = null)
     {
-        SettingValue Get(Setting setting) => !IsSelected(setting) && replaceDefault?.Invoke(setting) is { } text ? new(text, setting.Option) : this[setting];
         var tools = new LocalToolOptions { Folders = LocalToolsOption.WorkingFolder is { } folder ? [folder] : [] };
-        var options = PeerSettings.All.Aggregate(
-            new PeerOptions
-            {
-                DataDirectory = _directory,
-                LocalTools = tools,
-                SkillFolders = KnownClients.GetSkillFolders(UserEnvironment.Current),
-            },
-            (o, setting) => setting.Apply(o, Get(setting))
-        );
-        return (options with { Database = ReadDatabase(), Stripe = ReadStripe() }, (int)SettingTypes.Port.Parse(Get(PeerSettings.ApiPort)));
+        var options = new PeerOptions
+        {
+            DataDirectory = _directory,
+            LocalTools = tools,
+            SkillFolders = KnownClients.GetSkillFolders(UserEnvironment.Current),
+        };
+        foreach (var setting in PeerSettings.All)
+        {
+            options = setting.Apply(options, Get(setting));
+        }
+
+        options = options with { Database = ReadDatabase(), Stripe = ReadStripe() };
+        var apiPort = (int)SettingTypes.Port.Parse(Get(PeerSettings.ApiPort));
+        return (options, apiPort);
+
+        SettingValue Get(Setting setting)
+        {
+            var replacement = IsSelected(setting) ? null : replaceDefault?.Invoke(setting);
+            return replacement is null ? this[setting] : new SettingValue(replacement, setting.Option);
+        }
     }
 
     /// <summary>Returns the log settings.</summary>
-    public LogSettings ReadLog() =>
-        new(LogSettings.ParseLevel((this[PeerSettings.Log].Text, this[PeerSettings.Log].Source)), SettingTypes.Is(this[PeerSettings.LogFormat], "json"));
+    public LogSettings ReadLog()
+    {
+        var log = this[PeerSettings.Log];
+        var level = LogSettings.ParseLevel((log.Text, log.Source));
+        var isJson = SettingTypes.Is(this[PeerSettings.LogFormat], "json");
+        return new LogSettings(level, isJson);
+    }
 
     /// <summary>Returns the database options, or null if no database is configured.</summary>
     /// <exception cref="CommandException">A value is invalid.</exception>
@@ -129,16 +150,26 @@ internal sealed class Settings
     {
         var cluster = this[PeerSettings.Cluster];
         var listen = this[PeerSettings.ClusterListen];
-        return (SettingTypes.PostgresUrl.Parse(this[PeerSettings.Database]), SettingTypes.ClusterName.Parse(cluster)) switch
+        var url = SettingTypes.PostgresUrl.Parse(this[PeerSettings.Database]);
+        var clusterName = SettingTypes.ClusterName.Parse(cluster);
+        if (clusterName is "")
         {
-            (_, "") when listen.Text.Length > 0 => throw listen.Error("this setting requires a cluster. Specify a cluster name with --cluster."),
-            (null, "") => null,
-            (null, _) => throw cluster.Error("a cluster requires a shared database. Specify one with --database postgres://USER:PASSWORD@HOST/NAME."),
-            ({ } url, "") => new DatabaseOptions(url),
-            ({ } url, var name) => new DatabaseOptions(url, name)
+            if (listen.Text.Length > 0)
             {
-                Listen = listen.Text is "" ? ClusterAddress.FromDatabaseRoute(url) : SettingTypes.HostAndPort.Parse(listen),
-            },
+                throw listen.Error("this setting requires a cluster. Specify a cluster name with --cluster.");
+            }
+
+            return url is null ? null : new DatabaseOptions(url);
+        }
+
+        if (url is null)
+        {
+            throw cluster.Error("a cluster requires a shared database. Specify one with --database postgres://USER:PASSWORD@HOST/NAME.");
+        }
+
+        return new DatabaseOptions(url, clusterName)
+        {
+            Listen = listen.Text is "" ? ClusterAddress.FromDatabaseRoute(url) : SettingTypes.HostAndPort.Parse(listen),
         };
     }
 
@@ -156,6 +187,16 @@ internal sealed class Settings
             Save((setting, _, current) => current == File.Get(setting));
             _isSaved = true;
         }
+    }
+
+    private static SettingValue? FindGivenValue(Setting setting, IReadOnlyDictionary<Setting, string>? options, Func<string, string?> environment)
+    {
+        if (options?.GetValueOrDefault(setting) is { } option)
+        {
+            return setting.CreateValue(option, setting.Option);
+        }
+
+        return environment(setting.Variable) is { Length: > 0 } variable ? setting.CreateValue(variable, setting.Variable) : null;
     }
 
     private bool IsExplicit(Setting setting, SettingValue value) => !_isAutomatic && value.Source == setting.Option;

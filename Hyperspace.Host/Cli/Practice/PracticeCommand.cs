@@ -40,21 +40,27 @@ internal sealed class PracticeCommand
     public static Command CreateLessonTest(Argument<string> id) =>
         new PracticeCommand().Build(new("test", "Run your agent on tasks with and without a lesson, and attach the result to the lesson.") { id }, id);
 
-    private static string Format(PracticeReport report, Lesson? lesson) =>
-        lesson is null
-            ? $"Held-out tasks passed before: {report.Before}\nHeld-out tasks passed after:  {report.After}\n"
-                + $"Lessons kept: {report.Lessons.Count}. Examples kept: {report.Examples.Count}. Runs: {report.Runs}."
-            : $"Passed without the lesson: {report.Before}\nPassed with the lesson:    {report.After}\nThe result is attached to the lesson. "
-                + (
-                    report.Lessons.Count > 0
-                        ? "The lesson helps."
-                        : $"It shows no clear gain. To remove the lesson, run 'hyperspace lessons delete {lesson.Id}'."
-                );
+    private static string Format(PracticeReport report, Lesson? lesson)
+    {
+        if (lesson is null)
+        {
+            return $"Held-out tasks passed before: {report.Before}\nHeld-out tasks passed after:  {report.After}\n"
+                + $"Lessons kept: {report.Lessons.Count}. Examples kept: {report.Examples.Count}. Runs: {report.Runs}.";
+        }
+
+        var verdict =
+            report.Lessons.Count > 0 ? "The lesson helps." : $"It shows no clear gain. To remove the lesson, run 'hyperspace lessons delete {lesson.Id}'.";
+        return $"Passed without the lesson: {report.Before}\nPassed with the lesson:    {report.After}\nThe result is attached to the lesson. " + verdict;
+    }
 
     private Command Build(Command command, Argument<string>? id)
     {
         List<Option> options = [_agent, _check, _tasks, _maxRuns, _atOnce, _timeout];
-        options.AddRange(id is null ? [_rounds, _samples, _tag, _export] : Array.Empty<Option>());
+        if (id is null)
+        {
+            options.AddRange([_rounds, _samples, _tag, _export]);
+        }
+
         options.ForEach(command.Add);
         return command.Runs(async cli =>
         {
@@ -98,7 +104,8 @@ internal sealed class PracticeCommand
         await api.CallAsync(new NodeInfo(), cli.Token);
         var lesson = lessonId is null ? null : await api.CallAsync(new LessonsGet(lessonId), cli.Token);
         var session = new PracticeSession(api, agent, cli.Get(_maxRuns), cli.Get(_atOnce));
-        await session.ServeAsync(data, new object?[] { tasks, tag, lesson?.Id, cli.Get(CommonOptions.Circle) }, async () =>
+        object?[] sessionInputs = [tasks, tag, lesson?.Id, cli.Get(CommonOptions.Circle)];
+        await session.ServeAsync(data, sessionInputs, async () =>
         {
             await using var export = exportPath is null ? TextWriter.Null : File.CreateText(exportPath);
             var loop = new PracticeLoop(api, session, agent, tag, export, cli.Token);

@@ -41,10 +41,16 @@ internal sealed record ClientPlan(
         };
 
     /// <summary>Returns the preview's line about permissions, or null if none are added.</summary>
-    public string? DescribePermissions() =>
-        this is { AllowsReading: true, Changes: not [], Client: AgentAdapter { AllowedTools: not null } }
-            ? $"Let {Client.Title} call the read-only tools {string.Join(", ", PermissionFeature.Tools)} without asking (skip with --no-allow)."
-            : null;
+    public string? DescribePermissions()
+    {
+        var hasPermissions = Client is AgentAdapter { AllowedTools: not null };
+        if (!AllowsReading || Changes.Count == 0 || !hasPermissions)
+        {
+            return null;
+        }
+
+        return $"Let {Client.Title} call the read-only tools {string.Join(", ", PermissionFeature.Tools)} without asking (skip with --no-allow).";
+    }
 
     /// <summary>Writes the changes. If that fails, prints the reason and returns false.</summary>
     public bool TryApply()
@@ -69,15 +75,16 @@ internal sealed record ClientPlan(
     /// <summary>Removes what setup wrote. The invalid files of a client that it never connected are no obstacle.</summary>
     public void Remove(string data)
     {
-        if (
-            IsConnected
-            || File.Exists((Client as AgentAdapter)?.SkillFile)
-            || Client.Files.Where(File.Exists).Any(file => File.ReadAllText(file).Contains("hyperspace", StringComparison.Ordinal))
-        )
+        var hasSkill = Client is AgentAdapter agent && File.Exists(agent.SkillFile);
+        if (IsConnected || hasSkill || Client.Files.Any(MentionsHyperspace))
         {
             new ClientInstaller(Client, data) { KeepsHttpEntry = true }.Uninstall();
         }
     }
+
+    private static bool MentionsHyperspace(string file) => File.Exists(file) && File.ReadAllText(file).Contains("hyperspace", StringComparison.Ordinal);
+
+    private static bool IsSamePath(string first, string second) => Path.GetRelativePath(first, second) == ".";
 
     private static ClientPlan For(McpClientConfiguration client, string data, bool allowsReading)
     {
@@ -86,13 +93,13 @@ internal sealed record ClientPlan(
             var installer = new ClientInstaller(client, data) { AllowsReading = allowsReading };
             var current = ServerEntryFeature.ReadCommand(client, SelfProcess.GetInstalledCommand());
             var used = current.DataDirectory is { Length: > 0 } named ? named : UserService.DataDirectory ?? PeerLocation.DefaultDataDirectory;
-            var isOurs = Path.GetRelativePath(used, data) == ".";
+            var isOurs = IsSamePath(used, data);
             var server = current.WithDataDirectory(isOurs ? Path.GetFullPath(used) : data);
             var isConnected = isOurs && installer.PlanUninstall().Changed.Count > 0;
             return new ClientPlan(client, server, isConnected, installer.PlanInstall(server).Changed)
             {
                 AllowsReading = allowsReading,
-                UsesPlugin = Path.GetRelativePath(PeerLocation.DefaultDataDirectory, data) == "." && HookFeature.HasPlugin(client),
+                UsesPlugin = IsSamePath(PeerLocation.DefaultDataDirectory, data) && HookFeature.HasPlugin(client),
             };
         }
         catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException)

@@ -92,9 +92,9 @@ internal static class SetupDiagnosis
             {
                 input["session_id"] = session;
                 input["cwd"] = data;
-                output = (
-                    await ChildProgram.RunAsync(new ProcessStartInfo(command[0], command.Skip(1)), JsonSerializer.Serialize(input), cancellationToken)
-                ).Text;
+                var start = new ProcessStartInfo(command[0], command.Skip(1));
+                var result = await ChildProgram.RunAsync(start, JsonSerializer.Serialize(input), cancellationToken);
+                output = result.Text;
             }
 
             if (output.Contains(expected, StringComparison.Ordinal))
@@ -118,39 +118,57 @@ internal static class SetupDiagnosis
             checks["agents"] = Findings.Warning("agents", "No coding agent was found.", "Install one, then run 'hyperspace setup'.");
         }
 
-        checks["variables"] = SavedVariables.DescribeUnsaved(data) is { } unsaved
-            ? Findings.FromMessage("variables", unsaved, Repair) with
-            {
-                Severity = "warning",
-            }
-            : null;
+        checks["variables"] = CheckVariables(data);
+
         var service = UserService.For(data);
         if (await UserService.RunAsync(service.Probe, cancellationToken) is null)
         {
-            checks["service"] =
-                service.IsCurrent && await UserService.RunAsync(service.Query, cancellationToken) is null
-                    ? null
-                    : Findings.Warning("service", $"The {service.Title} is missing, disabled or out of date, so the peer may not start at login.", Repair);
+            var isEnabled = service.IsCurrent && await UserService.RunAsync(service.Query, cancellationToken) is null;
+            checks["service"] = isEnabled
+                ? null
+                : Findings.Warning("service", $"The {service.Title} is missing, disabled or out of date, so the peer may not start at login.", Repair);
         }
+    }
+
+    private static Finding? CheckVariables(string data)
+    {
+        if (SavedVariables.DescribeUnsaved(data) is not { } unsaved)
+        {
+            return null;
+        }
+
+        return Findings.FromMessage("variables", unsaved, Repair) with
+        {
+            Severity = "warning",
+        };
     }
 
     private static Finding? CheckClient(ClientPlan plan, bool isSetUp)
     {
         var repair = isSetUp ? Repair : $"Run 'hyperspace mcp install {plan.Client.Name}'.";
-        return plan switch
+        var client = plan.Client;
+        if (plan.Problem is { } problem)
         {
-            { Problem: { } problem } => Findings.FromMessage(plan.Client.Name, problem, repair),
-            { IsConnected: false } => Findings.Warning(plan.Client.Name, $"{plan.Client.Title} is not connected to this peer.", repair),
-            { Changes: [var first, ..] } => Findings.Broken(plan.Client.Name, $"The Hyperspace entries in {first.Path} are missing or out of date.", repair),
-            _ when ServerEntryFeature.FindDisablingFile(plan.Client) is { } file => Findings.Warning(
-                plan.Client.Name,
-                $"{plan.Client.Title} does not start the MCP server.",
-                $"Enable the 'hyperspace' entry in {file}."
-            ),
-            _ => HookFeature.FindRemainingStep(plan.Client) is { } step
-                ? Findings.Warning(plan.Client.Name, $"{plan.Client.Title} does not run the hooks.", step)
-                : null,
-        };
+            return Findings.FromMessage(client.Name, problem, repair);
+        }
+
+        if (!plan.IsConnected)
+        {
+            return Findings.Warning(client.Name, $"{client.Title} is not connected to this peer.", repair);
+        }
+
+        if (plan.Changes is [var first, ..])
+        {
+            return Findings.Broken(client.Name, $"The Hyperspace entries in {first.Path} are missing or out of date.", repair);
+        }
+
+        if (ServerEntryFeature.FindDisablingFile(client) is { } file)
+        {
+            return Findings.Warning(client.Name, $"{client.Title} does not start the MCP server.", $"Enable the 'hyperspace' entry in {file}.");
+        }
+
+        var step = HookFeature.FindRemainingStep(client);
+        return step is null ? null : Findings.Warning(client.Name, $"{client.Title} does not run the hooks.", step);
     }
 
     private static async Task<Finding?> CheckHookAsync(string data, CancellationToken cancellationToken)

@@ -42,7 +42,8 @@ internal static class TranscriptReader
         }
 
         Transcript transcript = new([.. runs.Finish(), .. traces.GetRuns()], skipped);
-        if (transcript is not { Runs.Count: 0, SkippedLines: > 0 } || file is not { CanSeek: true, Length: <= MaxLineBytes })
+        var isUnreadable = transcript.Runs.Count == 0 && skipped > 0;
+        if (!isUnreadable || !file.CanSeek || file.Length > MaxLineBytes)
         {
             return transcript;
         }
@@ -55,19 +56,27 @@ internal static class TranscriptReader
     }
 
     /// <summary>Parses a string that contains a JSON object or array. Returns any other text as a JSON string.</summary>
-    public static JsonElement ParseOrString(string? text) =>
-        text is { Length: > 0 and <= MaxLineBytes } && text.TrimStart() is ['{' or '[', ..] && Parse(System.Text.Encoding.UTF8.GetBytes(text)) is { } json
-            ? json
-            : JsonSerializer.SerializeToElement(text ?? "");
+    public static JsonElement ParseOrString(string? text)
+    {
+        text ??= "";
+        var mayBeJson = text.Length <= MaxLineBytes && text.TrimStart() is ['{' or '[', ..];
+        if (mayBeJson && Parse(System.Text.Encoding.UTF8.GetBytes(text)) is { } json)
+        {
+            return json;
+        }
+
+        return JsonSerializer.SerializeToElement(text);
+    }
 
     /// <summary>Returns each line, truncated to the maximum length. A line is valid only until the next line is read.</summary>
     private static IEnumerable<ReadOnlyMemory<byte>> ReadLines(Stream file)
     {
         var chunk = new byte[ChunkBytes];
         var line = new ArrayBufferWriter<byte>();
-        while (file.Read(chunk) is > 0 and var count)
+        for (var count = file.Read(chunk); count > 0; count = file.Read(chunk))
         {
-            for (var start = 0; start < count; )
+            var start = 0;
+            while (start < count)
             {
                 var newLine = Array.IndexOf(chunk, (byte)'\n', start, count - start);
                 var length = (newLine < 0 ? count : newLine) - start;
@@ -88,7 +97,13 @@ internal static class TranscriptReader
     {
         if (json.ValueKind == JsonValueKind.Array)
         {
-            return json.EnumerateArray().Count(item => ReadTraces(item, traces)) > 0;
+            var hasTraces = false;
+            foreach (var item in json.EnumerateArray())
+            {
+                hasTraces |= ReadTraces(item, traces);
+            }
+
+            return hasTraces;
         }
 
         traces.Read(json.FindMember("resourceSpans"));

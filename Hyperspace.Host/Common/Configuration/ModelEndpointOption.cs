@@ -8,14 +8,15 @@ internal static class ModelEndpointOption
 {
     internal const string KeyVariable = "HYPERSPACE_MODEL_KEY";
     private const string SyntaxHint = "Use mesh=NAME, openai=URL,model=NAME or ollama=URL,model=NAME";
+    private const int MaxModelLength = 256;
 
     /// <summary>Parses a mesh model or an endpoint. Returns null and an error message if the value is invalid.</summary>
     internal static IChatModel? ParseModel(string text, string? key, out string error)
     {
         error = "";
-        return SplitPair(text) is ("mesh", var model) && (model == ModelOffer.Auto || ModelOffer.IsValidName(model))
-            ? new MeshModel(model)
-            : Parse(text, key, out error);
+        var (source, model) = SplitPair(text);
+        var isValidName = model == ModelOffer.Auto || ModelOffer.IsValidName(model);
+        return source == "mesh" && isValidName ? new MeshModel(model) : Parse(text, key, out error);
     }
 
     /// <summary>
@@ -33,7 +34,7 @@ internal static class ModelEndpointOption
             "ollama" => ModelWire.Ollama,
             _ => null,
         };
-        if (protocol is null || label != "model" || model.Length is 0 or > 256 || model.Any(char.IsControl))
+        if (protocol is null || label != "model" || model.Length is 0 or > MaxModelLength || model.Any(char.IsControl))
         {
             error = $"invalid model specification. {SyntaxHint}.";
             return null;
@@ -63,8 +64,14 @@ internal static class ModelEndpointOption
     internal static bool IsValidKey(string? key) => key?.All(c => char.IsAscii(c) && !char.IsControl(c)) ?? true;
 
     /// <summary>Splits <c>name=value</c>. The value is empty if there is no equals sign.</summary>
-    internal static (string Name, string Value) SplitPair(string text) =>
-        text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var at
-            ? (text[..at].Trim().ToLowerInvariant(), text[(at + 1)..].Trim())
-            : (text.ToLowerInvariant(), "");
+    internal static (string Name, string Value) SplitPair(string text)
+    {
+        var at = text.IndexOf('=', StringComparison.Ordinal);
+        if (at < 0)
+        {
+            return (text.ToLowerInvariant(), "");
+        }
+
+        return (text[..at].Trim().ToLowerInvariant(), text[(at + 1)..].Trim());
+    }
 }

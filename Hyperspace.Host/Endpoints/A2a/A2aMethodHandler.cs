@@ -23,10 +23,7 @@ internal sealed class A2aMethodHandler(A2aTaskService tasks, TaskStateWatcher wa
         switch (method)
         {
             case "SendMessage":
-                var started = await tasks.SendMessageAsync(parameters, agent, cancellationToken);
-                var configuration = parameters.FindMember("configuration") ?? default;
-                var task = A2aParameters.ReadBoolean(configuration, "returnImmediately") ? started : await tasks.WaitAsync(started.Id, cancellationToken);
-                return new JsonObject { ["task"] = A2aTaskMapper.ToJson(task, A2aParameters.ReadHistoryLength(configuration)) };
+                return await SendMessageAsync(parameters, agent, cancellationToken);
             case "GetTask":
                 return A2aTaskMapper.ToJson(await tasks.GetAsync(GetRequiredId(parameters), cancellationToken), A2aParameters.ReadHistoryLength(parameters));
             case "ListTasks":
@@ -34,14 +31,13 @@ internal sealed class A2aMethodHandler(A2aTaskService tasks, TaskStateWatcher wa
             case "CancelTask":
                 return A2aTaskMapper.ToJson(await tasks.CancelAsync(GetRequiredId(parameters), cancellationToken));
             case "CreateTaskPushNotificationConfig":
-                return webhooks.Add((await GetActiveTaskAsync(GetRequiredId(parameters, "taskId"), cancellationToken)).Id, parameters);
+                var active = await GetActiveTaskAsync(GetRequiredId(parameters, "taskId"), cancellationToken);
+                return webhooks.Add(active.Id, parameters);
             case "GetTaskPushNotificationConfig":
-                var taskId = (await tasks.GetAsync(GetRequiredId(parameters, "taskId"), cancellationToken)).Id.Value;
-                var id = GetRequiredId(parameters);
-                return webhooks.ListForTask(taskId).FirstOrDefault(h => h.Id == id)?.ToJson()
-                    ?? throw new A2aException(A2aError.TaskNotFound, $"Webhook '{id}' not found for task '{taskId}'.");
+                return await GetWebhookAsync(parameters, cancellationToken);
             case "ListTaskPushNotificationConfigs":
-                return ListWebhooks((await tasks.GetAsync(GetRequiredId(parameters, "taskId"), cancellationToken)).Id, parameters);
+                var task = await tasks.GetAsync(GetRequiredId(parameters, "taskId"), cancellationToken);
+                return ListWebhooks(task.Id, parameters);
             case "DeleteTaskPushNotificationConfig":
                 webhooks.Remove(GetRequiredId(parameters, "taskId"), GetRequiredId(parameters));
                 return [];
@@ -86,13 +82,31 @@ internal sealed class A2aMethodHandler(A2aTaskService tasks, TaskStateWatcher wa
                 yield return update;
             }
 
-            if (view.Status == WorkStatus.InputRequired && (!isSubscription || (isV03 && updates.Count > 0)))
+            var endsAtQuestion = !isSubscription || (isV03 && updates.Count > 0);
+            if (view.Status == WorkStatus.InputRequired && endsAtQuestion)
             {
                 yield break;
             }
 
             before = view;
         }
+    }
+
+    private async Task<JsonObject> SendMessageAsync(JsonElement parameters, ToolId? agent, CancellationToken cancellationToken)
+    {
+        var started = await tasks.SendMessageAsync(parameters, agent, cancellationToken);
+        var configuration = parameters.FindMember("configuration") ?? default;
+        var task = A2aParameters.ReadBoolean(configuration, "returnImmediately") ? started : await tasks.WaitAsync(started.Id, cancellationToken);
+        return new JsonObject { ["task"] = A2aTaskMapper.ToJson(task, A2aParameters.ReadHistoryLength(configuration)) };
+    }
+
+    private async Task<JsonObject> GetWebhookAsync(JsonElement parameters, CancellationToken cancellationToken)
+    {
+        var task = await tasks.GetAsync(GetRequiredId(parameters, "taskId"), cancellationToken);
+        var taskId = task.Id.Value;
+        var id = GetRequiredId(parameters);
+        return webhooks.ListForTask(taskId).FirstOrDefault(h => h.Id == id)?.ToJson()
+            ?? throw new A2aException(A2aError.TaskNotFound, $"Webhook '{id}' not found for task '{taskId}'.");
     }
 
     private JsonObject ListWebhooks(TaskId task, JsonElement parameters)

@@ -23,17 +23,17 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
     /// <exception cref="AgentProtocolException">No run has that id.</exception>
     public async Task<TaskView> GetAsync(string? threadId, string runId, CancellationToken cancellationToken)
     {
-        if (
-            !store.IsHidden(runId)
-            && ProtocolRunMapper.ToTaskId(runId) is { } id
-            && await tasks.GetAsync(id.Value, cancellationToken) is var task
-            && (threadId is null || A2aTaskMapper.GetContextId(task) == threadId)
-        )
+        if (!store.IsHidden(runId) && ProtocolRunMapper.ToTaskId(runId) is { } id)
         {
-            return task;
+            var task = await tasks.GetAsync(id.Value, cancellationToken);
+            if (threadId is null || A2aTaskMapper.GetContextId(task) == threadId)
+            {
+                return task;
+            }
         }
 
-        throw AgentProtocolException.NotFound($"Run '{runId}' not found{(threadId is null ? "" : $" in thread '{threadId}'")}.");
+        var place = threadId is null ? "" : $" in thread '{threadId}'";
+        throw AgentProtocolException.NotFound($"Run '{runId}' not found{place}.");
     }
 
     /// <summary>Waits until a run ends or is interrupted by a question.</summary>
@@ -43,10 +43,16 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
     /// Returns the thread's state after a run has ended or was interrupted. If the run failed or was canceled, returns the run's error instead, in a format
     /// that makes LangGraph clients raise an exception.
     /// </summary>
-    public async Task<JsonObject> GetValuesAsync(TaskView task, CancellationToken cancellationToken) =>
-        task.Status is WorkStatus.Completed or WorkStatus.InputRequired
-            ? (await GetStateBeforeAsync(task, cancellationToken)).GetValuesAfter(task)
-            : new JsonObject { ["__error__"] = ProtocolRunMapper.ToErrorJson(task) };
+    public async Task<JsonObject> GetValuesAsync(TaskView task, CancellationToken cancellationToken)
+    {
+        if (task.Status is not (WorkStatus.Completed or WorkStatus.InputRequired))
+        {
+            return new JsonObject { ["__error__"] = ProtocolRunMapper.ToErrorJson(task) };
+        }
+
+        var before = await GetStateBeforeAsync(task, cancellationToken);
+        return before.GetValuesAfter(task);
+    }
 
     /// <summary>Returns a run together with the thread's values and messages after that run.</summary>
     public async Task<JsonObject> GetResultAsync(TaskView task, CancellationToken cancellationToken)
@@ -75,7 +81,8 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
 
         var prefix = threadId is null ? "" : A2aTaskSubmission.GetTaskIdPrefix(threadId);
         var found = new JsonArray();
-        foreach (var entry in (await tasks.ListEntriesAsync(cancellationToken)).Where(t => t.Id.Value.StartsWith(prefix, StringComparison.Ordinal)))
+        var entries = await tasks.ListEntriesAsync(cancellationToken);
+        foreach (var entry in entries.Where(t => t.Id.Value.StartsWith(prefix, StringComparison.Ordinal)))
         {
             if (found.Count == limit)
             {
@@ -88,18 +95,25 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
             }
 
             var run = ProtocolRunMapper.ToJson(await tasks.GetAsync(entry.Id.Value, cancellationToken));
-            if (
-                (status is null || run["status"]!.ToString() == status)
-                && (agent is null || run["agent_id"]!.ToString() == agent)
-                && JsonFilter.Matches(run["metadata"], metadata)
-                && offset-- <= 0
-            )
+            var hasStatus = status is null || run["status"]!.ToString() == status;
+            if (!hasStatus || !HasAgent(run) || !JsonFilter.Matches(run["metadata"], metadata))
+            {
+                continue;
+            }
+
+            if (offset > 0)
+            {
+                offset--;
+            }
+            else
             {
                 found.Add(run);
             }
         }
 
         return found;
+
+        bool HasAgent(JsonNode run) => agent is null || run["agent_id"]!.ToString() == agent;
     }
 
     /// <summary>Cancels an active or interrupted run. A rollback also deletes the run. Throws if the run has already ended.</summary>
@@ -202,12 +216,17 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
     }
 
     /// <summary>Returns the thread's state before a run, or the empty state if the run has no thread.</summary>
-    public async Task<ThreadState> GetStateBeforeAsync(TaskView run, CancellationToken cancellationToken) =>
-        store.Find(A2aTaskMapper.GetContextId(run)!) is { } thread
-            ? (await threads.GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken))
-                .TakeWhile(r => r.Id != run.Id)
-                .Aggregate(thread.State, (state, r) => state.After(r))
-            : ThreadState.Empty;
+    public async Task<ThreadState> GetStateBeforeAsync(TaskView run, CancellationToken cancellationToken)
+    {
+        if (store.Find(A2aTaskMapper.GetContextId(run)!) is not { } thread)
+        {
+            return ThreadState.Empty;
+        }
+
+        var entries = await tasks.ListEntriesAsync(cancellationToken);
+        var runs = await threads.GetRunsAsync(thread, entries, cancellationToken);
+        return runs.TakeWhile(r => r.Id != run.Id).Aggregate(thread.State, (state, r) => state.After(r));
+    }
 
     // The tracing modes show a run as a graph with one node.
     private static IEnumerable<(string Event, JsonNode Data)> CreateTraceEvents(TaskView run, JsonObject values, bool isEnd)

@@ -14,6 +14,8 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// <param name="tasks">The peer's tasks.</param>
 internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
 {
+    private const int DefaultPageSize = 10;
+
     /// <summary>Creates a thread. Returns the existing thread instead if the id is in use and <c>if_exists</c> is <c>do_nothing</c>.</summary>
     public async Task<JsonNode?> CreateAsync(JsonElement body, CancellationToken cancellationToken)
     {
@@ -30,7 +32,13 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
     {
         var messages = ChatMessage.ParseList(body.FindMember("messages") ?? body.FindMember("values")?.FindMember("messages"));
         var values = AsObject(body.FindMember("values"));
-        var state = messages is null && values is null ? null : (await GetStateAsync(GetRequired(id), cancellationToken)).Merge(messages ?? [], values);
+        ThreadState? state = null;
+        if (messages is not null || values is not null)
+        {
+            var current = await GetStateAsync(GetRequired(id), cancellationToken);
+            state = current.Merge(messages ?? [], values);
+        }
+
         var changed = store.Update(id, (thread, now) =>
         {
             var metadata = (JsonObject)thread.Metadata.DeepClone();
@@ -73,21 +81,38 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
         var values = AsObject(body.FindMember("values"));
         var ids = body.FindMember("ids") is { ValueKind: JsonValueKind.Array } filter ? filter.EnumerateArray().Select(i => i.ToString()).ToHashSet() : null;
         var entries = await tasks.ListEntriesAsync(cancellationToken);
+        var candidates = store
+            .All.Where(thread => ids is null || ids.Contains(thread.Id))
+            .Where(thread => JsonFilter.Matches(thread.Metadata, ReadMetadata(body)));
+        if (status is null && values is null)
+        {
+            // Without these filters, the skipped threads need not be read.
+            candidates = candidates.Skip(offset);
+            offset = 0;
+        }
+
         var found = new JsonArray();
-        foreach (var thread in store.All.Where(t => ids?.Contains(t.Id) != false && JsonFilter.Matches(t.Metadata, ReadMetadata(body))))
+        foreach (var thread in candidates)
         {
             if (found.Count == limit)
             {
                 break;
             }
 
-            var json = status is null && values is null && offset > 0 ? null : await ToJsonAsync(thread, entries, cancellationToken);
-            if (json is null || ((status is null || json["status"]!.ToString() == status) && JsonFilter.Matches(json["values"], values)))
+            var json = await ToJsonAsync(thread, entries, cancellationToken);
+            var hasStatus = status is null || json["status"]!.ToString() == status;
+            if (!hasStatus || !JsonFilter.Matches(json["values"], values))
             {
-                if (offset-- <= 0)
-                {
-                    found.Add(json);
-                }
+                continue;
+            }
+
+            if (offset > 0)
+            {
+                offset--;
+            }
+            else
+            {
+                found.Add(json);
             }
         }
 
@@ -109,10 +134,12 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
         (await GetCheckpointsAsync(id, checkpointId, cancellationToken)).First();
 
     /// <summary>Returns a thread's current state.</summary>
-    public async Task<ThreadState> GetStateAsync(StoredThread thread, CancellationToken cancellationToken) =>
-        (await GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken)).Aggregate(thread.State, (state, run) =>
-            state.After(run)
-        );
+    public async Task<ThreadState> GetStateAsync(StoredThread thread, CancellationToken cancellationToken)
+    {
+        var entries = await tasks.ListEntriesAsync(cancellationToken);
+        var runs = await GetRunsAsync(thread, entries, cancellationToken);
+        return runs.Aggregate(thread.State, (state, run) => state.After(run));
+    }
 
     /// <summary>Returns a thread's recent runs, oldest first. A run is excluded if a client overwrote the thread's state after the run ended.</summary>
     public async Task<IReadOnlyList<TaskView>> GetRunsAsync(StoredThread thread, IReadOnlyList<TaskEntry> entries, CancellationToken cancellationToken) =>
@@ -125,8 +152,13 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
         );
 
     /// <summary>Returns a thread's latest run. Returns null if there has been no run since a client last wrote the thread's state.</summary>
-    public async Task<TaskView?> GetLastRunAsync(string id, CancellationToken cancellationToken) =>
-        (await GetRunsAsync(GetRequired(id), await tasks.ListEntriesAsync(cancellationToken), cancellationToken)).LastOrDefault();
+    public async Task<TaskView?> GetLastRunAsync(string id, CancellationToken cancellationToken)
+    {
+        var thread = GetRequired(id);
+        var entries = await tasks.ListEntriesAsync(cancellationToken);
+        var runs = await GetRunsAsync(thread, entries, cancellationToken);
+        return runs.LastOrDefault();
+    }
 
     /// <summary>Returns the stored thread with the given id.</summary>
     /// <exception cref="AgentProtocolException">No thread has that id.</exception>
@@ -137,7 +169,7 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
 
     /// <summary>Returns a request's pagination offset and limit.</summary>
     public static (int Offset, int Limit) ReadPage(JsonElement body) =>
-        (A2aTaskService.ReadInteger(body, "offset") ?? 0, A2aTaskService.ReadInteger(body, "limit") ?? 10);
+        (A2aTaskService.ReadInteger(body, "offset") ?? 0, A2aTaskService.ReadInteger(body, "limit") ?? DefaultPageSize);
 
     private static JsonObject? AsObject(JsonElement? given) => given is { ValueKind: JsonValueKind.Object } json ? JsonObject.Create(json) : null;
 
@@ -152,12 +184,12 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
     private async Task<IEnumerable<JsonObject>> GetCheckpointsAsync(string id, string? newestId, CancellationToken cancellationToken)
     {
         var thread = GetRequired(id);
-        List<(string Id, TaskView? Run, ThreadState State)> all = [(thread.Id, null, thread.State)];
+        List<Checkpoint> all = [new(thread.Id, Run: null, thread.State)];
         foreach (var run in await GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken))
         {
             if (run.Status is WorkStatus.Completed or WorkStatus.InputRequired)
             {
-                all.Add((ProtocolRunMapper.ToRunId(run.Id), run, all[^1].State.After(run)));
+                all.Add(new Checkpoint(ProtocolRunMapper.ToRunId(run.Id), run, all[^1].State.After(run)));
             }
         }
 
@@ -212,17 +244,17 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
         return runs is [.., { Status: WorkStatus.Failed }] ? "error" : "idle";
     }
 
-    private static JsonObject CreateCheckpoint(StoredThread thread, (string Id, TaskView? Run, ThreadState State) state, int step, string? parent)
+    private static JsonObject CreateCheckpoint(StoredThread thread, Checkpoint checkpoint, int step, string? parent)
     {
-        TaskView[] waiting = state.Run is { Status: WorkStatus.InputRequired } run ? [run] : [];
+        TaskView[] waiting = checkpoint.Run is { Status: WorkStatus.InputRequired } run ? [run] : [];
         return new()
         {
-            ["checkpoint"] = CreateCheckpointReference(thread, state.Id),
+            ["checkpoint"] = CreateCheckpointReference(thread, checkpoint.Id),
             ["parent_checkpoint"] = parent is null ? null : CreateCheckpointReference(thread, parent),
-            ["created_at"] = (state.Run is null ? thread.WrittenAt : ProtocolRunMapper.GetUpdatedAt(state.Run)).UtcDateTime,
+            ["created_at"] = (checkpoint.Run is null ? thread.WrittenAt : ProtocolRunMapper.GetUpdatedAt(checkpoint.Run)).UtcDateTime,
             ["metadata"] = new JsonObject { ["step"] = step },
-            ["values"] = state.State.ToJson(),
-            ["messages"] = ChatMessage.ToJson(state.State.Messages),
+            ["values"] = checkpoint.State.ToJson(),
+            ["messages"] = ChatMessage.ToJson(checkpoint.State.Messages),
             ["next"] = new JsonArray([.. waiting.Select(r => JsonValue.Create(ProtocolRunMapper.GetAgentId(r)))]),
             ["tasks"] = new JsonArray([.. waiting.Select(CreatePendingTask)]),
             ["interrupts"] = waiting is [var interrupted] ? RunInterrupt.ToJson(interrupted) : new JsonArray(),
@@ -248,4 +280,6 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
             ["checkpoint_ns"] = "",
             ["checkpoint_id"] = id,
         };
+
+    private sealed record Checkpoint(string Id, TaskView? Run, ThreadState State);
 }

@@ -34,7 +34,7 @@ internal sealed record RunInterrupt(string Id, TaskQuestion Question)
     /// <exception cref="AgentProtocolException">The value names another interrupt.</exception>
     public JsonNode? ReadAnswer(JsonNode resume)
     {
-        if (resume is not JsonObject { Count: > 0 } byId || !byId.All(a => a.Key.Length == IdLength && a.Key.All(char.IsAsciiHexDigit)))
+        if (resume is not JsonObject { Count: > 0 } byId || !byId.All(answer => IsId(answer.Key)))
         {
             return resume;
         }
@@ -48,18 +48,25 @@ internal sealed record RunInterrupt(string Id, TaskQuestion Question)
     }
 
     /// <summary>Returns the interrupt's value: the question's text, or an object if the question has data or requests an approval.</summary>
-    public JsonNode GetValue() =>
-        Question is { Data: null, IsApproval: false }
-            ? Question.Text
-            : new JsonObject
-            {
-                ["question"] = Question.Text,
-                ["data"] = StrictJson.ParseNode(Question.Data ?? "null"),
-                ["approval"] = Question.IsApproval,
-            };
+    public JsonNode GetValue()
+    {
+        if (Question is { Data: null, IsApproval: false })
+        {
+            return Question.Text;
+        }
+
+        return new JsonObject
+        {
+            ["question"] = Question.Text,
+            ["data"] = StrictJson.ParseNode(Question.Data ?? "null"),
+            ["approval"] = Question.IsApproval,
+        };
+    }
 
     /// <summary>Returns the question as an assistant message.</summary>
     public ChatMessage ToMessage() => new(Id, "assistant", Question.Text);
+
+    private static bool IsId(string text) => text.Length == IdLength && text.All(char.IsAsciiHexDigit);
 
     private static string CreateId(TaskView run, TaskQuestion question)
     {

@@ -27,22 +27,25 @@ internal static class RunReply
             blocks.Add((JsonNode)CreateDataBlock(data));
         }
 
-        var content = JsonSerializer.SerializeToElement(blocks);
-        return run.Blocks.Count == 0 && blocks.Count == 1
-            ? new ChatMessage(run.Id.Value, "assistant", text)
-            : new ChatMessage(
-                run.Id.Value,
-                "assistant",
-                ((JsonElement?)content).JoinTextBlocks(),
-                new JsonObject { ["content"] = blocks }.ToJsonString(JsonText.Plain)
-            );
+        if (run.Blocks.Count == 0 && blocks.Count == 1)
+        {
+            return new ChatMessage(run.Id.Value, "assistant", text);
+        }
+
+        JsonElement? content = JsonSerializer.SerializeToElement(blocks);
+        var fields = new JsonObject { ["content"] = blocks };
+        return new ChatMessage(run.Id.Value, "assistant", content.JoinTextBlocks(), fields.ToJsonString(JsonText.Plain));
     }
 
     /// <summary>Returns the values that a run adds to its thread. Names that are reserved by LangGraph clients are removed.</summary>
     public static JsonObject GetValues(TaskView run)
     {
         var values = GetData(run) ?? [];
-        Array.ForEach(ReservedNames, name => values.Remove(name));
+        foreach (var name in ReservedNames)
+        {
+            values.Remove(name);
+        }
+
         return values;
     }
 
@@ -76,7 +79,8 @@ internal static class RunReply
             return CreateTextBlock(text);
         }
 
-        var json = new JsonObject { ["type"] = mimeType?.Split('/')[0] is { } kind && kind is "image" or "audio" ? kind : "file" };
+        var kind = mimeType?.Split('/')[0];
+        var json = new JsonObject { ["type"] = kind is "image" or "audio" ? kind : "file" };
         if (type is "image" or "audio" or "resource" && (file.FindString("blob") ?? file.FindString("data")) is { } data)
         {
             json["source_type"] = "base64";
@@ -120,8 +124,17 @@ internal static class RunReply
     }
 
     // A URI with the scheme "ni" holds a hash instead of a name.
-    private static string? GetFileName(string? uri) =>
-        uri is null || uri.StartsWith("ni:", StringComparison.Ordinal) ? null : Uri.UnescapeDataString(uri.Split('?', '#')[0].Split('/', ':')[^1]);
+    private static string? GetFileName(string? uri)
+    {
+        if (uri is null || uri.StartsWith("ni:", StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        var path = uri.Split('?', '#')[0];
+        var lastSegment = path.Split('/', ':')[^1];
+        return Uri.UnescapeDataString(lastSegment);
+    }
 
     private static JsonObject CreateTextBlock(string text) => new() { ["type"] = "text", ["text"] = text };
 

@@ -74,13 +74,20 @@ internal sealed record EventFilter(IReadOnlyList<string> Channels, bool Includes
             throw AgentProtocolException.Invalid($"'channels' must list one or more of these channels: {string.Join(", ", KnownChannels)}.");
         }
 
-        return new EventFilter(
-            channels,
-            namespaces.Count == 0 || namespaces.Any(n => n is { ValueKind: JsonValueKind.Array } && n.GetArrayLength() == 0),
-            body.FindMember("since") is { ValueKind: JsonValueKind.Number } since && since.TryGetInt64(out var seq) ? seq : null
-        );
+        var includesRoot = namespaces.Count == 0 || namespaces.Exists(IsRoot);
+        return new EventFilter(channels, includesRoot, ReadSince(body));
     }
 
     /// <summary>Returns whether an event passes the filter.</summary>
-    public bool Matches(ThreadEvent evt) => IncludesRoot && !(evt.Seq <= Since) && Channels.Any(evt.BelongsToChannel);
+    public bool Matches(ThreadEvent evt)
+    {
+        // The comparison is false if either number is missing.
+        var wasSeen = evt.Seq <= Since;
+        return IncludesRoot && !wasSeen && Channels.Any(evt.BelongsToChannel);
+    }
+
+    private static bool IsRoot(JsonElement path) => path.ValueKind == JsonValueKind.Array && path.GetArrayLength() == 0;
+
+    private static long? ReadSince(JsonElement body) =>
+        body.FindMember("since") is { ValueKind: JsonValueKind.Number } since && since.TryGetInt64(out var seq) ? seq : null;
 }

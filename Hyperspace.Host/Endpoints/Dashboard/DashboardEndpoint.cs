@@ -39,21 +39,40 @@ internal static class DashboardEndpoint
     private static async Task LoginAsync(HttpContext context, ScopedTokens tokens)
     {
         var (body, refused) = await RequestBody.ReadAsync(context.Request, MaxCodeBytes, context.RequestAborted);
-        if (
-            body is null
-            || await tokens.AuthenticateAsync(System.Text.Encoding.ASCII.GetString(body.ToArray())) is not { Scope: TokenScope.Link } link
-            || (await tokens.RevokeAsync(link.Name)).IsRefused
-            || await tokens.CreateAsync($"dashboard-{link.Id[..8]}", TokenScope.Dashboard, DashboardLimits.SessionLifetime)
-                is not
-                ({ IsRefused: false }, var secret)
-        )
+        if (body is null)
         {
-            context.Response.StatusCode = (int)(body is null ? refused : HttpStatusCode.Forbidden);
+            context.Response.StatusCode = (int)refused;
+            return;
+        }
+
+        var code = System.Text.Encoding.ASCII.GetString(body.ToArray());
+        if (await RedeemAsync(code, tokens) is not { } secret)
+        {
+            context.Response.StatusCode = (int)HttpStatusCode.Forbidden;
             return;
         }
 
         context.Response.Headers.CacheControl = "no-store";
         await context.Response.WriteAsync(secret, context.RequestAborted);
+    }
+
+    /// <summary>Exchanges a link's code for a session's secret. Returns null if the code is invalid or used, or no session can be created.</summary>
+    private static async Task<string?> RedeemAsync(string code, ScopedTokens tokens)
+    {
+        if (await tokens.AuthenticateAsync(code) is not { Scope: TokenScope.Link } link)
+        {
+            return null;
+        }
+
+        // Only one of several concurrent revocations succeeds, so a code works once.
+        var revocation = await tokens.RevokeAsync(link.Name);
+        if (revocation.IsRefused)
+        {
+            return null;
+        }
+
+        var (session, secret) = await tokens.CreateAsync($"dashboard-{link.Id[..8]}", TokenScope.Dashboard, DashboardLimits.SessionLifetime);
+        return session.IsRefused ? null : secret;
     }
 
     private static Task SendPageAsync(HttpContext context)

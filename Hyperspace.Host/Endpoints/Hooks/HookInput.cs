@@ -14,6 +14,7 @@ namespace Hyperspace.Host.Endpoints.Hooks;
 internal sealed partial record HookInput(string Client, JsonElement Json)
 {
     private const int MaxIdCharacters = 256;
+    private static readonly string[] FilePathArguments = ["file_path", "filePath", "path", "notebook_path"];
 
     /// <summary>The adapter of the agent that sent the input.</summary>
     public AgentAdapter Adapter { get; } = KnownClients.FindAgent(Client) ?? throw new ArgumentException($"Unknown coding agent '{Client}'.", nameof(Client));
@@ -40,10 +41,7 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
     public bool CallsPeer => $"{Tool} {Command}".Contains("hyperspace", StringComparison.Ordinal);
 
     /// <summary>Whether the agent reads a web page.</summary>
-    public bool ReadsWeb =>
-        WebTools.Contains(Tool)
-        || (Command is not null && WebCommand().IsMatch(Command.Replace("\\\n", " ", StringComparison.Ordinal)))
-        || (CallsPeer && Adapter.HasSearchedWeb(Json));
+    public bool ReadsWeb => WebTools.Contains(Tool) || RunsWebCommand || (CallsPeer && Adapter.HasSearchedWeb(Json));
 
     private string Tool => Json.FindString("tool_name") ?? "";
 
@@ -53,7 +51,10 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
 
     private ToolAttempt Attempt => Command is null ? ToolAttempt.FromTool(Tool) : ToolAttempt.FromCommand(Command);
 
-    private string? FilePath => ((string[])["file_path", "filePath", "path", "notebook_path"]).Max(name => Arguments.FindString(name));
+    private bool RunsWebCommand => Command is not null && WebCommand().IsMatch(Command.Replace("\\\n", " ", StringComparison.Ordinal));
+
+    // Agents name the argument differently. Max skips the names that are missing.
+    private string? FilePath => FilePathArguments.Max(name => Arguments.FindString(name));
 
     private string? WorkingDirectory => Arguments.FindString("workdir") ?? Arguments.FindString("dir_path");
 
@@ -65,11 +66,16 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
     public string? FindPrompt() => Json.FindString("prompt") ?? TranscriptTail.FindPrompt(Json);
 
     /// <summary>Returns the event, or null if it needs no action.</summary>
-    public HookEvent? ReadEvent() =>
-        Adapter.ReadMoment(Json) switch
+    public HookEvent? ReadEvent()
+    {
+        var moment = Adapter.ReadMoment(Json);
+        if (IsOwnDenial || Context.Length is 0 or > MaxIdCharacters || Json.IsTrue("is_interrupt"))
         {
-            _ when IsOwnDenial => null,
-            _ when Context.Length is 0 or > MaxIdCharacters || Json.IsTrue("is_interrupt") => null,
+            return null;
+        }
+
+        return moment switch
+        {
             HookMoment.Prompt => new HookEvent.PromptSubmitted(Json.FindString("prompt") ?? ""),
             HookMoment.NewContext => new HookEvent.ContextStarted(),
             HookMoment.BeforeCompaction => new HookEvent.ContextStarted { AcceptsContext = false },
@@ -78,6 +84,7 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
             HookMoment.AfterTool => ReadResult(),
             _ => null,
         };
+    }
 
     private HookEvent ReadRequest() =>
         Adapter.IsDelegation(Tool)
@@ -116,16 +123,22 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
             return Command is null ? "" : result.Output;
         }
 
+        if (FilePath is not { Length: > 0 } file)
+        {
+            return error;
+        }
+
         // The clients' paths and hints would dilute the search, and not every client names the file.
-        return FilePath is { Length: > 0 } file
-            ? Path.GetFileName(file) + ": " + error.Replace(file, "", StringComparison.Ordinal).Split([". ", "\n"], 2, StringSplitOptions.None)[0]
-            : error;
+        var withoutPath = error.Replace(file, "", StringComparison.Ordinal);
+        var firstSentence = withoutPath.Split([". ", "\n"], 2, StringSplitOptions.None)[0];
+        return $"{Path.GetFileName(file)}: {firstSentence}";
     }
 
     // The start of an item in LessonText.Format.
     [GeneratedRegex(@"- lesson (\w{8}) \(")]
     private static partial Regex LessonHeader();
 
+    // A download program, unless it is only being installed or looked up, or its target is a local address. Also web requests in Python and with gh.
     [GeneratedRegex(
         @"(?<!\b(?:install|add|which|grep|rg|command -v) [\w -]*)\b(?:curl(?:\.exe)?|wget|lynx|w3m|Invoke-WebRequest|Invoke-RestMethod) (?!--version)"
             + @"(?![^;&|\n]*(?<=[ '""]|://)(?:localhost|\[::1\]|(?:(?:0|10|127)\.\d+|192\.168)\.\d+\.\d+|(?<=://)(?:[\w-]+|[\w.-]+\.(?:local|internal)))"

@@ -23,7 +23,8 @@ internal static class McpSchemaSimplifier
         simplified["type"] = "object";
         if (simplified["properties"] is not JsonObject properties)
         {
-            simplified["properties"] = properties = [];
+            properties = [];
+            simplified["properties"] = properties;
         }
 
         // JSON Schema allows true as "any value", but a client rejects the whole tool list if a property uses it.
@@ -43,17 +44,15 @@ internal static class McpSchemaSimplifier
         schema is { } declared && Declares(declared, name) ? ChooseArgumentName(schema, $"hyperspace_{name}") : name;
 
     private static bool Declares(JsonElement schema, string name) =>
-        schema.ValueKind == JsonValueKind.Object
-        && schema
-            .EnumerateObject()
-            .Any(keyword =>
-                keyword.Value.ValueKind switch
-                {
-                    JsonValueKind.Object => keyword.NameEquals("properties") && keyword.Value.TryGetProperty(name, out _),
-                    JsonValueKind.Array => CompositionKeywords.Contains(keyword.Name) && keyword.Value.EnumerateArray().Any(branch => Declares(branch, name)),
-                    _ => false,
-                }
-            );
+        schema.ValueKind == JsonValueKind.Object && schema.EnumerateObject().Any(keyword => KeywordDeclares(keyword, name));
+
+    private static bool KeywordDeclares(JsonProperty keyword, string name) =>
+        keyword.Value.ValueKind switch
+        {
+            JsonValueKind.Object => keyword.NameEquals("properties") && keyword.Value.TryGetProperty(name, out _),
+            JsonValueKind.Array => CompositionKeywords.Contains(keyword.Name) && keyword.Value.EnumerateArray().Any(branch => Declares(branch, name)),
+            _ => false,
+        };
 
     private static void RemoveUnionTypes(JsonNode? node)
     {

@@ -49,7 +49,8 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
         try
         {
             // Resume a started payment with its original session, channel and key, even if the budget, session or channel has changed since.
-            payment = (args.Unfinished ?? run.GetIdempotencyKey(call)) is { } unfinished
+            var unfinished = args.Unfinished ?? run.GetIdempotencyKey(call);
+            payment = unfinished is not null
                 ? await PayAsync(run, args, call, Payment.Parse(unfinished), cancellationToken)
                 : await BeginAsync(run, payee, args, call, cancellationToken);
         }
@@ -72,16 +73,16 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
 
         var channel = await run.Api.CallAsync(new MicropaymentsChannelGet(payment.ChannelId), cancellationToken);
         run.RemoveIdempotencyKey(call);
-        return TextResult($"Paid {payment.Cost} USDC to {payee}{(channel.OnChain ? "" : " on credit. The user now owes this amount")}.");
+        var creditNote = channel.OnChain ? "" : " on credit. The user now owes this amount";
+        return TextResult($"Paid {payment.Cost} USDC to {payee}{creditNote}.");
     }
 
     private async Task<ChannelPayment> BeginAsync(AgentRun run, string payee, Arguments args, string call, CancellationToken cancellationToken)
     {
         var key = Caller.CallId ?? Guid.CreateVersion7().ToString("N");
         var session = await run.GetSessionIdAsync(cancellationToken);
-        var channel = (await run.Api.CallAsync(new MicropaymentsChannelList(), cancellationToken)).FirstOrDefault(c =>
-            c is { Side: "payer", Phase: "open", Opening: not true, Currency: "USDC", ChannelId: not null } && c.PeerId == payee
-        );
+        var channels = await run.Api.CallAsync(new MicropaymentsChannelList(), cancellationToken);
+        var channel = channels.FirstOrDefault(candidate => CanPayOver(candidate) && candidate.PeerId == payee);
         if (channel is null)
         {
             // Check the budget first, so that no channel is opened for a payment that would be rejected.
@@ -109,6 +110,8 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
         Task<ChannelPayment> PayOverAsync(Channel target) =>
             PayAsync(run, args, call, new Payment(new(session), new(target.ChannelId!), key), cancellationToken);
     }
+
+    private static bool CanPayOver(Channel channel) => channel is { Side: "payer", Phase: "open", Opening: not true, Currency: "USDC", ChannelId: not null };
 
     private static async Task<ChannelPayment> PayAsync(AgentRun run, Arguments args, string call, Payment payment, CancellationToken cancellationToken)
     {

@@ -19,34 +19,48 @@ internal static class RunText
     /// <param name="directory">The user's trust decisions.</param>
     public static void WriteSteps(Run run, AdviceWriter writer, IPeerDirectory directory)
     {
-        // If a tool has a known quirk, the earlier calls may be the attempts that revealed it.
-        var succeeded = run.Steps.Where(step => step.Ok && !writer.IsDiscouraged(step.Name)).ToList();
-        var steps = succeeded
-            .Where((step, i) => GetWarnings(step).Count == 0 || i == succeeded.FindLastIndex(other => other.Name == step.Name))
-            .DistinctBy(step => (step.Name, step.Input?.GetRawText()))
-            .TakeLast(MaxSteps)
-            .ToList();
+        var steps = SelectSteps(run, writer);
         foreach (var step in steps)
         {
-            var result = step.Output is null ? "succeeded" : ToLine(ReadableJson.Format(step.Output));
-            var prefix = IsNetworkCall(step) && directory.IsStrangerTool(step.Name) ? StrangerStepPrefix : "";
-            var price = "";
-            if (IsNetworkCall(step))
-            {
-                price = writer.Quote(step.Name) is { } tool ? $" [{PinnedTool.FormatPrice(tool)}]" : " [price unknown; use find_tools]";
-            }
-
-            var warning = GetWarnings(step) is [_, ..] lessons ? $" [follow {LessonText.FormatIds(lessons)}]" : "";
-            writer.Write($"    call: {prefix}{ToLine(step.Name)} {ToLine(ReadableJson.Format(step.Input))} -> {result}{price}{warning}");
+            WriteStep(step, writer, directory);
         }
 
-        if (run.Steps.Count - steps.Count is > 0 and var omitted)
+        var omitted = run.Steps.Count - steps.Count;
+        if (omitted > 0)
         {
-            writer.Write($"    Not shown: {omitted} failed, repeated or discouraged call{(omitted == 1 ? "" : "s")}.");
+            var noun = omitted == 1 ? "call" : "calls";
+            writer.Write($"    Not shown: {omitted} failed, repeated or discouraged {noun}.");
+        }
+    }
+
+    private static List<KnownStep> SelectSteps(Run run, AdviceWriter writer)
+    {
+        var succeeded = run.Steps.Where(step => step.Ok && !writer.IsDiscouraged(step.Name)).ToList();
+
+        // If a tool has a known quirk, the earlier calls may be the attempts that revealed it.
+        var repeatable = succeeded.Where((step, index) => GetWarnings(step, writer).Count == 0 || IsLastCall(step, index));
+        return [.. repeatable.DistinctBy(step => (step.Name, step.Input?.GetRawText())).TakeLast(MaxSteps)];
+
+        bool IsLastCall(KnownStep step, int index) => index == succeeded.FindLastIndex(other => other.Name == step.Name);
+    }
+
+    private static void WriteStep(KnownStep step, AdviceWriter writer, IPeerDirectory directory)
+    {
+        var result = step.Output is null ? "succeeded" : ToLine(ReadableJson.Format(step.Output));
+        var prefix = IsNetworkCall(step) && directory.IsStrangerTool(step.Name) ? StrangerStepPrefix : "";
+        var price = "";
+        if (IsNetworkCall(step))
+        {
+            price = writer.Quote(step.Name) is { } tool ? $" [{PinnedTool.FormatPrice(tool)}]" : " [price unknown; use find_tools]";
         }
 
-        List<ToolLesson> GetWarnings(KnownStep step) => [.. writer.Lessons.Where(lesson => lesson.WarnsAbout(step.Name) && !lesson.Item.Lesson!.Generated)];
+        var lessons = GetWarnings(step, writer);
+        var warning = lessons.Count > 0 ? $" [follow {LessonText.FormatIds(lessons)}]" : "";
+        writer.Write($"    call: {prefix}{ToLine(step.Name)} {ToLine(ReadableJson.Format(step.Input))} -> {result}{price}{warning}");
     }
+
+    private static List<ToolLesson> GetWarnings(KnownStep step, AdviceWriter writer) =>
+        [.. writer.Lessons.Where(lesson => lesson.WarnsAbout(step.Name) && !lesson.Item.Lesson!.Generated)];
 
     private static bool IsNetworkCall(KnownStep step) => step.Name.Contains('/', StringComparison.Ordinal);
 

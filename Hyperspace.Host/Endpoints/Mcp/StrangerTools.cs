@@ -22,6 +22,7 @@ internal static partial class StrangerTools
     private const int MaxSchemaDepth = 3;
     private const int MaxPropertyDescriptionLength = 80;
     private const int MaxEnumValues = 12;
+    private const int MinPropertyLength = 8;
 
     /// <summary>Returns whether a stranger provides the tool with the given ID.</summary>
     public static bool IsStrangerTool(this IPeerDirectory directory, string toolId) => !directory.IsTrusted(toolId.Split('/')[0]);
@@ -135,7 +136,8 @@ internal static partial class StrangerTools
             reduced["description"] = UntrustedText.ToLine(description, MaxPropertyDescriptionLength);
         }
 
-        if (GetArray(schema, "enum").Select(AsIdentifier).ToList() is { Count: > 0 and <= MaxEnumValues } values && !values.Contains(null))
+        var values = GetArray(schema, "enum").ConvertAll(AsIdentifier);
+        if (values.Count is > 0 and <= MaxEnumValues && !values.Contains(null))
         {
             reduced["enum"] = new JsonArray([.. values.Select(value => (JsonNode?)value)]);
         }
@@ -147,23 +149,28 @@ internal static partial class StrangerTools
 
         if (Get(schema, "properties") is { ValueKind: JsonValueKind.Object } declared)
         {
-            // Required properties come first, so that they are dropped last. A property takes at least eight characters.
             var required = GetArray(schema, "required").Select(AsIdentifier).ToHashSet();
-            var kept = declared
-                .EnumerateObject()
-                .Where(p => Identifier().IsMatch(p.Name))
-                .DistinctBy(p => p.Name)
-                .OrderByDescending(p => required.Contains(p.Name))
-                .Take(MaxSchemaLength / 8)
-                .ToList();
-            reduced["properties"] = new JsonObject(kept.Select(p => KeyValuePair.Create(p.Name, (JsonNode?)Reduce(p.Value, depth + 1, withDescriptions))));
-            if (kept.Exists(p => required.Contains(p.Name)))
-            {
-                reduced["required"] = new JsonArray([.. kept.Where(p => required.Contains(p.Name)).Select(p => (JsonNode?)p.Name)]);
-            }
+            AddProperties(reduced, declared, required, depth, withDescriptions);
         }
 
         return reduced;
+    }
+
+    private static void AddProperties(JsonObject reduced, JsonElement declared, HashSet<string?> required, int depth, bool withDescriptions)
+    {
+        // Required properties come first, so that they are dropped last.
+        var kept = declared
+            .EnumerateObject()
+            .Where(p => Identifier().IsMatch(p.Name))
+            .DistinctBy(p => p.Name)
+            .OrderByDescending(p => required.Contains(p.Name))
+            .Take(MaxSchemaLength / MinPropertyLength)
+            .ToList();
+        reduced["properties"] = new JsonObject(kept.Select(p => KeyValuePair.Create(p.Name, (JsonNode?)Reduce(p.Value, depth + 1, withDescriptions))));
+        if (kept.Exists(p => required.Contains(p.Name)))
+        {
+            reduced["required"] = new JsonArray([.. kept.Where(p => required.Contains(p.Name)).Select(p => (JsonNode?)p.Name)]);
+        }
     }
 
     private static JsonElement Get(JsonElement parent, string name) =>

@@ -53,10 +53,10 @@ internal static class ApiSchemas
     /// <param name="isRequest">Whether the member is used in requests, which can pass amounts as strings.</param>
     public static JsonObject CreateSchema(ApiMember member, bool isRequest)
     {
-        var schema = isRequest && member.Type == typeof(decimal) ? new JsonObject { ["type"] = new JsonArray("number", "string") } : CreateSchema(member.Type);
+        var schema = isRequest && member.Type == typeof(decimal) ? CreateAmountSchema() : CreateSchema(member.Type);
         if (member.Type == typeof(BudgetTerms))
         {
-            schema = new JsonObject { ["anyOf"] = new JsonArray(new JsonObject { ["type"] = new JsonArray("number", "string") }, schema) };
+            schema = new JsonObject { ["anyOf"] = new JsonArray(CreateAmountSchema(), schema) };
         }
 
         if (member.IsObject)
@@ -64,17 +64,7 @@ internal static class ApiSchemas
             schema["type"] = "object";
         }
 
-        Add("minLength", member.MinLength == 0 ? null : member.MinLength);
-        var maxCountKeyword = schema["type"]?.ToString() == "array" ? "maxItems" : "maxProperties";
-        Add(
-            member.Type == typeof(string) ? "maxLength" : maxCountKeyword,
-            member.Type == typeof(JsonElement) || member.Type == typeof(byte[]) ? null : member.MaxLength
-        );
-        Add("pattern", member.Pattern?.Pattern);
-        Add("minimum", member.Range?.Minimum);
-        Add("maximum", member.Range?.Maximum);
-        Add("enum", member.AllowedValues);
-        Add("default", member.Default);
+        AddConstraints(schema, member);
         if (!isRequest && member.IsNullable && !member.IsOmittedWhenNull && schema.Count > 0)
         {
             schema = new JsonObject { ["anyOf"] = new JsonArray(schema, CreateTypeSchema("null")) };
@@ -82,6 +72,26 @@ internal static class ApiSchemas
 
         schema["description"] = member.Description;
         return schema;
+    }
+
+    private static void AddConstraints(JsonObject schema, ApiMember member)
+    {
+        Add("minLength", member.MinLength == 0 ? null : member.MinLength);
+        if (member.Type == typeof(string))
+        {
+            Add("maxLength", member.MaxLength);
+        }
+        else if (member.Type != typeof(JsonElement) && member.Type != typeof(byte[]))
+        {
+            var maxCountKeyword = schema["type"]?.ToString() == "array" ? "maxItems" : "maxProperties";
+            Add(maxCountKeyword, member.MaxLength);
+        }
+
+        Add("pattern", member.Pattern?.Pattern);
+        Add("minimum", member.Range?.Minimum);
+        Add("maximum", member.Range?.Maximum);
+        Add("enum", member.AllowedValues);
+        Add("default", member.Default);
 
         void Add(string name, object? value)
         {
@@ -102,7 +112,7 @@ internal static class ApiSchemas
             _ when type == typeof(bool) => CreateTypeSchema("boolean"),
             _ when type == typeof(int) || type == typeof(long) || type == typeof(ulong) => CreateTypeSchema("integer"),
             _ when type == typeof(double) || type == typeof(decimal) => CreateTypeSchema("number"),
-            _ when type == typeof(ExactNumber) => new JsonObject { ["type"] = new JsonArray("number", "string") },
+            _ when type == typeof(ExactNumber) => CreateAmountSchema(),
             _ when type == typeof(JsonElement) => [],
             _ when ApiRecord.IsRecordType(type) => new JsonObject { ["$ref"] = "#/components/schemas/" + type.Name },
             { IsGenericType: true } when type.GetGenericTypeDefinition() == typeof(IReadOnlyList<>) => new JsonObject
@@ -123,4 +133,6 @@ internal static class ApiSchemas
         };
 
     private static JsonObject CreateTypeSchema(string name) => new() { ["type"] = name };
+
+    private static JsonObject CreateAmountSchema() => new() { ["type"] = new JsonArray("number", "string") };
 }

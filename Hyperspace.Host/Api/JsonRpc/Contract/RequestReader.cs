@@ -89,15 +89,33 @@ internal static class RequestReader
         return member.Default;
     }
 
-    private static object? TryReadValue(ApiMember member, Type type, JsonElement value, string path) =>
+    private static object? TryReadValue(ApiMember member, Type type, JsonElement value, string path)
+    {
+        if (member.Name == "taskType")
+        {
+            return TaskTypes.Normalize(ReadString(member, value, path, DefaultMaxText));
+        }
+
+        if (ReadNumber(type, value) is { } number && IsAllowed(member, number))
+        {
+            return number;
+        }
+
+        // A budget can be abbreviated to its amount.
+        if (type == typeof(BudgetTerms) && value.ValueKind != JsonValueKind.Object)
+        {
+            return new BudgetTerms((decimal)ReadAmount(member, value, path));
+        }
+
+        return ReadByType(member, type, value, path);
+    }
+
+    private static object? ReadByType(ApiMember member, Type type, JsonElement value, string path) =>
         type switch
         {
-            _ when member.Name == "taskType" => TaskTypes.Normalize(ReadString(member, value, path, DefaultMaxText)),
             _ when type == typeof(string) => ReadString(member, value, path, member.MaxLength ?? DefaultMaxText),
             _ when type == typeof(bool) && value.ValueKind is JsonValueKind.True or JsonValueKind.False => value.GetBoolean(),
-            _ when ReadNumber(type, value) is { } number && IsAllowed(member, number) => number,
             _ when type == typeof(decimal) => ReadAmount(member, value, path),
-            _ when type == typeof(BudgetTerms) && value.ValueKind != JsonValueKind.Object => new BudgetTerms((decimal)ReadAmount(member, value, path)),
             _ when type == typeof(DateTimeOffset) => ReadTimestamp(value),
             _ when type == typeof(byte[]) => ReadBytes(member, value, path),
             _ when type == typeof(JsonElement) => ReadJson(member, value, path),
@@ -164,13 +182,9 @@ internal static class RequestReader
             throw CreateInvalidValueError(member, typeof(JsonElement), path);
         }
 
-        return ValidateLength(
-            value,
-            value.ValueKind == JsonValueKind.String ? value.GetString()!.Length : Encoding.UTF8.GetCharCount(JsonMarshal.GetRawUtf8Value(value)),
-            "characters",
-            member.MaxItemLength ?? member.MaxLength ?? DefaultMaxText,
-            path
-        );
+        var length = value.ValueKind == JsonValueKind.String ? value.GetString()!.Length : Encoding.UTF8.GetCharCount(JsonMarshal.GetRawUtf8Value(value));
+        var maxLength = member.MaxItemLength ?? member.MaxLength ?? DefaultMaxText;
+        return ValidateLength(value, length, "characters", maxLength, path);
     }
 
     private static object ReadList(ApiMember member, Type item, JsonElement value, string path)

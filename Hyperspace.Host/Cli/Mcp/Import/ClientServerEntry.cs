@@ -23,7 +23,9 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
     public ConfiguredServer Convert(string name, Uri ownApi)
     {
         var server = new ConfiguredServer(name);
-        if ((Take("disabled")?.GetValueKind() == JsonValueKind.True) | (Take("enabled")?.GetValueKind() == JsonValueKind.False))
+        var disabled = Take("disabled")?.GetValueKind();
+        var enabled = Take("enabled")?.GetValueKind();
+        if (disabled == JsonValueKind.True || enabled == JsonValueKind.False)
         {
             return server with { SkipReason = "It is disabled in the configuration." };
         }
@@ -43,17 +45,17 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
 
             registration = registration with { Name = name, Tools = TakeList("enabled_tools", "includeTools") ?? ["*"] };
             var excluded = TakeList("disabled_tools", "excludeTools", "disabledTools") ?? [];
-            return _missing.Count > 0
-                ? server with
-                {
-                    Error = string.Join(' ', _missing.Distinct()),
-                }
-                : server with
-                {
-                    Registration = registration,
-                    ExcludedTools = excluded,
-                    UnusedSettings = [.. entry.Select(setting => setting.Key)],
-                };
+            if (_missing.Count > 0)
+            {
+                return server with { Error = string.Join(' ', _missing.Distinct()) };
+            }
+
+            return server with
+            {
+                Registration = registration,
+                ExcludedTools = excluded,
+                UnusedSettings = [.. entry.Select(setting => setting.Key)],
+            };
         }
         catch (CommandException e)
         {
@@ -65,11 +67,12 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
     {
         List<string> line = [registration.Url, .. registration.Args ?? []];
         var program = line.FindIndex(word => Path.GetFileName(word) is "hyperspace" or "hyperspace.exe" or "hyperspace.dll");
-        return (program >= 0 && line.Skip(program + 1).Contains("mcp"))
-            || (Uri.TryCreate(line[0], UriKind.Absolute, out var url) && url.IsLoopback && url.Port == ownApi.Port);
+        var runsOwnCommand = program >= 0 && line.Skip(program + 1).Contains("mcp");
+        var usesOwnPort = Uri.TryCreate(line[0], UriKind.Absolute, out var url) && url.IsLoopback && url.Port == ownApi.Port;
+        return runsOwnCommand || usesOwnPort;
     }
 
-    private BridgeRegisterMcpServer ConvertCommand()
+    private Dictionary<string, string> TakeEnvironment()
     {
         var env = TakeMap("env", "environment");
         foreach (var name in TakeList("env_vars") ?? [])
@@ -89,10 +92,19 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
             }
         }
 
+        return env;
+    }
+
+    private BridgeRegisterMcpServer ConvertCommand()
+    {
+        var env = TakeEnvironment();
         var cwd = Take("cwd") is { } directory ? ToFullPath(directory) : variables.Workspace;
         _serverVariables = [.. env.Select(variable => variable.Key)];
-        List<string> line = [.. (entry["command"] is JsonArray ? TakeList("command")! : [$"{Take("command")}"]).Concat(TakeList("args") ?? []).Select(Expand)];
-        if (line is [] or ["", ..])
+
+        List<string> command = entry["command"] is JsonArray ? TakeList("command")! : [$"{Take("command")}"];
+        var arguments = TakeList("args") ?? [];
+        var line = command.Concat(arguments).Select(Expand).ToList();
+        if (line.Count == 0 || line[0].Length == 0)
         {
             throw new CommandException("The command is empty.");
         }
@@ -129,7 +141,11 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
     private string GetRequired(string name)
     {
         var value = variables.GetEnvironment(name);
-        _missing.AddRange(value is null ? [ClientVariables.DescribeUnset(name)] : []);
+        if (value is null)
+        {
+            _missing.Add(ClientVariables.DescribeUnset(name));
+        }
+
         return value ?? "";
     }
 
