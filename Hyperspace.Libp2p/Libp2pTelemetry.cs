@@ -77,12 +77,19 @@ public static class Libp2pTelemetry
         {
             SocketException socket => socket.SocketErrorCode.ToString(),
             DialTimeoutException or OperationCanceledException or TimeoutException => "timeout",
-            { InnerException: { } inner } when GetErrorType(inner) is var type and not "_OTHER" => type,
+            { InnerException: { } inner } => GetErrorType(inner),
             _ => "_OTHER",
         };
 
-    private static IEnumerable<Measurement<long>> MeasureBytes() =>
-        from account in TrafficMeter.ProcessTotals
-        from total in ((string Direction, long Bytes)[])[("transmit", account.Sent), ("receive", account.Received)]
-        select new Measurement<long>(total.Bytes, new("network.io.direction", total.Direction), new("hyperspace.protocol", account.Label));
+    private static IEnumerable<Measurement<long>> MeasureBytes()
+    {
+        foreach (var account in TrafficMeter.ProcessTotals)
+        {
+            yield return Measure(account.Sent, "transmit", account.Label);
+            yield return Measure(account.Received, "receive", account.Label);
+        }
+    }
+
+    private static Measurement<long> Measure(long bytes, string direction, string protocol) =>
+        new(bytes, new("network.io.direction", direction), new("hyperspace.protocol", protocol));
 }

@@ -64,7 +64,7 @@ public sealed record ReachabilityState
     /// <summary>The number of AutoNAT dial-back responses that support the current verdict on reachability, minus the number that contradict it.</summary>
     public int Confidence { get; private init; }
 
-    private IReadOnlyList<(string Voter, bool Reached, DateTimeOffset At)> Votes { get; init; } = [];
+    private IReadOnlyList<Vote> Votes { get; init; } = [];
 
     /// <summary>Returns the state without votes. The verdict stays until new votes change it.</summary>
     public ReachabilityState WithoutVotes() => this with { Votes = [], Confidence = 0 };
@@ -78,8 +78,9 @@ public sealed record ReachabilityState
     /// </param>
     public ReachabilityState Observe(string voter, bool reached, DateTimeOffset now, bool conclusive = false)
     {
-        (string, bool, DateTimeOffset)[] votes = [(voter, reached, now), .. Votes.Where(v => v.Voter != voter && now - v.At < MaxAge).Take(MaxVotes - 1)];
-        var yes = votes.Count(v => v.Item2);
+        var others = Votes.Where(vote => vote.Voter != voter && now - vote.At < MaxAge).Take(MaxVotes - 1);
+        Vote[] votes = [new(voter, reached, now), .. others];
+        var yes = votes.Count(vote => vote.Reached);
         var no = votes.Length - yes;
         var verdict = Verdict;
         if (yes > no && (yes >= RequiredVotes || conclusive))
@@ -103,4 +104,6 @@ public sealed record ReachabilityState
             },
         };
     }
+
+    private readonly record struct Vote(string Voter, bool Reached, DateTimeOffset At);
 }

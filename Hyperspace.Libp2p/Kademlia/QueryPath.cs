@@ -54,7 +54,12 @@ internal sealed class QueryPath(int k, int maxPeers)
     /// <summary>Adds a candidate at the given distance from the target. Duplicates are ignored.</summary>
     public void AddCandidate(DhtKey distance, QueryCandidate candidate, int hops)
     {
-        if (_candidates.ContainsKey(distance) || (_candidates.Count >= maxPeers && !TryEvictFarther(distance)))
+        if (_candidates.ContainsKey(distance))
+        {
+            return;
+        }
+
+        if (_candidates.Count >= maxPeers && !TryEvictFarther(distance))
         {
             return;
         }
@@ -76,7 +81,10 @@ internal sealed class QueryPath(int k, int maxPeers)
                 return entry;
             }
 
-            alive += entry.Candidate.State == QueryCandidateState.Failed ? 0 : 1;
+            if (entry.Candidate.State != QueryCandidateState.Failed)
+            {
+                alive++;
+            }
         }
 
         return null;

@@ -31,19 +31,23 @@ internal sealed class ReceiveBuffer : IDisposable
     {
         var unread = _end - _start;
         var size = _buffer.Length;
-        if (IsMinimal && unread == size && size < MaxSize / 2)
+        var isFull = unread == size;
+        var isBusy = _filled && !IsMinimal && size < MaxSize;
+        var isOversized = _smallReads >= SmallReadsBeforeShrink && size > 2 * MinSize;
+        var isTailShort = size - _end < size / 4;
+        if (IsMinimal && isFull && size < MaxSize / 2)
         {
             Resize(MaxSize / 2);
         }
-        else if (unread == size || (_filled && !IsMinimal && size < MaxSize))
+        else if (isFull || isBusy)
         {
             Resize(Math.Min(Math.Max(2 * size, unread + MinSize), 2 * MaxSize));
         }
-        else if (unread == 0 && _smallReads >= SmallReadsBeforeShrink && size > 2 * MinSize)
+        else if (unread == 0 && isOversized)
         {
             Resize(MinSize);
         }
-        else if (_start > 0 && (unread == 0 || size - _end < size / 4))
+        else if (_start > 0 && (unread == 0 || isTailShort))
         {
             _buffer.AsSpan(_start, unread).CopyTo(_buffer);
             _start = 0;
@@ -79,7 +83,8 @@ internal sealed class ReceiveBuffer : IDisposable
         {
             ArrayPool<byte>.Shared.Return(_buffer);
             _buffer = [];
-            _start = _end = 0;
+            _start = 0;
+            _end = 0;
         }
     }
 

@@ -59,8 +59,9 @@ internal sealed class RendezvousPlanner(Func<double> random)
         _topics.Clear();
         foreach (var topic in topics.DistinctBy(topic => topic.Id))
         {
-            var state = _topics[topic.Id] = old.GetValueOrDefault(topic.Id) ?? new TopicState(topic);
-            if (topic.Peers?.Except(state.Topic.Peers ?? topic.Peers).Any() == true)
+            var state = old.GetValueOrDefault(topic.Id) ?? new TopicState(topic);
+            _topics[topic.Id] = state;
+            if (HasNewPeer(topic, state.Topic))
             {
                 state.Lookup.Restart(now);
             }
@@ -127,7 +128,8 @@ internal sealed class RendezvousPlanner(Func<double> random)
     {
         foreach (var state in _topics.Values)
         {
-            if (state.Topic.IsAnnounced && view.Addresses.Count > 0 && _running < RendezvousLimits.MaxConcurrentJobs && tryStart(state.Announce))
+            var canAnnounce = state.Topic.IsAnnounced && view.Addresses.Count > 0;
+            if (canAnnounce && _running < RendezvousLimits.MaxConcurrentJobs && tryStart(state.Announce))
             {
                 // Thins out a crowded key, so that the load on its servers does not grow with the network.
                 if (state.Topic.Peers is null && view.HasEnoughNeighbors && random() * state.Providers > RendezvousLimits.MaxSampledProviders)
@@ -177,7 +179,11 @@ internal sealed class RendezvousPlanner(Func<double> random)
         }
     }
 
-    private static bool NeedsPeers(RendezvousTopic topic, RendezvousView view) => !topic.Peers?.IsSubsetOf(view.Neighbors) ?? !view.HasEnoughNeighbors;
+    private static bool HasNewPeer(RendezvousTopic topic, RendezvousTopic before) =>
+        topic.Peers is not null && before.Peers is not null && topic.Peers.Except(before.Peers).Any();
+
+    private static bool NeedsPeers(RendezvousTopic topic, RendezvousView view) =>
+        topic.Peers is { } peers ? !peers.IsSubsetOf(view.Neighbors) : !view.HasEnoughNeighbors;
 
     private void CompleteAnnouncement(TopicState? state, int accepted, DateTimeOffset now)
     {
@@ -207,10 +213,9 @@ internal sealed class RendezvousPlanner(Func<double> random)
     {
         var previous = _previous ?? view;
         _previous = view;
-        if (
-            view.Servers < previous.Servers
-            && (view.Servers == 0 || previous.Servers >= RendezvousLimits.MinServers && view.Servers < RendezvousLimits.MinServers)
-        )
+        var hasLostLastServer = view.Servers == 0 && previous.Servers > 0;
+        var hasFallenBelowMinimum = previous.Servers >= RendezvousLimits.MinServers && view.Servers < RendezvousLimits.MinServers;
+        if (hasLostLastServer || hasFallenBelowMinimum)
         {
             _bootstrap.Restart(now);
         }

@@ -6,6 +6,7 @@ namespace Hyperspace.Libp2p.Rendezvous;
 internal sealed class RetrySchedule(TimeSpan maxDelay, int quickAttempts = 0)
 {
     private const int MaxRestartsPerWindow = 6;
+    private const int MaxDoublings = 20;
     private static readonly TimeSpan InitialDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RestartWindow = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan ThrottledDelay = TimeSpan.FromMinutes(1);
@@ -20,13 +21,27 @@ internal sealed class RetrySchedule(TimeSpan maxDelay, int quickAttempts = 0)
     public bool IsRunning { get; private set; }
 
     /// <summary>Returns the time until the job is due. The job is due immediately if the clock was set back.</summary>
-    public TimeSpan GetWait(DateTimeOffset now) => now < _endedAt || now >= _endedAt + _delay ? TimeSpan.Zero : _endedAt + _delay - now;
+    public TimeSpan GetWait(DateTimeOffset now)
+    {
+        if (now < _endedAt)
+        {
+            return TimeSpan.Zero;
+        }
+
+        var dueAt = _endedAt + _delay;
+        return now >= dueAt ? TimeSpan.Zero : dueAt - now;
+    }
 
     /// <summary>Marks the job as running.</summary>
     public void Start() => IsRunning = true;
 
     /// <summary>Ends an attempt and increases the delay.</summary>
-    public void BackOff(DateTimeOffset now) => End(now, Min(maxDelay, InitialDelay * Math.Pow(2, Math.Clamp(_attempts++ - quickAttempts, 0, 20))));
+    public void BackOff(DateTimeOffset now)
+    {
+        var doublings = Math.Clamp(_attempts - quickAttempts, 0, MaxDoublings);
+        _attempts++;
+        End(now, Min(maxDelay, InitialDelay * Math.Pow(2, doublings)));
+    }
 
     /// <summary>Ends an attempt that succeeded, and schedules the next one.</summary>
     public void RepeatAfter(DateTimeOffset now, TimeSpan delay)
@@ -46,7 +61,15 @@ internal sealed class RetrySchedule(TimeSpan maxDelay, int quickAttempts = 0)
             _restarts = 0;
         }
 
-        (_attempts, _delay) = ++_restarts <= MaxRestartsPerWindow ? (0, Min(_delay, InitialDelay)) : (_attempts, Min(_delay, ThrottledDelay));
+        _restarts++;
+        if (_restarts > MaxRestartsPerWindow)
+        {
+            _delay = Min(_delay, ThrottledDelay);
+            return;
+        }
+
+        _attempts = 0;
+        _delay = Min(_delay, InitialDelay);
     }
 
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;

@@ -29,7 +29,8 @@ internal sealed class TcpTransport(Func<IPAddress, bool> isPublic, HostResolver 
     public int? FindListenPort(AddressFamily family) => _shared.Find(endpoint => endpoint.AddressFamily == family)?.Port;
 
     /// <inheritdoc/>
-    public Task<RawConnection> DialAsync(Multiaddr address, CancellationToken cancellationToken) => DialAsync(address, false, cancellationToken);
+    public Task<RawConnection> DialAsync(Multiaddr address, CancellationToken cancellationToken) =>
+        DialAsync(address, fromListenPort: false, cancellationToken);
 
     /// <summary>
     /// Connects to an address. If <paramref name="fromListenPort"/> is true and the address is public IPv4, the listen port is used as the source port
@@ -62,7 +63,7 @@ internal sealed class TcpTransport(Func<IPAddress, bool> isPublic, HostResolver 
             socket = await TcpSockets.ConnectFromAsync(remote, GetSourcePort(remote), cancellationToken).ConfigureAwait(false);
 
             // The next punch needs the same pair of ports, so closing must free it immediately.
-            socket.LingerState = new LingerOption(true, 0);
+            socket.LingerState = new LingerOption(enable: true, seconds: 0);
             return new RawConnection(new NetworkStream(socket, ownsSocket: true), Multiaddr.FromTcp(remote));
         }
         catch (SocketException e)
@@ -90,11 +91,14 @@ internal sealed class TcpTransport(Func<IPAddress, bool> isPublic, HostResolver 
         new(new NetworkStream(socket, ownsSocket: true), address) { Endpoints = new TcpEndpoints((IPEndPoint)socket.LocalEndPoint!, remote) };
 
     // A socket that dials its own address and port connects to itself.
-    private int? GetSourcePort(IPEndPoint remote) =>
-        FindListenPort(remote.AddressFamily) is { } port
-        && (port != remote.Port || !(IPAddress.IsLoopback(remote.Address) || LocalAddresses.All.Contains(remote.Address)))
-            ? port
-            : null;
+    private int? GetSourcePort(IPEndPoint remote)
+    {
+        var port = FindListenPort(remote.AddressFamily);
+        var dialsItself = port == remote.Port && IsLocal(remote.Address);
+        return dialsItself ? null : port;
+    }
+
+    private static bool IsLocal(IPAddress address) => IPAddress.IsLoopback(address) || LocalAddresses.All.Contains(address);
 
     private sealed class Listener(TcpTransport transport, Socket socket, IPEndPoint endpoint) : ITransportListener
     {
