@@ -14,6 +14,8 @@ public static class ListenerProof
     public const string Header = "Hyperspace-Proof";
 
     private const int MaxResponseBytes = 4096;
+    private const int NonceDigits = 32;
+    private const int TokenIdBytes = 8;
 
     /// <summary>Returns the proof as 64 hex digits.</summary>
     /// <param name="tokenHash">The SHA-256 hash of the token.</param>
@@ -26,18 +28,14 @@ public static class ListenerProof
     internal static async Task VerifyAsync(NetworkStream stream, string token, CancellationToken cancellationToken)
     {
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes(token));
-        var nonce = RandomNumberGenerator.GetHexString(32);
-        var (query, address) = stream.Socket.AddressFamily == AddressFamily.Unix ? ("", "") : ("&tcp", $"{stream.Socket.RemoteEndPoint}");
-        var request = $"GET {Path}?id={Convert.ToHexStringLower(hash, 0, 8)}&nonce={nonce}{query} HTTP/1.1\r\nHost: localhost\r\n\r\n";
+        var nonce = RandomNumberGenerator.GetHexString(NonceDigits);
+        var isTcp = stream.Socket.AddressFamily != AddressFamily.Unix;
+        var query = isTcp ? "&tcp" : "";
+        var address = isTcp ? $"{stream.Socket.RemoteEndPoint}" : "";
+        var request = $"GET {Path}?id={Convert.ToHexStringLower(hash, 0, TokenIdBytes)}&nonce={nonce}{query} HTTP/1.1\r\nHost: localhost\r\n\r\n";
         await stream.WriteAsync(Encoding.ASCII.GetBytes(request), cancellationToken).ConfigureAwait(false);
 
-        var buffer = new byte[MaxResponseBytes];
-        var head = "";
-        for (var count = 1; count > 0 && head.Length < MaxResponseBytes && !head.Contains("\r\n\r\n", StringComparison.Ordinal); )
-        {
-            count = await stream.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
-            head += Encoding.ASCII.GetString(buffer, 0, count);
-        }
+        var head = await ReadHeadAsync(stream, cancellationToken).ConfigureAwait(false);
 
         if (!head.Contains($"{Header}: {Compute(hash, address, nonce)}", StringComparison.Ordinal))
         {
@@ -47,5 +45,23 @@ public static class ListenerProof
                     : "The listener did not prove that it is this peer, so the token was not sent"
             );
         }
+    }
+
+    private static async Task<string> ReadHeadAsync(NetworkStream stream, CancellationToken cancellationToken)
+    {
+        var buffer = new byte[MaxResponseBytes];
+        var head = "";
+        while (head.Length < MaxResponseBytes && !head.Contains("\r\n\r\n", StringComparison.Ordinal))
+        {
+            var count = await stream.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+            if (count == 0)
+            {
+                break;
+            }
+
+            head += Encoding.ASCII.GetString(buffer, 0, count);
+        }
+
+        return head;
     }
 }

@@ -18,24 +18,26 @@ public sealed record ResultFile(byte[]? Data, string? MimeType = null, string? N
     internal JsonObject ToBlock()
     {
         var mimeType = MimeType ?? "application/octet-stream";
-        return Data is null
-            ? new JsonObject
+        if (Data is null)
+        {
+            return new JsonObject
             {
                 ["type"] = "resource_link",
                 ["uri"] = Link,
                 ["name"] = Name ?? Link,
                 ["mimeType"] = mimeType,
-            }
-            : new JsonObject
-            {
-                ["type"] = "resource",
-                ["resource"] = new JsonObject
-                {
-                    ["uri"] = $"file:///{Uri.EscapeDataString(Name ?? "result")}",
-                    ["mimeType"] = mimeType,
-                    ["blob"] = Convert.ToBase64String(Data),
-                },
             };
+        }
+        return new JsonObject
+        {
+            ["type"] = "resource",
+            ["resource"] = new JsonObject
+            {
+                ["uri"] = $"file:///{Uri.EscapeDataString(Name ?? "result")}",
+                ["mimeType"] = mimeType,
+                ["blob"] = Convert.ToBase64String(Data),
+            },
+        };
     }
 
     private static ResultFile? FromBlock(JsonElement block)
@@ -44,10 +46,9 @@ public sealed record ResultFile(byte[]? Data, string? MimeType = null, string? N
         var type = FindString(block, "type");
         var uri = FindString(file, "uri");
 
-        // A URI with the scheme "ni" holds a hash instead of a name.
-        var name = FindString(block, "name")
-            ?? (uri is null || uri.StartsWith("ni:", StringComparison.Ordinal) ? null : Uri.UnescapeDataString(uri.Split('?', '#')[0].Split('/', ':')[^1]));
-        var found = new ResultFile(null, FindString(file, "mimeType"), name is null ? null : Path.GetFileName(name.Replace('\\', '/')));
+        var name = FindString(block, "name") ?? GetNameFromUri(uri);
+        var fileName = Path.GetFileName(name?.Replace('\\', '/'));
+        var found = new ResultFile(Data: null, FindString(file, "mimeType"), fileName);
         return type switch
         {
             "resource_link" => found with { Link = uri },
@@ -55,6 +56,19 @@ public sealed record ResultFile(byte[]? Data, string? MimeType = null, string? N
             "resource" or "image" or "audio" => found with { Data = Convert.FromBase64String(FindString(file, "blob") ?? FindString(file, "data") ?? "") },
             _ => null,
         };
+    }
+
+    private static string? GetNameFromUri(string? uri)
+    {
+        // A URI with the scheme "ni" holds a hash instead of a name.
+        if (uri is null || uri.StartsWith("ni:", StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        var path = uri.Split('?', '#')[0];
+        var lastSegment = path.Split('/', ':')[^1];
+        return Uri.UnescapeDataString(lastSegment);
     }
 
     private static string? FindString(JsonElement json, string name) =>
