@@ -95,7 +95,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
                 );
             }
 
-            if (!accept.IsSecret && (Submitted.Contains(authorization.PaymentId) || known.Settlement is SettlementStatus.Settled or SettlementStatus.Failed))
+            var isPublicOnChain = Submitted.Contains(authorization.PaymentId) || known.Settlement is SettlementStatus.Settled or SettlementStatus.Failed;
+            if (!accept.IsSecret && isPublicOnChain)
             {
                 return Refuse(
                     ErrorCodes.AlreadyServed,
@@ -181,10 +182,18 @@ internal sealed record ChargeState(PayerKey PayerKey)
     }
 
     /// <summary>Refunds a failed tool call, unless its payment was already used.</summary>
-    public ChargeDecision Decide(ChargeCommands.Failed failed, DateTimeOffset now) =>
-        Payments.TryGetValue(failed.PaymentId, out var payment) && payment is { Settlement: SettlementStatus.Open, IsServed: false }
-            ? new(new ChargeEvents.Refunded(failed.PaymentId, failed.Reason, now), new ChargeEnded(PayerKey, failed.PaymentId, IsRefunded: true))
-            : new(null, new ChargeEnded(PayerKey, failed.PaymentId, payment?.Settlement == SettlementStatus.Refunded));
+    public ChargeDecision Decide(ChargeCommands.Failed failed, DateTimeOffset now)
+    {
+        var payment = Payments.GetValueOrDefault(failed.PaymentId);
+        if (payment is { Settlement: SettlementStatus.Open, IsServed: false })
+        {
+            var refunded = new ChargeEvents.Refunded(failed.PaymentId, failed.Reason, now);
+            return new ChargeDecision(refunded, new ChargeEnded(PayerKey, failed.PaymentId, IsRefunded: true));
+        }
+
+        var wasRefunded = payment?.Settlement == SettlementStatus.Refunded;
+        return new ChargeDecision(null, new ChargeEnded(PayerKey, failed.PaymentId, wasRefunded));
+    }
 
     /// <summary>Returns the event for a settlement's outcome, or null if the settlement is pending or its outcome was already recorded.</summary>
     public object? Decide(string paymentId, Contracts.Chain.ChainIntentView intent)
@@ -222,7 +231,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
     public IReadOnlyList<ChargePayment> GetDue(PayOptions options, DateTimeOffset now)
     {
         var served = GetSettleable(now).ToList();
-        return served.Aggregate(0UL, (sum, p) => sum + p.Micro) >= options.SettleAtMicro ? served : served.FindAll(p => IsDue(p, options, now));
+        var totalMicro = served.Aggregate(0UL, (sum, payment) => sum + payment.Micro);
+        return totalMicro >= options.SettleAtMicro ? served : served.FindAll(payment => IsDue(payment, options, now));
     }
 
     /// <summary>
@@ -230,17 +240,16 @@ internal sealed record ChargeState(PayerKey PayerKey)
     /// became due only because time passed. This avoids a scan of all payments after each sale. A full scan still happens once the unsettled total reaches the
     /// settlement threshold.
     /// </summary>
-    public IReadOnlyList<ChargePayment> GetDueAfter(IReadOnlyList<object> events, PayOptions options, DateTimeOffset now) =>
-        UnsettledMicro >= options.SettleAtMicro || events.Any(e => e is not (ChargeEvents.Accepted or ChargeEvents.Served))
-            ? GetDue(options, now)
-            :
-            [
-                .. events
-                    .OfType<ChargeEvents.Served>()
-                    .Select(served => Payments.GetValueOrDefault(served.PaymentId))
-                    .OfType<ChargePayment>()
-                    .Where(p => CanSettle(p, now) && IsDue(p, options, now)),
-            ];
+    public IReadOnlyList<ChargePayment> GetDueAfter(IReadOnlyList<object> events, PayOptions options, DateTimeOffset now)
+    {
+        if (UnsettledMicro >= options.SettleAtMicro || events.Any(e => e is not (ChargeEvents.Accepted or ChargeEvents.Served)))
+        {
+            return GetDue(options, now);
+        }
+
+        var served = events.OfType<ChargeEvents.Served>().Select(e => Payments.GetValueOrDefault(e.PaymentId)).OfType<ChargePayment>();
+        return [.. served.Where(payment => CanSettle(payment, now) && IsDue(payment, options, now))];
+    }
 
     /// <summary>
     /// Returns the payments that can be settled. A payment qualifies once its request has been served and the start time of its authorization has passed.
@@ -257,53 +266,75 @@ internal sealed record ChargeState(PayerKey PayerKey)
                 .Select(id => new ChargeEvents.Refunded(id, "This peer stopped before it served the request.", now)),
         ];
 
-    public ChargeState Apply(object evt)
-    {
-        switch (evt)
+    public ChargeState Apply(object evt) =>
+        evt switch
         {
-            case ChargeEvents.Accepted e:
-                var id = e.Authorization.PaymentId;
-                var state = Prune(e.At);
-                var accepted = new ChargePayment(e.Authorization, e.Fingerprint, e.IdempotencyKey, e.At);
-                return state.AddUnsettled(accepted) with
-                {
-                    Payments = state.Payments.Add(id, accepted),
-                    Keys = e.IdempotencyKey is null ? Keys : Keys.With(e.IdempotencyKey, id),
-                };
-            case ChargeEvents.Served e:
-                var served = Payments[e.PaymentId] with { IsServed = true, UnusedMicro = e.UnusedMicro };
-                return (e.UnusedMicro == 0 ? this : RemoveUnsettled(Payments[e.PaymentId]).AddUnsettled(served)) with
-                {
-                    Payments = Payments.SetItem(e.PaymentId, served),
-                    InService = InService.Remove(e.PaymentId),
-                };
-            case ChargeEvents.Refunded e:
-                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Refunded, IsServed = false }).RemoveUnsettled(Payments[e.PaymentId]) with
-                {
-                    InService = InService.Remove(e.PaymentId),
-                };
-            case ChargeEvents.Settled e:
-                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Settled }).RemoveUnsettled(Payments[e.PaymentId]) with
-                {
-                    SettledMicro = SettledMicro + Payments[e.PaymentId].Micro,
-                    Submitted = Submitted.Remove(e.PaymentId),
-                };
-            case ChargeEvents.Failed e:
-                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Failed }).RemoveUnsettled(Payments[e.PaymentId]) with
-                {
-                    OwedMicro = OwedMicro + Payments[e.PaymentId].Micro,
-                };
-            case ChargeEvents.Retried e:
-                return With(e.PaymentId, p => p with { Settlement = SettlementStatus.Open, Attempt = p.Attempt + 1 }).AddUnsettled(Payments[e.PaymentId]) with
-                {
-                    OwedMicro = OwedMicro - Payments[e.PaymentId].Micro,
-                };
-            default:
-                throw new ArgumentException($"Unexpected event type {evt.GetType().Name} in the journal of a payer's HTTP payments.", nameof(evt));
-        }
-    }
+            ChargeEvents.Accepted e => Prune(e.At).ApplyAccepted(e),
+            ChargeEvents.Served e => ApplyServed(e),
+            ChargeEvents.Refunded e => ApplyRefunded(e.PaymentId),
+            ChargeEvents.Settled e => ApplySettled(e.PaymentId),
+            ChargeEvents.Failed e => ApplyFailed(e.PaymentId),
+            ChargeEvents.Retried e => ApplyRetried(e.PaymentId),
+            _ => throw new ArgumentException($"Unexpected event type {evt.GetType().Name} in the journal of a payer's HTTP payments.", nameof(evt)),
+        };
 
     public ChargeView ToView() => new(PayerKey, Payments.Count, ToAmount(UnsettledMicro), ToAmount(SettledMicro), ToAmount(OwedMicro));
+
+    private ChargeState ApplyAccepted(ChargeEvents.Accepted e)
+    {
+        var id = e.Authorization.PaymentId;
+        var accepted = new ChargePayment(e.Authorization, e.Fingerprint, e.IdempotencyKey, e.At);
+        return AddUnsettled(accepted) with { Payments = Payments.Add(id, accepted), Keys = e.IdempotencyKey is null ? Keys : Keys.With(e.IdempotencyKey, id) };
+    }
+
+    private ChargeState ApplyServed(ChargeEvents.Served e)
+    {
+        var payment = Payments[e.PaymentId];
+        var served = payment with { IsServed = true, UnusedMicro = e.UnusedMicro };
+        var state = e.UnusedMicro == 0 ? this : RemoveUnsettled(payment).AddUnsettled(served);
+        return state with { Payments = Payments.SetItem(e.PaymentId, served), InService = InService.Remove(e.PaymentId) };
+    }
+
+    private ChargeState ApplyRefunded(string id)
+    {
+        var payment = Payments[id];
+        return RemoveUnsettled(payment) with
+        {
+            Payments = Payments.SetItem(id, payment with { Settlement = SettlementStatus.Refunded, IsServed = false }),
+            InService = InService.Remove(id),
+        };
+    }
+
+    private ChargeState ApplySettled(string id)
+    {
+        var payment = Payments[id];
+        return RemoveUnsettled(payment) with
+        {
+            Payments = Payments.SetItem(id, payment with { Settlement = SettlementStatus.Settled }),
+            SettledMicro = SettledMicro + payment.Micro,
+            Submitted = Submitted.Remove(id),
+        };
+    }
+
+    private ChargeState ApplyFailed(string id)
+    {
+        var payment = Payments[id];
+        return RemoveUnsettled(payment) with
+        {
+            Payments = Payments.SetItem(id, payment with { Settlement = SettlementStatus.Failed }),
+            OwedMicro = OwedMicro + payment.Micro,
+        };
+    }
+
+    private ChargeState ApplyRetried(string id)
+    {
+        var payment = Payments[id];
+        return AddUnsettled(payment) with
+        {
+            Payments = Payments.SetItem(id, payment with { Settlement = SettlementStatus.Open, Attempt = payment.Attempt + 1 }),
+            OwedMicro = OwedMicro - payment.Micro,
+        };
+    }
 
     /// <summary>Periodically removes settled and refunded payments whose authorizations have expired.</summary>
     private ChargeState Prune(DateTimeOffset now)
@@ -346,12 +377,6 @@ internal sealed record ChargeState(PayerKey PayerKey)
             UnsettledByToken = remaining == 0 ? UnsettledByToken.Remove(tokenKey) : UnsettledByToken.SetItem(tokenKey, remaining),
         };
     }
-
-    private ChargeState With(string paymentId, Func<ChargePayment, ChargePayment> change) =>
-        this with
-        {
-            Payments = Payments.SetItem(paymentId, change(Payments[paymentId])),
-        };
 
     private static bool CanSettle(ChargePayment payment, DateTimeOffset now) =>
         payment is { Settlement: SettlementStatus.Open, IsServed: true } && payment.Authorization.ValidAfter < (ulong)(now - ClockSkew).ToUnixTimeSeconds();
