@@ -10,6 +10,7 @@ internal sealed class SkillInstaller(SkillLibrary library)
 {
     // A diff takes quadratic time, so a larger file is shown as new.
     private const int MaxComparedLength = 100_000;
+    private const int ShortVersionLength = 12;
 
     private readonly Dictionary<string, Problem> _problems = [];
 
@@ -37,10 +38,8 @@ internal sealed class SkillInstaller(SkillLibrary library)
         next.Files.AddRange(SkillFolder.Claim(old, files));
 
         // No admin has vouched for another peer's public skill, so its text needs approval too.
-        Func<SkillFile, SkillFile?> select = skill.Audience.IsPublic && skill.Author != library.Self ? file => file : SkillFormat.GetExecutablePart;
-        var parts = files.Select(select).OfType<SkillFile>().ToList();
-        SkillFile? ReadInstalled(string path) =>
-            SkillFolder.ReadFile(Path.Combine(SkillFolder.GetFolders(next)[0], path), path) is { } file ? select(file) : null;
+        var needsTextApproval = skill.Audience.IsPublic && skill.Author != library.Self;
+        var parts = files.Select(GetPartToApprove).OfType<SkillFile>().ToList();
 
         // A field or a hook can be a restriction, so removing the last one is a change too.
         if (!parts.Exists(part => part.Path == SkillFormat.MainFile) && ReadInstalled(SkillFormat.MainFile) is not null)
@@ -48,7 +47,7 @@ internal sealed class SkillInstaller(SkillLibrary library)
             parts.Add(new(SkillFormat.MainFile, []));
         }
 
-        var approved = Installations.Where(state => (state.Name, state.Audience) == (next.Name, next.Audience)).SelectMany(state => state.Approved);
+        var approved = Installations.Where(state => state.Name == next.Name && state.Audience == next.Audience).SelectMany(state => state.Approved);
         var changed = isApproved ? [] : parts.ExceptBy(approved, GetFingerprint).ToList();
         if (changed.Count > 0)
         {
@@ -58,6 +57,14 @@ internal sealed class SkillInstaller(SkillLibrary library)
         next.Approved.AddRange(parts.Select(GetFingerprint));
         await ReplaceAsync(old, next, skill, files).ConfigureAwait(false);
         return null;
+
+        SkillFile? GetPartToApprove(SkillFile file) => needsTextApproval ? file : SkillFormat.GetExecutablePart(file);
+
+        SkillFile? ReadInstalled(string path)
+        {
+            var file = SkillFolder.ReadFile(Path.Combine(SkillFolder.GetFolders(next)[0], path), path);
+            return file is null ? null : GetPartToApprove(file);
+        }
     }
 
     /// <summary>Deletes the installed files that the user has not edited. A followed circle installs the skill again unless the user declined it.</summary>
@@ -168,7 +175,7 @@ internal sealed class SkillInstaller(SkillLibrary library)
                 var diff = await InstallAsync(only, files, state.Parents, isApproved: false).ConfigureAwait(false);
                 if (diff is not null)
                 {
-                    var text = $"Its executable content needs your approval: hyperspace skills install {only.Version[..12]}";
+                    var text = $"Its executable content needs your approval: hyperspace skills install {only.Version[..ShortVersionLength]}";
                     _problems[GetProblemKey(state)] = new Problem(only.Version, text, IsFinal: true);
                 }
             }

@@ -47,6 +47,8 @@ internal sealed record AdmittedPeer(CircleEntry.Types.Member Admission, string N
 /// <summary>The state that a set of membership entries produces. It is the same on every peer that has these entries. This type is immutable.</summary>
 internal sealed record Roster
 {
+    private const int NameSuffixLength = 6;
+
     /// <summary>The current and former members, by peer ID.</summary>
     public ImmutableDictionary<string, AdmittedPeer> Peers { get; private init; } = [];
 
@@ -159,19 +161,20 @@ internal sealed record Roster
     public CircleAuthors GetAuthors(string circleId)
     {
         HashSet<string> Select(Func<AdmittedPeer, bool> matches) => [.. Peers.Values.Where(matches).Select(peer => peer.PeerId)];
+
+        // In a mutual removal, neither admin's claim that the other is compromised can be believed.
+        var former =
+            from peer in Peers.Values
+            where !peer.Cutoffs.Exists(entry => entry.Change!.IsCompromised && !Mutual.Contains(entry))
+            from list in peer.AcceptedLists
+            select (peer.PeerId, Convert.ToHexStringLower(list.Span));
+
         return new CircleAuthors(circleId)
         {
             Writers = Select(peer => peer.WritingRole > CircleRole.None && peer.Cutoffs.IsEmpty),
             Readers = Select(peer => peer.Role == CircleRole.Reader),
             Admins = Select(peer => peer.WritingRole == CircleRole.Admin),
-            Former =
-            [
-                // In a mutual removal, neither admin's claim that the other is compromised can be believed.
-                .. from peer in Peers.Values
-                where !peer.Cutoffs.Exists(entry => entry.Change!.IsCompromised && !Mutual.Contains(entry))
-                from list in peer.AcceptedLists
-                select (peer.PeerId, Convert.ToHexStringLower(list.Span)),
-            ],
+            Former = [.. former],
             IsReviewed = IsReviewed,
             IsFrozen = NeedsUpgrade,
         };
@@ -184,7 +187,8 @@ internal sealed record Roster
     public Roster Apply(List<LogEntry> entries, Dictionary<LogEntry, LogEntry> voided, List<LogEntry> mutual)
     {
         var barriers = entries.Where(entry => entry.IsRevocation).Union(voided.Values).ToList();
-        var key = entries.Find(entry => entry.Content is { HasKey: true } or { Create: not null } && barriers.TrueForAll(entry.Follows))?.Content;
+        var keyEntries = entries.Where(entry => entry.Content.HasKey || entry.Content.Create is not null);
+        var key = keyEntries.FirstOrDefault(entry => barriers.TrueForAll(entry.Follows))?.Content;
         var roster = this;
         foreach (var entry in entries)
         {
@@ -286,7 +290,9 @@ internal sealed record Roster
             return [entry];
         }
 
-        return grants.RemoveAll(grant => entry.Follows(grant) && !(entry.IsDemotion && grant.Role < entry.Role)).Add(entry);
+        return grants.RemoveAll(grant => entry.Follows(grant) && !WouldRaiseByDemotion(grant)).Add(entry);
+
+        bool WouldRaiseByDemotion(LogEntry grant) => entry.IsDemotion && grant.Role < entry.Role;
     }
 
     private static ImmutableList<LogEntry> MergeCutoffs(AdmittedPeer peer, LogEntry entry)
@@ -303,7 +309,7 @@ internal sealed record Roster
     public string ChooseName(CircleEntry.Types.Member admission)
     {
         var name = MemberProfiles.Clean(admission.Profile).DisplayName;
-        var suffix = "#" + admission.PeerId[^6..];
+        var suffix = "#" + admission.PeerId[^NameSuffixLength..];
         if (admission.ExpiresS > 0 || name.Length == 0)
         {
             name += suffix;
