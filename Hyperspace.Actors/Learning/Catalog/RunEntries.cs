@@ -44,9 +44,7 @@ internal sealed class RunEntries
         lock (_gate)
         {
             var recent = _recent?.TaskType == changes.TaskType ? _recent : null;
-            var hasLostRuns = changes.Removed.Exists(id =>
-                recent?.Runs is null || recent.Runs.Find(id) is not null || recent.Added.Exists(run => run.Id == id)
-            );
+            var hasLostRuns = changes.Removed.Exists(id => recent is null || recent.MayContain(id));
             if (trusted.Count > 0 || hasLostRuns)
             {
                 _stale.Add(changes.TaskType);
@@ -154,16 +152,17 @@ internal sealed class RunEntries
     private void SetEntries(string taskType, IReadOnlyList<StoredTrajectory> runs)
     {
         var examples = runs.Where(run => run is { IsExemplar: true, HasInput: true }).DistinctBy(run => (run.Goal, run.Audience.Owner));
-        List<CatalogEntry> entries =
-        [
-            .. from stored in examples.Take(CatalogLimits.MaxRunsPerTaskType)
-            let run = stored.Parse()
-            let text = Truncation.ToBytes(run.Input, CatalogLimits.MaxRunTextBytes)
-            select new RunEntry(stored.Id, taskType, text, stored.Author, stored.Audience, SignedLesson.ToDate(run.RecordedMs), stored.Reward),
-        ];
+        var entries = examples.Take(CatalogLimits.MaxRunsPerTaskType).Select(stored => CreateEntry(taskType, stored)).ToList();
         var previous = _entryIds.GetValueOrDefault(taskType) ?? [];
         _entryIds[taskType] = entries.ConvertAll(entry => entry.Id);
-        _catalog.Apply(new CatalogChange(entries, [.. previous.Except(_entryIds[taskType])]));
+        _catalog.Apply(new CatalogChange([.. entries], [.. previous.Except(_entryIds[taskType])]));
+    }
+
+    private static RunEntry CreateEntry(string taskType, StoredTrajectory stored)
+    {
+        var run = stored.Parse();
+        var text = Truncation.ToBytes(run.Input, CatalogLimits.MaxRunTextBytes);
+        return new RunEntry(stored.Id, taskType, text, stored.Author, stored.Audience, SignedLesson.ToDate(run.RecordedMs), stored.Reward);
     }
 
     private sealed record Recent(string TaskType)
@@ -171,5 +170,7 @@ internal sealed class RunEntries
         public TrajectoryState? Runs { get; set; }
 
         public List<StoredTrajectory> Added { get; } = [];
+
+        public bool MayContain(string id) => Runs is null || Runs.Find(id) is not null || Added.Exists(run => run.Id == id);
     }
 }

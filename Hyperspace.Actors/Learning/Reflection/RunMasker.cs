@@ -27,7 +27,8 @@ internal static partial class RunMasker
     public static ReflectedRun Mask(TrajectoryCommands.Record run, Func<string, bool> isOutside, EchoFilter stored)
     {
         var offered = run.Adapter?.Tools ?? [];
-        var first = run.Steps.TakeWhile(step => step.Ok || !IsCall(step, offered)).Count() - CallsBeforeFailure;
+        var firstFailure = run.Steps.TakeWhile(step => step.Ok || !IsCall(step, offered)).Count();
+        var firstShown = firstFailure - CallsBeforeFailure;
         var echoes = new EchoFilter();
         echoes.Add(run.Input);
         var calls = new List<ReflectedCall>();
@@ -39,7 +40,7 @@ internal static partial class RunMasker
             }
 
             var arguments = ReadValues(step.Input).ConvertAll(argument => MaskArgument(argument, echoes));
-            if (index >= first && IsCall(step, offered))
+            if (index >= firstShown && IsCall(step, offered))
             {
                 var error = step.Ok ? null : MaskError(step.Error ?? step.Output ?? "", echoes, stored);
                 var kept = arguments.OrderByDescending(argument => argument.MayOverride).Take(ReflectionLimits.MaxArguments);
@@ -112,10 +113,16 @@ internal static partial class RunMasker
         return masked;
     }
 
-    private static bool IsFreeText(string value, EchoFilter echoes) =>
-        value.Length > MaxValueLength
-        || EchoFilter.GetLetters(value).Length >= EchoFilter.PassageLetters
-        || (Word().Count(value) >= MinPhraseWords && (value.Any(char.IsWhiteSpace) || echoes.Contains(value)));
+    private static bool IsFreeText(string value, EchoFilter echoes)
+    {
+        if (value.Length > MaxValueLength || EchoFilter.GetLetters(value).Length >= EchoFilter.PassageLetters)
+        {
+            return true;
+        }
+
+        var hasSeveralWords = Word().Count(value) >= MinPhraseWords;
+        return hasSeveralWords && (value.Any(char.IsWhiteSpace) || echoes.Contains(value));
+    }
 
     private static string MaskError(string error, EchoFilter echoes, EchoFilter stored)
     {

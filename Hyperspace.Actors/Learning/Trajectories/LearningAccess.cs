@@ -51,8 +51,10 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
         }
 
         var isPrivateWork = run.Scope.IsPrivateProject || run.Scope.UnlistedCheckout is not null;
-        var hasOutline = Share != ShareMode.None && !audience.IsPublic && run.Audience is not { IsPrivate: true } && !isPrivateWork;
-        return new RunSharing(audience, hasOutline, audience.IsPublic || (hasOutline && run.IsTaskTypePublic))
+        var forbidsOutline = Share == ShareMode.None || run.Audience is { IsPrivate: true } || isPrivateWork;
+        var hasOutline = !forbidsOutline && !audience.IsPublic;
+        var revealsTaskType = audience.IsPublic || (hasOutline && run.IsTaskTypePublic);
+        return new RunSharing(audience, hasOutline, revealsTaskType)
         {
             OmitsResults = audience.CircleId is not null && Directory.FindCircle(audience) is not { SharesResults: true },
         };

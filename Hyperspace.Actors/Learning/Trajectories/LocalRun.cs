@@ -89,7 +89,8 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
                 .DefaultIfEmpty()
                 .MaxBy(known => known.Tries);
         var tries = Math.Min(TrajectoryRules.MaxTries, before.Tries + 1);
-        return (tries, Math.Min(tries, before.Successes + (run.Reward >= StoredTrajectory.MinSuccessReward ? 1U : 0)));
+        var successes = run.Reward >= StoredTrajectory.MinSuccessReward ? before.Successes + 1 : before.Successes;
+        return (tries, Math.Min(tries, successes));
     }
 
     /// <summary>
@@ -98,7 +99,8 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
     public static IReadOnlyList<Outcome> GetToolOutcomes(StoredTrajectory run, Trajectory signed)
     {
         var calls = signed.Steps.Where(step => run.HasInput && step.Kind == "tool").ToList();
-        var isJudged = run.IsSuccess || (run.IsFailure && calls.GroupBy(call => call.Name).All(tool => tool.Any(call => call.Ok)));
+        var hasEveryToolAnswered = calls.GroupBy(call => call.Name).All(tool => tool.Any(call => call.Ok));
+        var isJudged = run.IsSuccess || (run.IsFailure && hasEveryToolAnswered);
         return calls
             .FindAll(call => !call.Ok || isJudged)
             .ConvertAll(call => new Outcome(OutcomeKind.Tool, call.Name, Outcome.ResultOf(call.Ok && run.IsSuccess), run.Audience)

@@ -28,37 +28,62 @@ internal static class TrajectoryMapper
         bool omitsResults = false
     )
     {
-        if (
-            record.Steps is null or { Count: 0 }
-            || record.Steps.Any(step => step is null || step.Kind is null || step.Name is null || step.Duration < TimeSpan.Zero)
-        )
+        refusal = Validate(record);
+        if (refusal is not null)
         {
-            refusal = new Refusal(ErrorCodes.InvalidParams, "Invalid steps: expected at least one step, each with a kind, a name and a non-negative duration.");
             return null;
+        }
+
+        // Validate sizes before the redaction patterns scan the text, and again afterward, because a placeholder can be longer than the secret.
+        var run = ToMessage(record, now);
+        refusal = TrajectoryRules.Validate(run);
+        if (refusal is not null)
+        {
+            return null;
+        }
+
+        if (omitsResults)
+        {
+            ResultRemoval.Apply(run, redactor);
+        }
+
+        TrajectoryRedaction.Apply(run, redactor);
+        refusal = TrajectoryRules.Validate(run);
+        return refusal is null ? run : null;
+    }
+
+    private static Refusal? Validate(TrajectoryCommands.Record record)
+    {
+        if (record.Steps is null or { Count: 0 } || record.Steps.Any(IsMalformed))
+        {
+            return new Refusal(ErrorCodes.InvalidParams, "Invalid steps: expected at least one step, each with a kind, a name and a non-negative duration.");
         }
 
         if (record.Steps.Count > TrajectoryRules.MaxSteps)
         {
-            refusal = new Refusal(
+            return new Refusal(
                 ErrorCodes.TooLarge,
                 $"The run has {record.Steps.Count} steps; the maximum is {TrajectoryRules.MaxSteps}. Record only the relevant steps."
             );
-            return null;
         }
 
         if (TrajectoryRules.ValidateSessionId(record.SessionId) is { } tooLong)
         {
-            refusal = tooLong;
-            return null;
+            return tooLong;
         }
 
         if (record.Repairs is { } repairs && !TrajectoryRules.IsTrajectoryId(repairs))
         {
-            refusal = new Refusal(ErrorCodes.InvalidParams, "Invalid 'repairs': expected the ID of the failed run.");
-            return null;
+            return new Refusal(ErrorCodes.InvalidParams, "Invalid 'repairs': expected the ID of the failed run.");
         }
 
-        var run = new Trajectory
+        return null;
+    }
+
+    private static bool IsMalformed(TrajectoryStepView? step) => step is null || step.Kind is null || step.Name is null || step.Duration < TimeSpan.Zero;
+
+    private static Trajectory ToMessage(TrajectoryCommands.Record record, DateTimeOffset now) =>
+        new()
         {
             TaskType = record.TaskType,
             Input = record.Input ?? "",
@@ -67,38 +92,23 @@ internal static class TrajectoryMapper
             IsConversation = record.Adapter is not null,
             RecordedMs = (ulong)now.ToUnixTimeMilliseconds(),
             Repairs = record.Repairs is null ? ByteString.Empty : ByteString.CopyFrom(Convert.FromHexString(record.Repairs)),
+            Steps = { record.Steps.Select(ToMessage) },
         };
-        run.Steps.AddRange(
-            record.Steps.Select(step => new TrajectoryStep
-            {
-                Kind = step.Kind,
-                Name = step.Name,
-                Thought = step.Thought ?? "",
-                Input = step.Input ?? "",
-                Output = step.Output ?? "",
-                CostMicro = step.Cost.MicroUnits,
-                Currency = step.Cost.Currency.Code,
-                DurationUs = (ulong)step.Duration.TotalMicroseconds,
-                Ok = step.Ok,
-                Error = step.Error ?? "",
-            })
-        );
 
-        // Validate sizes before the redaction patterns scan the text, and again afterward, because a placeholder can be longer than the secret.
-        refusal = TrajectoryRules.Validate(run);
-        if (refusal is null)
+    private static TrajectoryStep ToMessage(TrajectoryStepView step) =>
+        new()
         {
-            if (omitsResults)
-            {
-                ResultRemoval.Apply(run, redactor);
-            }
-
-            TrajectoryRedaction.Apply(run, redactor);
-            refusal = TrajectoryRules.Validate(run);
-        }
-
-        return refusal is null ? run : null;
-    }
+            Kind = step.Kind,
+            Name = step.Name,
+            Thought = step.Thought ?? "",
+            Input = step.Input ?? "",
+            Output = step.Output ?? "",
+            CostMicro = step.Cost.MicroUnits,
+            Currency = step.Cost.Currency.Code,
+            DurationUs = (ulong)step.Duration.TotalMicroseconds,
+            Ok = step.Ok,
+            Error = step.Error ?? "",
+        };
 
     /// <summary>Converts a stored run to the view that is returned to callers.</summary>
     public static TrajectoryView ToView(StoredTrajectory stored) => ToView(stored.Id, stored.Author, stored.Audience, stored.Parse());
