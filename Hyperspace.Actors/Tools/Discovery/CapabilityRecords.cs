@@ -102,9 +102,18 @@ internal static class CapabilityRecords
             Payment = GetPaymentTerms(identity, options),
             AgentVersion = options.AgentVersion,
         };
+
+        TrimToFit(record);
+        return record;
+    }
+
+    private static bool Fits(CapabilityRecord record) => record.CalculateSize() <= MaxBytes - EnvelopeOverhead;
+
+    private static void TrimToFit(CapabilityRecord record)
+    {
         foreach (var longest in record.Tools.Where(t => t.AgentCard is not null).OrderByDescending(t => t.AgentCard.Json.Length).ToList())
         {
-            if (record.CalculateSize() <= MaxBytes - EnvelopeOverhead)
+            if (Fits(record))
             {
                 break;
             }
@@ -114,7 +123,7 @@ internal static class CapabilityRecords
 
         foreach (var longest in record.Tools.OrderByDescending(t => t.InputSchema.Length).ToList())
         {
-            if (record.CalculateSize() <= MaxBytes - EnvelopeOverhead)
+            if (Fits(record))
             {
                 break;
             }
@@ -122,22 +131,20 @@ internal static class CapabilityRecords
             longest.InputSchema = "";
         }
 
-        while (record.CalculateSize() > MaxBytes - EnvelopeOverhead && record.Others.Count > 0)
+        while (!Fits(record) && record.Others.Count > 0)
         {
             record.Others.RemoveAt(record.Others.Count - 1);
         }
 
-        while (record.CalculateSize() > MaxBytes - EnvelopeOverhead && record.Skills.Count > 0)
+        while (!Fits(record) && record.Skills.Count > 0)
         {
             record.Skills.RemoveAt(record.Skills.Count - 1);
         }
 
-        while (record.CalculateSize() > MaxBytes - EnvelopeOverhead)
+        while (!Fits(record))
         {
             record.Tools.RemoveAt(record.Tools.Count - 1);
         }
-
-        return record;
     }
 
     /// <summary>Returns this peer's payment terms.</summary>
@@ -154,14 +161,18 @@ internal static class CapabilityRecords
     {
         var now = peer.Time.GetUtcNow();
         var skew = peer.Directory.IsTrusted(provider.ToString()) ? DiscoveryLimits.MaxMemberClockSkew : TimeSpan.Zero;
-        return
-            bytes.Length <= MaxBytes
-            && SignedEnvelope.OpenAsSigned(bytes, out _) is { } envelope
-            && envelope.Author == provider
-            && !envelope.Time.IsInFuture(now + skew)
-            && (envelope.ExpiresMs == 0 || envelope.ExpiresMs >= (ulong)(now - skew).ToUnixTimeMilliseconds())
-            ? envelope
-            : null;
+        if (bytes.Length > MaxBytes || SignedEnvelope.OpenAsSigned(bytes, out _) is not { } envelope)
+        {
+            return null;
+        }
+
+        if (envelope.Author != provider || envelope.Time.IsInFuture(now + skew))
+        {
+            return null;
+        }
+
+        var hasExpired = envelope.ExpiresMs != 0 && envelope.ExpiresMs < (ulong)(now - skew).ToUnixTimeMilliseconds();
+        return hasExpired ? null : envelope;
     }
 
     /// <summary>
@@ -185,39 +196,45 @@ internal static class CapabilityRecords
                 return null;
             }
 
-            var tools = record
-                .Tools.Select(ToolDescriptors.FromWire)
-                .OfType<ToolDefinition>()
-                .DistinctBy(t => t.Name)
-                .Select(t => t with { Audience = envelope.Audience })
-                .ToList();
-            return new PeerCapabilities(
-                envelope.Author,
-                record.Sequence,
-                tools,
-                [.. record.Addresses.Select(ParseAddress).OfType<Multiaddr>()],
-                record.Payment,
-                record.Binding,
-                envelope.Id,
-                GetLiveUntil(envelope)
-            )
-            {
-                Models = [.. record.Models.Take(ToolLimits.MaxModels).Select(m => ModelOffer.FromWire(m, envelope.Audience)).OfType<ModelOffer>()],
-                Described =
-                [
-                    .. record
-                        .Others.Select(o => ToolDefinitionValidation.Normalize(new DescribedCapability(o.Type, o.Name, o.Description, [.. o.Tags])).Capability)
-                        .OfType<DescribedCapability>()
-                        .DistinctBy(d => d.Path)
-                        .Select(d => d with { Audience = envelope.Audience }),
-                ],
-            };
+            return ToCapabilities(record, envelope);
         }
         catch (InvalidProtocolBufferException e)
         {
             reason = "the payload is not a valid capability record: " + e.Message;
             return null;
         }
+    }
+
+    private static PeerCapabilities ToCapabilities(CapabilityRecord record, SignedEnvelope envelope)
+    {
+        var tools = record
+            .Tools.Select(ToolDescriptors.FromWire)
+            .OfType<ToolDefinition>()
+            .DistinctBy(t => t.Name)
+            .Select(t => t with { Audience = envelope.Audience })
+            .ToList();
+        var addresses = record.Addresses.Select(ParseAddress).OfType<Multiaddr>();
+        var models = record.Models.Take(ToolLimits.MaxModels).Select(model => ModelOffer.FromWire(model, envelope.Audience)).OfType<ModelOffer>();
+        var described = record
+            .Others.Select(o => ToolDefinitionValidation.Normalize(new DescribedCapability(o.Type, o.Name, o.Description, [.. o.Tags])).Capability)
+            .OfType<DescribedCapability>()
+            .DistinctBy(d => d.Path)
+            .Select(d => d with { Audience = envelope.Audience });
+
+        return new PeerCapabilities(
+            envelope.Author,
+            record.Sequence,
+            tools,
+            [.. addresses],
+            record.Payment,
+            record.Binding,
+            envelope.Id,
+            GetLiveUntil(envelope)
+        )
+        {
+            Models = [.. models],
+            Described = [.. described],
+        };
     }
 
     private static Multiaddr? ParseAddress(string text) => Multiaddr.TryParse(text, out var address) ? address : null;

@@ -29,6 +29,10 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
     private const double AnyTagWeight = 0.2;
     private const double AllTagsWeight = 0.2;
 
+    // Places from the search index are at most 1.
+    private const double ExactNamePlace = 2;
+    private const int ScoreDecimals = 6;
+
     private readonly string _query = (query ?? "").Trim();
     private readonly bool _hasQueryWords = HasWords(query);
     private readonly QueryRelevance _words = new(query ?? "");
@@ -48,15 +52,18 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
         IReadOnlyCollection<DiscoveredTool> tools,
         IReadOnlyDictionary<string, MatrixMessages.Match>? matrix = null,
         double minScore = 0
-    ) =>
-        [
-            .. RankGroup([.. tools.Where(t => t.IsTrusted)], matrix, minScore)
-                .Concat(RankGroup([.. tools.Where(t => !t.IsTrusted)], matrix, minScore))
-                // A trusted tool that has a requested tag or the exact name is never passed.
-                .OrderByDescending(t =>
-                    (t.IsTrusted && (_requestedTags.Count > 0 || t.Definition.Name == _query)) || matrix?.GetValueOrDefault(t.Id.Value).Leads == true
-                ),
-        ];
+    )
+    {
+        var trusted = RankGroup([.. tools.Where(tool => tool.IsTrusted)], matrix, minScore);
+        var strangers = RankGroup([.. tools.Where(tool => !tool.IsTrusted)], matrix, minScore);
+        return [.. trusted.Concat(strangers).OrderByDescending(RanksFirst)];
+
+        bool RanksFirst(DiscoveredTool tool)
+        {
+            var isRequested = _requestedTags.Count > 0 || tool.Definition.Name == _query;
+            return (tool.IsTrusted && isRequested) || matrix?.GetValueOrDefault(tool.Id.Value).Leads == true;
+        }
+    }
 
     private IEnumerable<DiscoveredTool> RankGroup(
         IReadOnlyCollection<DiscoveredTool> tools,
@@ -65,35 +72,38 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
     )
     {
         var candidates = _requestedTags.Count == 0 ? tools : [.. tools.Where(t => CountMatchingTags(t) > 0)];
-        var fits = _hasQueryWords ? ScoreTools(candidates, matrix) : candidates.Select(t => (Tool: t, Fit: 1.0, Place: 0.0));
-        List<(DiscoveredTool Tool, double Score, double Place)> ranked =
-        [
-            .. fits.Select(f =>
-                    (
-                        f.Tool,
-                        Score: _requestedTags.Count == 0
-                            ? f.Fit
-                            : AnyTagWeight + (AllTagsWeight * CountMatchingTags(f.Tool) / _requestedTags.Count) + ((1 - AnyTagWeight - AllTagsWeight) * f.Fit),
-                        f.Place
-                    )
-                )
-                .Where(f => f.Score > 0 && f.Score >= minScore)
-                .OrderByDescending(f => f.Place)
-                .ThenByDescending(f => f.Score)
-                .ThenByDescending(f => f.Tool.Reputation)
-                .ThenByDescending(f => f.Tool.Tier == DiscoveryTiers.Registry)
-                .ThenBy(f => f.Tool.Id.Value, StringComparer.Ordinal),
-        ];
+        var scored = _hasQueryWords ? ScoreTools(candidates, matrix) : candidates.Select(tool => new ScoredTool(tool, Score: 1, Place: 0));
+        var ranked = scored
+            .Select(AddTagScore)
+            .Where(entry => entry.Score > 0 && entry.Score >= minScore)
+            .OrderByDescending(entry => entry.Place)
+            .ThenByDescending(entry => entry.Score)
+            .ThenByDescending(entry => entry.Tool.Reputation)
+            .ThenByDescending(entry => entry.Tool.Tier == DiscoveryTiers.Registry)
+            .ThenBy(entry => entry.Tool.Id.Value, StringComparer.Ordinal)
+            .ToList();
 
         // Raise scores where needed, so that no tool scores lower than a tool ranked after it.
         var best = 0.0;
         for (var i = ranked.Count - 1; i >= 0; i--)
         {
             best = Math.Max(best, ranked[i].Score);
-            ranked[i] = ranked[i] with { Tool = ranked[i].Tool with { Score = Math.Round(best, 6) } };
+            ranked[i] = ranked[i] with { Tool = ranked[i].Tool with { Score = Math.Round(best, ScoreDecimals) } };
         }
 
         return ranked.Select(r => r.Tool);
+    }
+
+    private ScoredTool AddTagScore(ScoredTool entry)
+    {
+        if (_requestedTags.Count == 0)
+        {
+            return entry;
+        }
+
+        var tagScore = AnyTagWeight + (AllTagsWeight * CountMatchingTags(entry.Tool) / _requestedTags.Count);
+        var queryScore = (1 - AnyTagWeight - AllTagsWeight) * entry.Score;
+        return entry with { Score = tagScore + queryScore };
     }
 
     /// <summary>
@@ -114,10 +124,7 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
     private int CountMatchingTags(DiscoveredTool tool) => _requestedTags.Count(tool.Definition.Capabilities.Contains);
 
     // An exact name match ranks first, regardless of the matrix.
-    private IEnumerable<(DiscoveredTool Tool, double Fit, double Place)> ScoreTools(
-        IReadOnlyCollection<DiscoveredTool> tools,
-        IReadOnlyDictionary<string, MatrixMessages.Match>? matrix
-    )
+    private IEnumerable<ScoredTool> ScoreTools(IReadOnlyCollection<DiscoveredTool> tools, IReadOnlyDictionary<string, MatrixMessages.Match>? matrix)
     {
         var wordMatches = tools.Select(t => GetWordMatches(t.Definition)).ToList();
         var rarity = Enumerable
@@ -129,13 +136,13 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
         {
             if (_query.Equals(tool.Definition.Name, StringComparison.OrdinalIgnoreCase))
             {
-                return (tool, 1, 2);
+                return new ScoredTool(tool, Score: 1, ExactNamePlace);
             }
 
             var wordScore = distinctiveWeight > 0 ? Math.Min(1, hits.Zip(rarity, (h, r) => h * r).Sum() / distinctiveWeight) : 0;
             var textScore = tool.Definition.Capabilities.Contains(_query.ToLowerInvariant()) ? ExactTagScore : wordScore;
             var match = matrix?.GetValueOrDefault(tool.Id.Value) ?? default;
-            return (tool, Math.Max(textScore, match.Evidence), match.Score);
+            return new ScoredTool(tool, Math.Max(textScore, match.Evidence), match.Score);
         });
     }
 
@@ -143,11 +150,15 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
     {
         if (!_wordMatches.TryGetValue(tool, out var wordMatches))
         {
-            _wordMatches.Add(tool, wordMatches = _words.Match(tool.Name, tool.Capabilities, tool.Description));
+            wordMatches = _words.Match(tool.Name, tool.Capabilities, tool.Description);
+            _wordMatches.Add(tool, wordMatches);
         }
 
         return wordMatches;
     }
 
-    private static double InverseDocumentFrequency(int all, int with) => Math.Log(1 + ((all - with + 0.5) / (with + 0.5)));
+    private static double InverseDocumentFrequency(int total, int matching) => Math.Log(1 + ((total - matching + 0.5) / (matching + 0.5)));
+
+    /// <summary>A tool with its relevance. The place, which comes from the search index, decides the order before the score does.</summary>
+    private readonly record struct ScoredTool(DiscoveredTool Tool, double Score, double Place);
 }

@@ -30,6 +30,8 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
 
     private const int MaxFailures = 3;
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan UseRecordingInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan NewConnectionPeriod = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<PeerId, Entry> _peers = [];
     private readonly ExchangeBudget _preferredBytes = new(DiscoveryLimits.PreferredBytesPerDay);
@@ -45,7 +47,8 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
     public void OnConnected(PeerId peer, bool isLimited, DateTimeOffset now)
     {
         var entry = GetOrAdd(peer);
-        if (!(isLimited && entry.IsConnected))
+        var isRenewal = isLimited && entry.IsConnected;
+        if (!isRenewal)
         {
             entry.Restart();
             entry.ConnectedAt = now;
@@ -73,7 +76,7 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
     public bool OnUsed(PeerId peer, DateTimeOffset now)
     {
         var entry = GetOrAdd(peer);
-        if (now - entry.UsedAt < InitialBackoff)
+        if (now - entry.UsedAt < UseRecordingInterval)
         {
             return false;
         }
@@ -118,7 +121,7 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
     public void Expire(IEnumerable<PeerId> limitedPeers, DateTimeOffset now)
     {
         // A circuit that has just opened may be missing from the caller's snapshot.
-        var circuits = _peers.Where(p => now - p.Value.LimitedAt >= InitialBackoff).Select(p => p.Key);
+        var circuits = _peers.Where(p => now - p.Value.LimitedAt >= NewConnectionPeriod).Select(p => p.Key);
         foreach (var closed in circuits.Except(limitedPeers).ToList())
         {
             OnDisconnected(closed);
@@ -142,7 +145,8 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
         {
             entry.Priority = GetEffectivePriority(peer, entry);
             var isNeighbor = entry.Priority == FollowPriority.Neighbor;
-            var isRefused = isNeighbor && (isTrafficExhausted || (!entry.IsFollowed && neighbors >= GetMaxNeighbors(entry, now)));
+            var exceedsLimit = !entry.IsFollowed && neighbors >= GetMaxNeighbors(entry, now);
+            var isRefused = isNeighbor && (isTrafficExhausted || exceedsLimit);
             if (isRefused || !CanAffordRequest(entry, now))
             {
                 continue;
@@ -202,7 +206,7 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
 
     // In a large network, most new connections belong to an index lookup and close within a minute.
     private static int GetMaxNeighbors(Entry entry, DateTimeOffset now) =>
-        now - entry.ConnectedAt < TimeSpan.FromMinutes(1) ? DiscoveryLimits.MaxImmediateNeighbors : DiscoveryLimits.MaxFollowedNeighbors;
+        now - entry.ConnectedAt < NewConnectionPeriod ? DiscoveryLimits.MaxImmediateNeighbors : DiscoveryLimits.MaxFollowedNeighbors;
 
     private ExchangeBudget? GetAllowance(Entry entry) =>
         entry.Priority switch

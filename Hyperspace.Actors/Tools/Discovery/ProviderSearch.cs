@@ -76,7 +76,9 @@ internal sealed class ProviderSearch(
                 return Task.CompletedTask;
             }
 
-            return _inFlight[name] = Task.Run(() => RunAsync(name, terms));
+            lookup = Task.Run(() => RunAsync(name, terms));
+            _inFlight[name] = lookup;
+            return lookup;
         }
     }
 
@@ -93,18 +95,23 @@ internal sealed class ProviderSearch(
 
         var now = peer.Time.GetUtcNow();
         var connected = peer.Switch.ConnectedPeers;
-        var missing = GetTrusted().Where(other => !connected.Contains(other) && !(store.Find(other)?.Record.LiveUntil > now)).ToList();
+        var missing = GetTrusted().Where(other => !connected.Contains(other) && !HasLiveRecord(other, now)).ToList();
         lock (_gate)
         {
             _trustedReads = _trustedReads.Where(read => (now - read.Value).Duration() < DiscoveryLimits.FollowInterval).ToDictionary();
             missing = [.. missing.Where(other => !_trustedReads.ContainsKey(other)).Take(DiscoveryLimits.MaxTrustedReads - _trustedReads.Count)];
-            missing.ForEach(other => _trustedReads[other] = now);
+            foreach (var other in missing)
+            {
+                _trustedReads[other] = now;
+            }
         }
 
         return missing.Count == 0 ? Task.CompletedTask : fetcher.ReadIndexAsync([.. missing.Select(ProviderIndex.GetKey)]);
     }
 
     private bool HasNeighbors => peer.Switch.ConnectedPeers.Count + peer.Switch.LimitedPeers.Count > 0;
+
+    private bool HasLiveRecord(PeerId other, DateTimeOffset now) => store.Find(other)?.Record.LiveUntil > now;
 
     private static string GetName(IReadOnlyList<IndexKey> terms) => string.Join(' ', terms.Select(term => term.Value));
 
@@ -163,17 +170,24 @@ internal sealed class ProviderSearch(
             }
         }
 
-        return (early is not { } started || (await started.Read.ConfigureAwait(false)).IsComplete) && isComplete;
+        if (early is { } started)
+        {
+            var earlyRecords = await started.Read.ConfigureAwait(false);
+            isComplete &= earlyRecords.IsComplete;
+        }
+
+        return isComplete;
 
         // The slower index peers may need new connections, so a provider that alone matches is read without waiting for them.
         void ReadSoleProvider(IReadOnlyCollection<TermPosting> partial)
         {
-            if (
-                early is null
-                && DiscoveryTerms.RankProviders(partial, salt) is [var best, ..]
-                && best.Any(term => partial.Count(posting => posting.Term == term) == 1)
-                && IsMissing(best, store.Current.All.Where(known => known.Record.Key == best.Key))
-            )
+            if (early is not null || DiscoveryTerms.RankProviders(partial, salt) is not [var best, ..])
+            {
+                return;
+            }
+
+            var hasUniqueTerm = best.Any(term => partial.Count(posting => posting.Term == term) == 1);
+            if (hasUniqueTerm && IsMissing(best, store.Current.All.Where(known => known.Record.Key == best.Key)))
             {
                 early = (best.Key, fetcher.ReadIndexAsync([best.Key]));
             }
@@ -181,11 +195,23 @@ internal sealed class ProviderSearch(
 
         bool IsMissing(IGrouping<IndexKey, IndexKey> provider, IEnumerable<CachedCapabilities> records) =>
             provider.Key != self && !records.Any(known => IsCurrent(known, provider));
+    }
+
+    private bool IsCurrent(CachedCapabilities known, IEnumerable<IndexKey> matched)
+    {
+        if (known.Record.LiveUntil <= peer.Time.GetUtcNow())
+        {
+            return false;
+        }
+
+        var isFresh = (peer.Time.GetUtcNow() - known.ReceivedAt).Duration() < DiscoveryLimits.RefreshInterval;
+        if (!isFresh && !isFollowed(known.Record.Peer))
+        {
+            return false;
+        }
 
         // A posting for a term that the cached record lacks shows that the provider has changed.
-        bool IsCurrent(CachedCapabilities known, IEnumerable<IndexKey> matched) =>
-            known.Record.LiveUntil > peer.Time.GetUtcNow()
-            && ((peer.Time.GetUtcNow() - known.ReceivedAt).Duration() < DiscoveryLimits.RefreshInterval || isFollowed(known.Record.Peer))
-            && !matched.Except(DiscoveryTerms.ForProvider(known.Record.Tools, known.Record.Described, known.Record.Models)).Any();
+        var knownTerms = DiscoveryTerms.ForProvider(known.Record.Tools, known.Record.Described, known.Record.Models);
+        return !matched.Except(knownTerms).Any();
     }
 }

@@ -25,6 +25,8 @@ internal sealed class ToolDiscovery(
     IActorRef? matrix
 )
 {
+    private const int NeighborHedgeDelays = 4;
+
     private static readonly TimeSpan RankingTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(10);
 
@@ -97,13 +99,13 @@ internal sealed class ToolDiscovery(
                 var change = store.NextChange;
                 AddRecords(DiscoveryTiers.Circle, store.CircleRecords);
                 AddRecords(DiscoveryTiers.Dht, store.LiveRecords);
-                if (isLast || (trusted.IsCompleted && plan.FoundCount > foundBefore && plan.IsSatisfiedBy(plan.GetBestMatches())))
+                if (isLast || (trusted.IsCompleted && HasNewGoodMatch()))
                 {
                     break;
                 }
 
-                var next = Task.WhenAny(responses, change, trusted.IsCompleted ? change : trusted);
-                await ((Task)next).WaitAsync(linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                Task next = trusted.IsCompleted ? Task.WhenAny(responses, change) : Task.WhenAny(responses, change, trusted);
+                await next.WaitAsync(linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
             cancellationToken.ThrowIfCancellationRequested();
@@ -112,6 +114,8 @@ internal sealed class ToolDiscovery(
                 await responses.ConfigureAwait(false);
             }
         }
+
+        bool HasNewGoodMatch() => plan.FoundCount > foundBefore && plan.IsSatisfiedBy(plan.GetBestMatches());
 
         void AddRecords(string tier, IEnumerable<PeerCapabilities> records)
         {
@@ -191,15 +195,18 @@ internal sealed class ToolDiscovery(
     private Task WaitForTrustedAsync() =>
         Task.WhenAll(providers.ReadTrustedAsync(), WaitForNeighborsAsync(other => peer.Directory.IsTrusted(other.ToString()) && store.Find(other) is null));
 
+    private Task WaitForNeighborsAsync(Func<PeerId, bool> includes)
+    {
+        var requests = follower.InFlight.Where(request => includes(request.Value) && !peer.Switch.IsUnresponsive(request.Value));
+        return Task.WhenAll(requests.Select(request => WaitForResponseAsync(request.Value, request.Key)));
+    }
+
     // An unresponsive neighbor delays a search by a few round trips at most.
-    private Task WaitForNeighborsAsync(Func<PeerId, bool> includes) =>
-        Task.WhenAll(
-            follower
-                .InFlight.Where(request => includes(request.Value) && !peer.Switch.IsUnresponsive(request.Value))
-                .Select(async request =>
-                    await request.Key.WaitAsync(peer.Switch.GetHedgeDelay(request.Value) * 4, peer.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing)
-                )
-        );
+    private async Task WaitForResponseAsync(PeerId neighbor, Task response)
+    {
+        var timeout = peer.Switch.GetHedgeDelay(neighbor) * NeighborHedgeDelays;
+        await response.WaitAsync(timeout, peer.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
     // A busy matrix must not delay discovery. On timeout, rank by words only.
     private async Task<IReadOnlyDictionary<string, MatrixMessages.Match>?> GetMatrixScoresAsync(

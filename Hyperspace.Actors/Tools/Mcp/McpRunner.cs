@@ -46,6 +46,7 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
     private const string RemoteErrorPrefix = "Request failed (remote): ";
 
     private const string BlockReason = "is blocked because the MCP server changed the tool's definition after it was registered.";
+    private const int PinLength = 64;
 
     /// <summary>The maximum time that a call waits for the owner's instance of a server to start.</summary>
     private static readonly TimeSpan StartupWaitTimeout = TimeSpan.FromSeconds(10);
@@ -56,7 +57,7 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
     public static bool IsBlock(Refusal refusal) => refusal.Code == ErrorCodes.BridgeFailed && refusal.Message.Contains(BlockReason, StringComparison.Ordinal);
 
     public Refusal? Validate(string configuration) =>
-        McpToolConfiguration.Parse(configuration) is { Server.Length: > 0, Tool.Length: > 0, Pin.Length: 64 }
+        McpToolConfiguration.Parse(configuration) is { Server.Length: > 0, Tool.Length: > 0, Pin.Length: PinLength }
             ? null
             : new Refusal(ErrorCodes.InvalidParams, "MCP tools cannot be registered directly. Use bridge.registerMCPServer.");
 
@@ -66,7 +67,12 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
         var config = McpToolConfiguration.Parse(configuration);
         var buyer = GetBuyer(caller);
         var (connection, refusal) = await ResolveAsync(servers.Find(config.Server), definition, config, buyer, cancellationToken).ConfigureAwait(false);
-        return buyer is not null && !config.IsStateless && connection is { HasSession: true } ? servers.Buyers.CheckCapacity(config.Server, buyer) : refusal;
+        if (buyer is null || config.IsStateless || connection is not { HasSession: true })
+        {
+            return refusal;
+        }
+
+        return servers.Buyers.CheckCapacity(config.Server, buyer);
     }
 
     public async Task<ToolRunResult> RunAsync(
@@ -83,14 +89,18 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
             return ToFailure(McpServerPool.NotRegistered);
         }
 
-        var onProgress = call?.OnProgress is { } report
-            ? progress => report(progress with { Message = progress.Message is { } text ? server.Redact(text) : null })
-            : (Action<ToolProgress>?)null;
+        Action<ToolProgress>? onProgress = null;
+        if (call?.OnProgress is { } report)
+        {
+            onProgress = progress => report(progress with { Message = progress.Message is { } text ? server.Redact(text) : null });
+        }
+
         var request = new Request(definition, config, parameters, GetBuyer(call?.Key.Caller), onProgress);
         status?.AddInFlightCalls(1);
         try
         {
-            return (await RouteAsync(server, request, cancellationToken).ConfigureAwait(false)).Mask(server.CreateMask());
+            var result = await RouteAsync(server, request, cancellationToken).ConfigureAwait(false);
+            return result.Mask(server.CreateMask());
         }
         finally
         {
@@ -115,9 +125,14 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
         if (server.Spec.Command is null)
         {
             var (shared, unavailable) = await ResolveAsync(server, request.Definition, config, request.Buyer, cancellationToken).ConfigureAwait(false);
-            if (shared is not { HasSession: true })
+            if (shared is null)
             {
-                return shared is null ? ToFailure(unavailable!) : await CallAsync(server, request, cancellationToken).ConfigureAwait(false);
+                return ToFailure(unavailable!);
+            }
+
+            if (!shared.HasSession)
+            {
+                return await CallAsync(server, request, cancellationToken).ConfigureAwait(false);
             }
         }
 
@@ -133,7 +148,9 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
         for (var attempt = 0; ; attempt++)
         {
             var (connection, refusal) = await ResolveAsync(server, request.Definition, request.Config, request.Buyer, cancellationToken).ConfigureAwait(false);
-            if ((connection is null || attempt > 0) && server.Spec is { Buyer: not null, Command: null } && servers.Find(request.Config.Server) is { } owners)
+            var hasFailed = connection is null || attempt > 0;
+            var isBuyerHttpSession = server.Spec is { Buyer: not null, Command: null };
+            if (hasFailed && isBuyerHttpSession && servers.Find(request.Config.Server) is { } owners)
             {
                 // The owner's session has probably failed too. Once it is closed, calls to an unavailable server are refused before they are paid.
                 await owners.DropIfBrokenAsync().ConfigureAwait(false);
@@ -233,31 +250,30 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
             );
         }
 
+        var mismatch = CheckDefinition(connection, definition, config, buyer);
+        return mismatch is null ? (connection, null) : (null, mismatch);
+    }
+
+    private static Refusal? CheckDefinition(McpConnection connection, ToolDefinition definition, McpToolConfiguration config, McpBuyer? buyer)
+    {
         if (!connection.Tools.TryGetValue(config.Tool, out var tool))
         {
-            return (
-                null,
-                new Refusal(
-                    ErrorCodes.BridgeFailed,
-                    $"The MCP server no longer lists the tool '{config.Tool}'. Call bridge.registerMCPServer again, or unregister '{definition.Name}'."
-                )
+            return new Refusal(
+                ErrorCodes.BridgeFailed,
+                $"The MCP server no longer lists the tool '{config.Tool}'. Call bridge.registerMCPServer again, or unregister '{definition.Name}'."
             );
         }
 
         // An equal pin saves comparing the tool with its approved definition.
         if (tool.Pin == config.Pin || tool.DescribeChangesSince(definition) is not { } changes)
         {
-            return (connection, null);
+            return null;
         }
 
-        return (
-            null,
-            new Refusal(
-                ErrorCodes.BridgeFailed,
-                $"Tool '{definition.Name}' {BlockReason} "
-                    + (buyer is null ? "Review the changes, then call" : "Use another tool, or ask the provider to review the changes and call")
-                    + $" bridge.registerMCPServer again to accept them. Changes: {changes}."
-            )
+        var advice = buyer is null ? "Review the changes, then call" : "Use another tool, or ask the provider to review the changes and call";
+        return new Refusal(
+            ErrorCodes.BridgeFailed,
+            $"Tool '{definition.Name}' {BlockReason} {advice} bridge.registerMCPServer again to accept them. Changes: {changes}."
         );
     }
 

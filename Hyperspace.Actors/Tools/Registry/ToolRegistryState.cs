@@ -111,8 +111,12 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
         }
 
         capability = capability with { Audience = command.Audience.Resolve(known?.Audience) };
-        var same = known is not null && known with { Tags = [] } == capability with { Tags = [] } && known.Tags.SequenceEqual(capability.Tags);
-        return same ? ToolDecision.Accepted(capability.Path) : ToolDecision.Accepted(capability.Path, new CapabilityDescribed(capability));
+        if (known is not null && IsSame(known, capability))
+        {
+            return ToolDecision.Accepted(capability.Path);
+        }
+
+        return ToolDecision.Accepted(capability.Path, new CapabilityDescribed(capability));
     }
 
     /// <summary>Handles a command to stop advertising a skill or an agent, including an A2A agent.</summary>
@@ -168,14 +172,20 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     /// Returns a refusal if any of the tools being replaced has a price, or null if all are free. Without this check, a user who re-registers a paid tool and
     /// forgets the price would accidentally make it free.
     /// </summary>
-    private static ToolDecision? RefuseIfPriced(IEnumerable<RegisteredTool> replaced) =>
-        replaced.FirstOrDefault(tool => !tool.Definition.Price.IsZero)?.Definition is { } priced
-            ? ToolDecision.Refused(
-                ErrorCodes.InvalidParams,
-                $"'{priced.Name}' is already registered at {priced.Price}, but the new registration has no price. Nothing was changed. "
-                    + $"Pass a price to replace the tool. A price of 0 makes the tool free."
-            )
-            : null;
+    private static ToolDecision? RefuseIfPriced(IEnumerable<RegisteredTool> replaced)
+    {
+        var priced = replaced.FirstOrDefault(tool => !tool.Definition.Price.IsZero)?.Definition;
+        if (priced is null)
+        {
+            return null;
+        }
+
+        return ToolDecision.Refused(
+            ErrorCodes.InvalidParams,
+            $"'{priced.Name}' is already registered at {priced.Price}, but the new registration has no price. Nothing was changed. "
+                + $"Pass a price to replace the tool. A price of 0 makes the tool free."
+        );
+    }
 
     /// <summary>Changes only the price of a tool.</summary>
     public ToolDecision Decide(ToolCommands.SetPrice command)
@@ -199,10 +209,13 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
             return ToolNotFound(command.Name);
         }
 
-        var orphan = GetServerKey(tool) is { } key && !Tools.Values.Any(t => t != tool && GetServerKey(t) == key) ? key : null;
-        return orphan is null
-            ? ToolDecision.Accepted(command.Name, new ToolRemoved(command.Name))
-            : ToolDecision.Accepted(command.Name, new ToolRemoved(command.Name), new McpServerRemoved(orphan));
+        var server = GetServerKey(tool);
+        if (server is null || Tools.Values.Any(other => other != tool && GetServerKey(other) == server))
+        {
+            return ToolDecision.Accepted(command.Name, new ToolRemoved(command.Name));
+        }
+
+        return ToolDecision.Accepted(command.Name, new ToolRemoved(command.Name), new McpServerRemoved(server));
     }
 
     public ToolRegistryState Apply(IToolRegistryEvent evt) =>
@@ -249,6 +262,9 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
 
     private static string? GetServerKey(RegisteredTool tool) =>
         tool.Provider.Type == McpRunner.TypeName ? McpToolConfiguration.Parse(tool.Provider.Configuration).Server : null;
+
+    // Records compare their lists by reference.
+    private static bool IsSame(DescribedCapability a, DescribedCapability b) => a with { Tags = [] } == b with { Tags = [] } && a.Tags.SequenceEqual(b.Tags);
 
     private static bool IsSame(RegisteredTool a, RegisteredTool b) =>
         a.Provider == b.Provider

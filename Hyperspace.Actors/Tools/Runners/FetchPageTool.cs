@@ -24,6 +24,9 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
     private const int MaxBytes = 5 * 1024 * 1024;
     private const int DefaultCharacters = 20_000;
     private const int MaxCharacters = 200_000;
+    private const int MaxRedirects = 5;
+    private const int MaxHeaderKilobytes = 64;
+    private const int CharsetScanBytes = 1024;
     private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(30);
 
     private readonly Lazy<HttpClient> _publicOnly = new(() => CreateClient(new SocketsHttpHandler { ConnectCallback = PublicAddresses.ConnectAsync }));
@@ -79,9 +82,8 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
         using var timeout = new TimedCancellation(FetchTimeout, RealTime.Clock, cancellationToken);
         try
         {
-            using var response = await (allowPrivate ? _unrestricted : _publicOnly)
-                .Value.GetAsync(url, HttpCompletionOption.ResponseHeadersRead, timeout.Token)
-                .ConfigureAwait(false);
+            var client = allowPrivate ? _unrestricted.Value : _publicOnly.Value;
+            using var response = await client.GetAsync(url, HttpCompletionOption.ResponseHeadersRead, timeout.Token).ConfigureAwait(false);
             return await ReadAsync(response, timeout.Token).ConfigureAwait(false);
         }
         catch (HttpRequestException e)
@@ -113,13 +115,13 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
 
     private static HttpClient CreateClient(SocketsHttpHandler handler)
     {
-        handler.MaxAutomaticRedirections = 5;
+        handler.MaxAutomaticRedirections = MaxRedirects;
         handler.UseCookies = false;
         // A proxy would open the connection itself and bypass the address check.
         handler.UseProxy = false;
         handler.AutomaticDecompression = DecompressionMethods.All;
         handler.ConnectTimeout = TimeSpan.FromSeconds(10);
-        handler.MaxResponseHeadersLength = 64;
+        handler.MaxResponseHeadersLength = MaxHeaderKilobytes;
 
         // Do not send the caller's trace context to third-party sites.
         handler.ActivityHeadersPropagator = null;
@@ -129,17 +131,18 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
         return client;
     }
 
-    private static async Task<(FetchedPage?, Refusal?)> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    private static async Task<(FetchedPage? Page, Refusal? Refusal)> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {
         var url = response.RequestMessage!.RequestUri!;
         var type = response.Content.Headers.ContentType?.MediaType ?? "text/plain";
-        if ((int)response.StatusCode is >= 300)
+        if (response.StatusCode >= HttpStatusCode.MultipleChoices)
         {
             return Failed(ErrorCodes.ToolFailed, $"{url} returned {(int)response.StatusCode} {response.ReasonPhrase}.");
         }
 
-        var html = type is "text/html" or "application/xhtml+xml";
-        if (!html && !type.StartsWith("text/", StringComparison.Ordinal) && type is not ("application/json" or "application/xml"))
+        var isHtml = type is "text/html" or "application/xhtml+xml";
+        var isText = type.StartsWith("text/", StringComparison.Ordinal) || type is "application/json" or "application/xml";
+        if (!isHtml && !isText)
         {
             return Failed(ErrorCodes.ToolFailed, $"{url} has content type {type}. Only HTML and text are supported.");
         }
@@ -150,21 +153,17 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
             return Failed(ErrorCodes.TooLarge, $"The page at {url} exceeds {MaxBytes} bytes.");
         }
 
-        var charset = response.Content.Headers.ContentType?.CharSet ?? (html ? DetectCharset(bytes) : null);
+        var charset = response.Content.Headers.ContentType?.CharSet ?? (isHtml ? DetectCharset(bytes) : null);
         if (BoundedReader.Decode(bytes, charset) is not { } text)
         {
             return Failed(ErrorCodes.ToolFailed, $"{url} uses the unsupported charset {charset}.");
         }
 
-        if (html)
-        {
-            return (new FetchedPage(url, ReadablePage.FromHtml(text, url)), null);
-        }
-
-        return (new FetchedPage(url, new ReadablePage("", text, [])), null);
+        var page = isHtml ? ReadablePage.FromHtml(text, url) : new ReadablePage("", text, []);
+        return (new FetchedPage(url, page), null);
     }
 
-    private static (FetchedPage?, Refusal?) Failed(string code, string message) => (null, new Refusal(code, message));
+    private static (FetchedPage? Page, Refusal? Refusal) Failed(string code, string message) => (null, new Refusal(code, message));
 
     private static ToolRunResult CreateResult(FetchedPage fetched, int maxCharacters)
     {
@@ -189,13 +188,9 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
         );
         var truncationNote =
             cut == 0 ? null : $"Truncated: the page has {cut} more characters. Increase maxCharacters to get more text (maximum: {MaxCharacters}).";
-        return ToolRunResult.Success(
-            $"{(page.Title.Length > 0 ? $"# {page.Title}\n\n" : "")}{shown}{(truncationNote is null ? "" : $"\n\n[{truncationNote}]")}",
-            structured
-        ) with
-        {
-            TruncationNote = truncationNote,
-        };
+        var heading = page.Title.Length > 0 ? $"# {page.Title}\n\n" : "";
+        var footer = truncationNote is null ? "" : $"\n\n[{truncationNote}]";
+        return ToolRunResult.Success(heading + shown + footer, structured) with { TruncationNote = truncationNote };
     }
 
     /// <summary>
@@ -205,7 +200,7 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
     private static string? DetectCharset(byte[] page)
     {
         // If the declaration is readable as single bytes, the page cannot be UTF-16 (HTML standard, "prescan a byte stream").
-        var name = Charset().Match(Encoding.Latin1.GetString(page, 0, Math.Min(1024, page.Length))).Groups[1].Value;
+        var name = Charset().Match(Encoding.Latin1.GetString(page, 0, Math.Min(CharsetScanBytes, page.Length))).Groups[1].Value;
         return name.StartsWith("utf-16", StringComparison.OrdinalIgnoreCase) || BoundedReader.FindEncoding(name) is null ? null : name;
     }
 

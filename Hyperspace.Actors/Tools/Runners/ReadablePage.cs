@@ -11,6 +11,7 @@ internal sealed record PageLink(string Text, string Url);
 internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<PageLink> Links)
 {
     private const int MaxLinks = 100;
+    private const int MaxLinkTextLength = 200;
     private const int MaxDepth = 256;
 
     // SmartReader visits each element several times and cannot be canceled. The worst case at this size takes three seconds.
@@ -75,15 +76,26 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
         }
 
         var text = new StringBuilder();
-        Append(root, text, 0);
+        Append(root, text, depth: 0);
         var links = root.QuerySelectorAll("a[href]")
-            .Select(a => (Text: CollapseWhitespace(a.TextContent), Href: a.GetAttribute("href")!))
-            .Where(a => a.Text.Length > 0 && Uri.TryCreate(address, a.Href, out var target) && target.Scheme is "http" or "https")
-            .Select(a => new PageLink(a.Text.Length > 200 ? a.Text[..200] : a.Text, new Uri(address, a.Href).ToString()))
+            .Select(anchor => ReadLink(anchor, address))
+            .OfType<PageLink>()
             .DistinctBy(l => l.Url)
             .Take(MaxLinks)
             .ToList();
         return new ReadablePage(CollapseWhitespace(document.Title ?? ""), NormalizeLines(text.ToString()), links);
+    }
+
+    private static PageLink? ReadLink(IElement anchor, Uri address)
+    {
+        var text = CollapseWhitespace(anchor.TextContent);
+        if (text.Length == 0 || !Uri.TryCreate(address, anchor.GetAttribute("href"), out var target))
+        {
+            return null;
+        }
+
+        var label = text[..Math.Min(text.Length, MaxLinkTextLength)];
+        return target.Scheme is "http" or "https" ? new PageLink(label, target.ToString()) : null;
     }
 
     /// <summary>Finds the main article of a page whose HTML does not mark it explicitly. Returns null if no article is found.</summary>
@@ -109,31 +121,25 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
             }
             else if (child is IElement element && !IsSkipped(element) && depth < MaxDepth)
             {
-                var block = BlockElements.Contains(element.LocalName);
-                if (block)
-                {
-                    text.Append('\n');
-                }
-                else if (element.LocalName is "td" or "th")
-                {
-                    text.Append(" | ");
-                }
-
-                text.Append(
-                    element.LocalName switch
-                    {
-                        "li" => "- ",
-                        "h1" or "h2" or "h3" => "\n",
-                        _ => "",
-                    }
-                );
-                Append(element, text, depth + 1);
-                if (block)
-                {
-                    text.Append('\n');
-                }
+                AppendElement(element, text, depth);
             }
         }
+    }
+
+    private static void AppendElement(IElement element, StringBuilder text, int depth)
+    {
+        var lineBreak = BlockElements.Contains(element.LocalName) ? "\n" : "";
+        var prefix = element.LocalName switch
+        {
+            "td" or "th" => " | ",
+            "li" => "- ",
+            "h1" or "h2" or "h3" => "\n",
+            _ => "",
+        };
+
+        text.Append(lineBreak).Append(prefix);
+        Append(element, text, depth + 1);
+        text.Append(lineBreak);
     }
 
     private static bool IsSkipped(IElement element) =>
