@@ -20,6 +20,8 @@ public sealed partial class GitRepository
 
     private const int MaxLines = 10_000;
     private const int MaxCachedCommits = 1_024;
+    private const int ShortCommitLength = 7;
+    private const int HashBytes = 12;
     private static readonly TimeSpan GitTimeout = TimeSpan.FromSeconds(10);
     private static readonly ConcurrentDictionary<(string Folder, DateTime Changed), string> RootCommits = new();
 
@@ -113,7 +115,7 @@ public sealed partial class GitRepository
         else
         {
             name = TrimGitSuffix(Path.GetFileName(remote.Length > 0 ? remote : path));
-            name += rootCommit.Length > 0 ? "@" + rootCommit[..7] : "";
+            name += rootCommit.Length > 0 ? "@" + rootCommit[..ShortCommitLength] : "";
         }
 
         name = string.Concat(name.ToLowerInvariant().Where(IsNameCharacter).TakeLast(MaxNameLength));
@@ -127,15 +129,32 @@ public sealed partial class GitRepository
         {
             // In a worktree or a submodule, .git is a file that names the real folder.
             var git = Path.Combine(root, ".git");
-            var linked = ReadLines(git).FirstOrDefault()?.Split("gitdir:", 2) is [_, var target] ? Resolve(target, root) : null;
-            if (linked is not null || Directory.Exists(git))
+            if (ReadGitLink(git, root) is { } linked)
             {
-                var common = linked is not null && ReadLines(Path.Combine(linked, "commondir")) is [var path, ..] ? Resolve(path, linked) : null;
-                return new GitRepository(root, common ?? linked ?? git, isWorktree: common is not null);
+                return OpenLinked(root, linked);
+            }
+
+            if (Directory.Exists(git))
+            {
+                return new GitRepository(root, git, isWorktree: false);
             }
         }
 
         return null;
+    }
+
+    private static string? ReadGitLink(string file, string root)
+    {
+        var parts = ReadLines(file).FirstOrDefault()?.Split("gitdir:", 2);
+        return parts is [_, var target] ? Resolve(target, root) : null;
+    }
+
+    // Only a worktree names a common folder. A submodule has its own.
+    private static GitRepository OpenLinked(string root, string linked)
+    {
+        var path = ReadLines(Path.Combine(linked, "commondir")).FirstOrDefault();
+        var common = path is null ? null : Resolve(path, linked);
+        return new GitRepository(root, common ?? linked, isWorktree: common is not null);
     }
 
     /// <summary>Returns whether a character can occur in a <see cref="Name"/>.</summary>
@@ -180,9 +199,9 @@ public sealed partial class GitRepository
 
     private static string? Resolve(string path, string folder) => ProjectFolders.Normalize(Path.Combine(folder, path.Trim()));
 
-    private static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 12);
+    private static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, HashBytes);
 
-    private static string TrimGitSuffix(string name) => name.EndsWith(".git", StringComparison.Ordinal) ? name[..^4] : name;
+    private static string TrimGitSuffix(string name) => name.EndsWith(".git", StringComparison.Ordinal) ? name[..^".git".Length] : name;
 
     private static List<string> ReadLines(string path)
     {
@@ -223,7 +242,14 @@ public sealed partial class GitRepository
         }
 
         // A repository without commits is read again next time. Without Git, the remote and the path identify the repository.
-        return RunGit(["--git-dir", _gitFolder, "rev-list", "--first-parent", "--max-parents=0", "HEAD"]) is { } commit ? RootCommits[key] = commit.Trim() : "";
+        var commit = RunGit(["--git-dir", _gitFolder, "rev-list", "--first-parent", "--max-parents=0", "HEAD"])?.Trim();
+        if (commit is null)
+        {
+            return "";
+        }
+
+        RootCommits[key] = commit;
+        return commit;
     }
 
     [GeneratedRegex("""^\[remote\s+"(.+)"\]""", RegexOptions.IgnoreCase)]

@@ -86,7 +86,7 @@ public static class PeerDirectoryExtensions
         {
             // Publishing must not be a way around review, a takedown or a guest's expiry.
             PeerRelation.Member when audience.IsPublic => directory.TrustedPeers.Contains(author)
-                || !directory.Circles.Any(c => c.Members.Contains(author) && (c.Restricted.Contains(author) || c.Reviewed.Contains(author))),
+                || !directory.Circles.Any(circle => DistrustsPublicText(circle, author)),
             PeerRelation.Blocked => false,
             _ => directory.IsTrusted(author) || directory.FindCircle(audience) is not null,
         };
@@ -139,6 +139,9 @@ public static class PeerDirectoryExtensions
 
         return directory.FindCircle(audience)?.Name ?? "a former circle";
     }
+
+    private static bool DistrustsPublicText(CircleInfo circle, string author) =>
+        circle.Members.Contains(author) && (circle.Restricted.Contains(author) || circle.Reviewed.Contains(author));
 
     private sealed class ScopedDirectory(IPeerDirectory all, ProjectScope scope) : IPeerDirectory
     {

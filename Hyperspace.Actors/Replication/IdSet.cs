@@ -81,9 +81,19 @@ internal sealed class IdSet
                 order = IdAt(mine).SequenceCompareTo(other.IdAt(theirs));
             }
 
-            (order <= 0 ? IdAt(mine) : other.IdAt(theirs)).CopyTo(bytes.AsSpan(count++ * IdBytes));
-            mine += order <= 0 ? 1 : 0;
-            theirs += order >= 0 ? 1 : 0;
+            var smallest = order <= 0 ? IdAt(mine) : other.IdAt(theirs);
+            smallest.CopyTo(bytes.AsSpan(count * IdBytes));
+            count++;
+
+            if (order <= 0)
+            {
+                mine++;
+            }
+
+            if (order >= 0)
+            {
+                theirs++;
+            }
         }
 
         return new IdSet(bytes[..(count * IdBytes)]);

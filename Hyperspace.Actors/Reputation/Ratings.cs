@@ -51,6 +51,9 @@ public static class Ratings
     private const int Scale = 100;
     private const int CounterBits = 16;
     private const int SessionTagBytes = 16;
+    private const int MaxNameLength = 128;
+    private const int PublicSlots = 2;
+    private const int CircleSlots = 2 * RatingBook.MaxPerRater;
 
     // An older rating has almost no weight, and a peer may no longer be able to detect it as a duplicate.
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(90);
@@ -155,27 +158,48 @@ public static class Ratings
     /// <summary>
     /// Reads a receipt that this peer received from its payee, and leaves the signature to <see cref="IsAuthentic"/>. Returns null if the receipt is malformed.
     /// </summary>
-    internal static SignedReceipt? ReadOwnReceipt(ReadOnlyMemory<byte> data) =>
-        data.Length <= MaxReceiptBytes
-        && SignedEnvelope.ReadUnverified(data, out _) is { Type: EnvelopeTypes.ServiceReceipt } envelope
-        && HasValidPayload(envelope)
-            ? ToReceipt(envelope, out _)
-            : null;
+    internal static SignedReceipt? ReadOwnReceipt(ReadOnlyMemory<byte> data)
+    {
+        if (data.Length > MaxReceiptBytes)
+        {
+            return null;
+        }
+
+        var envelope = SignedEnvelope.ReadUnverified(data, out _);
+        return envelope is { Type: EnvelopeTypes.ServiceReceipt } && HasValidPayload(envelope) ? ToReceipt(envelope, out _) : null;
+    }
 
     private static SignedReceipt? ToReceipt(SignedEnvelope envelope, out string reason)
     {
         var receipt = ServiceReceipt.Parser.ParseFrom(envelope.Payload.Span);
         var payee = envelope.Author.ToString();
-        reason = receipt switch
-        {
-            _ when !PeerId.TryParse(receipt.Payer, out var payer) || payer.ToString() != receipt.Payer => "the payer is not a valid peer id",
-            _ when receipt.Payer == payee => "the payer and the payee are the same peer",
-            { RequestId.Length: 0 or > 128 } or { Tool.Length: 0 or > 128 } => "the request id and the tool name must each have 1 to 128 characters",
-            { AmountMicro: 0 or > Amount.MaxMicroUnits } => "the amount is zero or exceeds the maximum",
-            _ when !Currency.TryParse(receipt.Currency, out _) => "the currency is unknown",
-            _ => "",
-        };
+        reason = ValidateReceipt(receipt, payee);
         return reason.Length > 0 ? null : new SignedReceipt(payee, FromUnixMs(envelope.Time.WallMs), receipt, envelope.Bytes);
+    }
+
+    private static string ValidateReceipt(ServiceReceipt receipt, string payee)
+    {
+        if (!PeerId.TryParse(receipt.Payer, out var payer) || payer.ToString() != receipt.Payer)
+        {
+            return "the payer is not a valid peer id";
+        }
+
+        if (receipt.Payer == payee)
+        {
+            return "the payer and the payee are the same peer";
+        }
+
+        if (receipt.RequestId.Length is 0 or > MaxNameLength || receipt.Tool.Length is 0 or > MaxNameLength)
+        {
+            return $"the request id and the tool name must each have 1 to {MaxNameLength} characters";
+        }
+
+        if (receipt.AmountMicro is 0 or > Amount.MaxMicroUnits)
+        {
+            return "the amount is zero or exceeds the maximum";
+        }
+
+        return Currency.TryParse(receipt.Currency, out _) ? "" : "the currency is unknown";
     }
 
     /// <summary>
@@ -238,8 +262,12 @@ public static class Ratings
         envelope.Type == EnvelopeTypes.Rating && envelope.Bytes.Length <= MaxBytes && HasValidPayload(envelope) ? Read(envelope, out _) : null;
 
     // Peers count only a rater's latest ratings, so a fixed number of slots bounds the circle's records. An automatic rating never replaces an agent's rating.
-    private static string GetSlot(string payee, RatingScope scope, string requestId, Audience audience) =>
-        $"rating/{payee}/{(int)scope}/{SHA256.HashData(Encoding.UTF8.GetBytes(requestId))[0] % (audience.IsPublic ? 2 : 2 * RatingBook.MaxPerRater)}";
+    private static string GetSlot(string payee, RatingScope scope, string requestId, Audience audience)
+    {
+        var slotCount = audience.IsPublic ? PublicSlots : CircleSlots;
+        var slot = SHA256.HashData(Encoding.UTF8.GetBytes(requestId))[0] % slotCount;
+        return $"rating/{payee}/{(int)scope}/{slot}";
+    }
 
     private static VerifiedRating? Read(SignedEnvelope envelope, out string reason)
     {
@@ -261,31 +289,31 @@ public static class Ratings
             return null;
         }
 
-        return new VerifiedRating(
-            receipt.Payee,
-            receipt.Content.Payer,
-            CreateEntry(receipt, (double)rating.Value / Scale, envelope.Time) with
-            {
-                Scope = rating.Scope,
-                RecordId = envelope.Audience.IsPublic ? null : envelope.Id,
-                Session = rating.Session.Length == SessionTagBytes ? Convert.ToHexStringLower(rating.Session.Span) : "",
-            },
-            envelope
-        );
+        var entry = CreateEntry(receipt, (double)rating.Value / Scale, envelope.Time) with
+        {
+            Scope = rating.Scope,
+            RecordId = envelope.Audience.IsPublic ? null : envelope.Id,
+            Session = rating.Session.Length == SessionTagBytes ? Convert.ToHexStringLower(rating.Session.Span) : "",
+        };
+        return new VerifiedRating(receipt.Payee, receipt.Content.Payer, entry, envelope);
     }
 
     /// <summary>
     /// Checks a rating's timestamps against the current time. Returns an empty string if they are acceptable, and otherwise the reason why they are not. The
     /// result depends on the local clock, so a rejected rating may be accepted by another peer or at another time.
     /// </summary>
-    private static string ValidateTime(VerifiedRating verified, DateTimeOffset now) =>
-        verified.Entry switch
+    private static string ValidateTime(VerifiedRating verified, DateTimeOffset now)
+    {
+        var paidAt = verified.Entry.PaidAt;
+        var ratedAt = verified.Entry.RatedAt;
+        var latestAllowed = now + SignedEnvelope.MaxClockSkew;
+        if (paidAt > latestAllowed || ratedAt > latestAllowed)
         {
-            { PaidAt: var paid, RatedAt: var rated } when (paid > rated ? paid : rated) > now + SignedEnvelope.MaxClockSkew =>
-                "the rating or its receipt is dated in the future",
-            { PaidAt: var paid } when now - paid > MaxAge => $"the receipt is more than {MaxAge.TotalDays:0} days old",
-            _ => "",
-        };
+            return "the rating or its receipt is dated in the future";
+        }
+
+        return now - paidAt > MaxAge ? $"the receipt is more than {MaxAge.TotalDays:0} days old" : "";
+    }
 
     /// <summary>Creates the entry that represents a rating in storage.</summary>
     internal static RatingEntry CreateEntry(SignedReceipt receipt, double value, HybridTime time) =>

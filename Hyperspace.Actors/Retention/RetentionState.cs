@@ -53,8 +53,11 @@ internal sealed record RetentionState(DateTimeOffset Wall)
         var isPlausible = gap.Duration() <= RetentionLimits.MaxDowntime;
         var downtime = isPlausible && gap > TimeSpan.Zero ? gap : TimeSpan.Zero;
 
+        var isConfirmed = (gap - Gap).Duration() <= GapTolerance;
+
         // A clock that is slightly behind is not adopted, because its correction would then count as downtime.
-        var isAdopted = (gap - Gap).Duration() <= GapTolerance && (!isPlausible || gap > TimeSpan.Zero);
+        var isSlightlyBehind = isPlausible && gap <= TimeSpan.Zero;
+        var isAdopted = isConfirmed && !isSlightlyBehind;
         var next = isAdopted
             ? this with
             {
@@ -75,23 +78,22 @@ internal sealed record RetentionState(DateTimeOffset Wall)
 
     /// <summary>Returns the journal positions up to which events are older than the retention period.</summary>
     public RetentionCutoffs GetCutoffs(RetentionOptions options) =>
-        new(FindPositions(Min(Shortened, options.Traces)).Default, FindPositions(options.Traces).Default, FindPositions(options.Ledger).Payments);
+        new(
+            Traces: FindPositions(Min(Shortened, options.Traces)).Default,
+            ConfiguredTraces: FindPositions(options.Traces).Default,
+            Ledger: FindPositions(options.Ledger).Payments
+        );
 
     private static TimeSpan Min(TimeSpan? a, TimeSpan b) => a < b ? a.Value : b;
+
+    private static JournalPositions Min(JournalPositions a, JournalPositions b) => new(Math.Min(a.Default, b.Default), Math.Min(a.Payments, b.Payments));
 
     private JournalPositions FindPositions(TimeSpan period) => Marks.FindLast(mark => Age - mark.Age >= period).Positions;
 
     private RetentionState WithMark(RetentionMark mark, RetentionOptions options)
     {
         // A journal that was replaced by an older copy reuses its positions.
-        var marks = Marks
-            .ConvertAll(old =>
-                old with
-                {
-                    Positions = new(Math.Min(old.Positions.Default, mark.Positions.Default), Math.Min(old.Positions.Payments, mark.Positions.Payments)),
-                }
-            )
-            .Add(mark);
+        var marks = Marks.ConvertAll(old => old with { Positions = Min(old.Positions, mark.Positions) }).Add(mark);
         var longest = Min(options.Traces > options.Ledger ? options.Traces : options.Ledger, RetentionLimits.MaxPeriod);
         return this with { Marks = [.. marks.Where((old, i) => i == marks.Count - 1 || !IsSuperseded(old, marks[i + 1]))] };
 
@@ -103,10 +105,13 @@ internal sealed record RetentionState(DateTimeOffset Wall)
     {
         if (usedBytes <= options.MaxDiskBytes)
         {
-            return this with { Shortened = Shortened + elapsed < Min(options.Traces, RetentionLimits.MaxPeriod) ? Shortened + elapsed : null };
+            var regrown = Shortened + elapsed;
+            var configured = Min(options.Traces, RetentionLimits.MaxPeriod);
+            return this with { Shortened = regrown < configured ? regrown : null };
         }
 
-        var shorter = Min(Shortened, Min(options.Traces, Age - Marks[0].Age)) * ShorteningFactor;
+        var recordedPeriod = Age - Marks[0].Age;
+        var shorter = Min(Shortened, Min(options.Traces, recordedPeriod)) * ShorteningFactor;
         return this with { Shortened = shorter > RetentionLimits.MinPeriod ? shorter : RetentionLimits.MinPeriod };
     }
 }

@@ -114,14 +114,15 @@ internal static class ModelFrames
             Output = (uint)usage.Output,
         };
 
-    private static ModelToolCall ToWire(ChatEvent.ToolCall call) =>
-        call is { Id: { } id, Name: { } name }
-            ? new()
-            {
-                Index = (uint)call.Index,
-                Id = id,
-                Name = name,
-                Arguments = call.Arguments,
-            }
-            : new() { Index = (uint)call.Index, Arguments = call.Arguments };
+    private static ModelToolCall ToWire(ChatEvent.ToolCall call)
+    {
+        var wire = new ModelToolCall { Index = (uint)call.Index, Arguments = call.Arguments };
+        if (call.Id is not null && call.Name is not null)
+        {
+            wire.Id = call.Id;
+            wire.Name = call.Name;
+        }
+
+        return wire;
+    }
 }

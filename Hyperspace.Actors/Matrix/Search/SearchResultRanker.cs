@@ -55,14 +55,18 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     // The number of imaginary unrelated capabilities added to the baseline, so that the only known capability can still be a match.
     private const int UnrelatedPseudoCount = 2;
 
+    private const int ScoreDecimals = 6;
+    private const double MinScore = 0.000001;
+
     /// <summary>Returns the capabilities that any of the ranking methods finds for a query, in no particular order.</summary>
     /// <param name="query">The search query.</param>
     /// <param name="embedded">The embedder's hits with their cosines, best first, or an empty list without an embedder.</param>
-    public IReadOnlyList<RankerScores> GetCandidates(string query, IReadOnlyList<Scored> embedded) =>
-        [
-            .. Join(index.SearchLexical(query), embedded, [.. learned.Rank(SearchTokenizer.GetTermSet(query)).Where(s => index.Contains(s.Capability))])
-                .Select(scores => scores with { Balance = learned.GetBalance(scores.Capability) }),
-        ];
+    public IReadOnlyList<RankerScores> GetCandidates(string query, IReadOnlyList<Scored> embedded)
+    {
+        var lexical = index.SearchLexical(query);
+        var outcomes = learned.Rank(SearchTokenizer.GetTermSet(query)).Where(scored => index.Contains(scored.Capability)).ToList();
+        return [.. Join(lexical, embedded, outcomes).Select(scores => scores with { Balance = learned.GetBalance(scores.Capability) })];
+    }
 
     /// <summary>Merges the results of the different ranking methods into one set of scores per capability.</summary>
     public static IReadOnlyList<RankerScores> Join(IReadOnlyList<Scored> lexical, IReadOnlyList<Scored> embedded, IReadOnlyList<Scored> learned)
@@ -86,21 +90,17 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
 
     /// <summary>Sorts candidates by their weighted score, best first, with ties broken by id. Candidates without a positive score are omitted.</summary>
     public static IReadOnlyList<RankerScores> Order(IReadOnlyList<RankerScores> candidates) =>
-        [
-            .. candidates
-                .Select(c => (Scores: c, Score: c.Total))
-                .Where(c => c.Score > 0)
-                .OrderByDescending(c => c.Score)
-                .ThenBy(c => c.Scores.Capability, StringComparer.Ordinal)
-                .Select(c => c.Scores),
-        ];
+        [.. candidates.Where(scores => scores.Total > 0).OrderByDescending(scores => scores.Total).ThenBy(scores => scores.Capability, StringComparer.Ordinal)];
 
     /// <summary>
     /// Returns the capabilities that best match a query, including their texts. Fitting capabilities of trusted providers come before those of strangers,
     /// except for <see cref="FindLeaders"/>.
     /// </summary>
-    public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, IReadOnlyList<Scored> embedded, ProjectScope? scope = null) =>
-        ToHits([.. GetCandidates(query, embedded).Where(c => scope?.CanCall(index.GetAudience(c.Capability)) != false)], query, types, limit, embedded, scope);
+    public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, IReadOnlyList<Scored> embedded, ProjectScope? scope = null)
+    {
+        var callable = GetCandidates(query, embedded).Where(scores => scope is null || scope.CanCall(index.GetAudience(scores.Capability)));
+        return ToHits([.. callable], query, types, limit, embedded, scope);
+    }
 
     /// <summary>
     /// Returns the capabilities that match another peer's query well. Past outcomes are ignored, because their effect on the ranking would reveal the words
@@ -129,21 +129,24 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         var baseline = GetSimilarityBaseline(embedded);
         var words = new QueryRelevance(query);
         var leaders = FindLeaders(candidates, query, baseline.Nearest, scope);
-        List<MatrixHit> first = [],
-            others = [];
+        List<MatrixHit> first = [];
+        List<MatrixHit> others = [];
 
         // Strangers' votes can make a score negative, which must not hide a trusted capability.
-        foreach (var scores in ordered.Concat(candidates.Where(c => c.Lexical > 0 && c.Total <= 0)).TakeWhile(_ => first.Count < limit))
+        var votedDown = candidates.Where(scores => scores.Lexical > 0 && scores.Total <= 0);
+        foreach (var scores in ordered.Concat(votedDown).TakeWhile(_ => first.Count < limit))
         {
             var relation = index.GetRelation(scores.Capability, scope);
             var score = scores.Total;
             var isStranger = relation == PeerRelation.Stranger;
-            if (
-                relation == PeerRelation.Blocked
-                || (isStranger && (others.Count >= limit || score <= 0))
-                || index.Find(scores.Capability) is not { } capability
-                || (types.Count > 0 && !types.Contains(capability.Type))
-            )
+            var isUnwantedStranger = isStranger && (others.Count >= limit || score <= 0);
+            if (relation == PeerRelation.Blocked || isUnwantedStranger)
+            {
+                continue;
+            }
+
+            var capability = index.Find(scores.Capability);
+            if (capability is null || (types.Count > 0 && !types.Contains(capability.Type)))
             {
                 continue;
             }
@@ -153,7 +156,8 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
             {
                 var hit = new MatrixHit(isStranger ? Clean(capability) : capability, NormalizeScore(score, maxScore), Explain(scores));
                 var ranksFirst = isStranger ? leaders.Contains(capability.Id) : fits || others.Count == 0;
-                (ranksFirst ? first : others).Add(hit with { Relation = relation, Fits = fits });
+                var group = ranksFirst ? first : others;
+                group.Add(hit with { Relation = relation, Fits = fits });
             }
         }
 
@@ -164,7 +168,8 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     {
         var matches = words.Match(capability.Name, capability.Tags, capability.Description).Sum();
         var fits = evidence >= MinFitEvidence || (matches > 0 && matches >= Math.Min(MinFitSum, MinFitAverage * words.Count));
-        return (fits, scores.Total > 0 && (scores.Lexical > 0 || evidence > 0 || matches > 0));
+        var isRelated = scores.Total > 0 && (scores.Lexical > 0 || evidence > 0 || matches > 0);
+        return (fits, isRelated);
     }
 
     /// <summary>Returns the scores of all hits, by capability id.</summary>
@@ -194,13 +199,10 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
 
         bool IsStranger(RankerScores scores) => index.GetRelation(scores.Capability, scope) is PeerRelation.Stranger or PeerRelation.Blocked;
 
-        bool IsStrong(RankerScores scores) =>
-            scores.Embedded * nearest >= MinStrongCosine
-            || (
-                scores.Lexical > 0
-                && index.Find(scores.Capability) is { } c
-                && words.Match(c.Name, c.Tags, c.Description).Sum() >= MinStrongAverage * words.Count
-            );
+        bool IsStrong(RankerScores scores) => scores.Embedded * nearest >= MinStrongCosine || (scores.Lexical > 0 && HasEnoughWords(scores.Capability));
+
+        bool HasEnoughWords(string id) =>
+            index.Find(id) is { } found && words.Match(found.Name, found.Tags, found.Description).Sum() >= MinStrongAverage * words.Count;
     }
 
     private static Capability Clean(Capability capability) =>
@@ -212,9 +214,11 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
 
     private static double GetEvidence(RankerScores scores, (double Nearest, double Usual) baseline)
     {
-        var used = scores.Learned * OutcomeEvidenceScale;
-        var nearer = baseline.Usual < 1 ? ((scores.Embedded * baseline.Nearest) - baseline.Usual) / (1 - baseline.Usual) : 0;
-        return Math.Round(Math.Clamp(Math.Max(used, (nearer - ChanceSimilarity) / (1 - ChanceSimilarity)), 0, 1), 6);
+        var outcomeEvidence = scores.Learned * OutcomeEvidenceScale;
+        var cosine = scores.Embedded * baseline.Nearest;
+        var aboveUsual = baseline.Usual < 1 ? (cosine - baseline.Usual) / (1 - baseline.Usual) : 0;
+        var similarityEvidence = (aboveUsual - ChanceSimilarity) / (1 - ChanceSimilarity);
+        return Math.Round(Math.Clamp(Math.Max(outcomeEvidence, similarityEvidence), 0, 1), ScoreDecimals);
     }
 
     /// <summary>
@@ -228,16 +232,15 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
             return (0, 1);
         }
 
-        return (
-            embedded[0].Score,
-            embedded.Count < CapabilityIndex.MaxHits ? embedded.Sum(s => s.Score) / (embedded.Count + UnrelatedPseudoCount) : embedded[^1].Score
-        );
+        var isComplete = embedded.Count < CapabilityIndex.MaxHits;
+        var usual = isComplete ? embedded.Sum(s => s.Score) / (embedded.Count + UnrelatedPseudoCount) : embedded[^1].Score;
+        return (embedded[0].Score, usual);
     }
 
     // A perfect description match scores 1. If outcomes raise the best hit above 1, all scores are rescaled so that it scores 1.
     private static double GetMaxScore(IReadOnlyList<RankerScores> ordered) => ordered.Count == 0 ? 1 : Math.Max(1, ordered[0].Total);
 
-    private static double NormalizeScore(double mixed, double maxScore) => Math.Max(0.000001, Math.Round(mixed / maxScore, 6));
+    private static double NormalizeScore(double mixed, double maxScore) => Math.Max(MinScore, Math.Round(mixed / maxScore, ScoreDecimals));
 
     private static string Explain(RankerScores scores)
     {

@@ -26,9 +26,10 @@ internal sealed partial class MemoryIndex
     // Among equal scores, the newer note wins.
     private static readonly Comparer<(float Score, NoteInfo Note)> RankComparer = Comparer<(float Score, NoteInfo Note)>.Create(
         (a, b) =>
-            (a.Score, a.Note.WallMs, a.Note.Seq).CompareTo((b.Score, b.Note.WallMs, b.Note.Seq)) is not 0 and var order
-                ? order
-                : string.CompareOrdinal(b.Note.Id, a.Note.Id)
+        {
+            var order = (a.Score, a.Note.WallMs, a.Note.Seq).CompareTo((b.Score, b.Note.WallMs, b.Note.Seq));
+            return order != 0 ? order : string.CompareOrdinal(b.Note.Id, a.Note.Id);
+        }
     );
 
     private readonly Bm25Accumulator _noteScores = new();
@@ -68,7 +69,9 @@ internal sealed partial class MemoryIndex
             var postings = terms.Select(_postings.GetPostings).ToArray();
             for (var term = 0; term < postings.Length; term++)
             {
-                (counted.Notes.DocumentFrequencies[term], counted.Scopes.DocumentFrequencies[term]) = AddTerm(postings[term], term, vnodes);
+                var matched = AddTerm(postings[term], term, vnodes);
+                counted.Notes.DocumentFrequencies[term] = matched.Notes;
+                counted.Scopes.DocumentFrequencies[term] = matched.Scopes;
                 notes.DocumentFrequencies[term] = _noteScores.DocumentFrequency;
                 scopes.DocumentFrequencies[term] = _scopeScores.DocumentFrequency;
                 _noteScores.EndTerm(notes, term, CollectionsMarshal.AsSpan(_contextLengths));
@@ -100,7 +103,10 @@ internal sealed partial class MemoryIndex
             {
                 var found = _postings.GetItems(first, last).Where(number => vnodes.IsSearched(_vnodes[number]) && filter(_notes[number]!)).ToList();
                 var rarity = Math.Log(1 + ((double)_numbers.Count / Math.Max(1, found.Count)));
-                found.ForEach(number => scores[number] = scores.GetValueOrDefault(number) + rarity);
+                foreach (var number in found)
+                {
+                    scores[number] = scores.GetValueOrDefault(number) + rarity;
+                }
             }
 
             return [.. scores.OrderByDescending(note => note.Value).ThenBy(note => _entries[note.Key].Length).Take(limit).Select(note => _notes[note.Key]!)];
@@ -158,8 +164,8 @@ internal sealed partial class MemoryIndex
                     var (newNotes, newScopes) = AddPosting(posting, term, entries);
                     if (vnodes.IsCounted(vnodeOf[TermPostings.GetItem(posting)]))
                     {
-                        notes = notes + newNotes;
-                        scopes = scopes + newScopes;
+                        notes += newNotes;
+                        scopes += newScopes;
                     }
                 }
             }
@@ -245,7 +251,8 @@ internal sealed partial class MemoryIndex
             var note = _notes[number]!;
             if (!frequenciesByScope.TryGetValue(entry.Scope, out var scopeFrequencies))
             {
-                frequenciesByScope[entry.Scope] = scopeFrequencies = new float[postings.Length];
+                scopeFrequencies = new float[postings.Length];
+                frequenciesByScope[entry.Scope] = scopeFrequencies;
             }
 
             float[] frequencies = [.. postings.Select(termPostings => GetFrequency(termPostings, number))];
@@ -269,8 +276,12 @@ internal sealed partial class MemoryIndex
     private float GetFrequency(List<ArraySegment<ulong>> postings, int number)
     {
         var entry = _entries[number];
-        var frequency =
-            TermPostings.GetFrequency(postings, number) + (entry.Next == None ? 0 : NextNoteWeight * TermPostings.GetFrequency(postings, entry.Next));
+        float frequency = TermPostings.GetFrequency(postings, number);
+        if (entry.Next != None)
+        {
+            frequency += NextNoteWeight * TermPostings.GetFrequency(postings, entry.Next);
+        }
+
         if (entry.Previous != None)
         {
             var previous = _entries[entry.Previous];

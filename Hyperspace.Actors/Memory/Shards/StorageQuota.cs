@@ -15,6 +15,7 @@ namespace Hyperspace.Actors.Memory.Shards;
 internal sealed class StorageQuota(string self, MemoryOptions options, IPeerDirectory directory)
 {
     private const long Megabyte = 1_048_576;
+    private const long DecimalMegabyte = 1_000_000;
 
     // Forget and replacement records are small and must be accepted even when no further note is, so they get extra headroom.
     private const int ReserveDivisor = 16;
@@ -53,8 +54,12 @@ internal sealed class StorageQuota(string self, MemoryOptions options, IPeerDire
             }
 
             _usageByAuthor[author] = usage + change;
-            _total = _total + change;
-            _strangerUsage += _strangers.Contains(author) ? change : default;
+            _total += change;
+            if (_strangers.Contains(author))
+            {
+                _strangerUsage += change;
+            }
+
             if (usage + change == default)
             {
                 _usageByAuthor.Remove(author);
@@ -99,13 +104,7 @@ internal sealed class StorageQuota(string self, MemoryOptions options, IPeerDire
 
         if (IsStranger(author))
         {
-            return FitsStrangerQuota(change.DiskBytes, areNotes)
-                ? null
-                : new Refusal(
-                    ErrorCodes.TooLarge,
-                    $"Peer {self} has reached its quota of {MaxStrangerBytes / 1_000_000} MB for the notes of all strangers. "
-                        + $"Join a circle with circle.join, or buy quota if that peer offers the \"memory-storage\" tool."
-                );
+            return CheckStrangerQuota(change.DiskBytes, areNotes);
         }
 
         var stored = (_total - _strangerUsage).Bytes;
@@ -114,15 +113,28 @@ internal sealed class StorageQuota(string self, MemoryOptions options, IPeerDire
             : null;
     }
 
-    private bool FitsStrangerQuota(long diskBytes, bool areNotes) =>
-        FileOverheadBytes + _strangerUsage.DiskBytes + diskBytes <= MaxStrangerBytes - (areNotes ? MaxStrangerBytes / ReserveDivisor : 0);
+    private Refusal? CheckStrangerQuota(long diskBytes, bool areNotes)
+    {
+        var reserve = areNotes ? MaxStrangerBytes / ReserveDivisor : 0;
+        if (FileOverheadBytes + _strangerUsage.DiskBytes + diskBytes <= MaxStrangerBytes - reserve)
+        {
+            return null;
+        }
+
+        return new Refusal(
+            ErrorCodes.TooLarge,
+            $"Peer {self} has reached its quota of {MaxStrangerBytes / DecimalMegabyte} MB for the notes of all strangers. "
+                + $"Join a circle with circle.join, or buy quota if that peer offers the \"memory-storage\" tool."
+        );
+    }
 
     private bool IsStranger(string author) => !directory.IsTrusted(author) && !_grants.Exists(grant => grant.Author == author);
 
     // An author becomes or stops being a stranger when the directory changes, or when a grant begins or ends.
     private void Reclassify(DateTimeOffset now)
     {
-        if (_grants.RemoveAll(grant => grant.Until <= now) > 0 || _directoryVersion != directory.Version)
+        var expiredGrants = _grants.RemoveAll(grant => grant.Until <= now);
+        if (expiredGrants > 0 || _directoryVersion != directory.Version)
         {
             _directoryVersion = directory.Version;
             _strangers.Clear();

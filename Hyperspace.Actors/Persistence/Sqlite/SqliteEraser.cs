@@ -19,6 +19,9 @@ internal sealed class SqliteEraser : IDisposable
 
     // The pause as a multiple of the last pass's duration, so that writers rarely wait.
     private const int PauseFactor = 30;
+
+    private const long CleanMark = 0;
+    private const long RebuildingMark = 2;
     private static readonly TimeSpan MinDelay = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan MaxDelay = TimeSpan.FromMinutes(1);
 
@@ -74,9 +77,9 @@ internal sealed class SqliteEraser : IDisposable
     {
         lock (_running)
         {
-            bool isDue,
-                needsRebuild,
-                isLast;
+            bool isDue;
+            bool needsRebuild;
+            bool isLast;
             lock (_gate)
             {
                 isDue = _isScheduled;
@@ -111,11 +114,7 @@ internal sealed class SqliteEraser : IDisposable
     {
         try
         {
-            // The old copy of a mirror may hold rows that PostgreSQL has lost.
-            if (new FileInfo(_path) is { Directory: { } folder } current && folder.GetFiles(DatabaseOptions.MarkerFileName) is [])
-            {
-                Array.ForEach(folder.GetFiles($"{current.Name}.*{SqliteFile.AsideSuffix}*"), copy => copy.Delete());
-            }
+            DeleteOldCopies();
 
             using var file = SqliteFile.Open(_path, "PRAGMA secure_delete=ON");
             using var size = file.Command("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size");
@@ -123,22 +122,45 @@ internal sealed class SqliteEraser : IDisposable
             var isLarge = bytes > MaxRebuiltBytes;
             if (needsRebuild && (isLast || (!isLarge && _budget.TryTake(RealTime.Clock.GetUtcNow(), bytes))))
             {
-                // A deletion after the rebuild sets the mark to 1 again, which must stay.
-                file.Execute($"PRAGMA temp_store={(isLarge ? "FILE" : "MEMORY")}; PRAGMA application_id = 2; VACUUM; BEGIN IMMEDIATE");
-                using var mark = file.Command("PRAGMA application_id");
-                file.Execute(mark.ExecuteScalar() is 2L ? "PRAGMA application_id = 0; COMMIT" : "COMMIT");
+                Rebuild(file, isLarge);
                 needsRebuild = false;
             }
 
             // A long read, such as a backup, must not delay writers.
             file.Execute("PRAGMA busy_timeout=20");
             using var checkpoint = file.Command("PRAGMA wal_checkpoint(TRUNCATE)");
-            return checkpoint.ExecuteScalar() is 0L && (isLarge || !needsRebuild);
+            var isLogEmpty = checkpoint.ExecuteScalar() is 0L;
+            return isLogEmpty && (isLarge || !needsRebuild);
         }
         catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException)
         {
             // The pass is retried. The file's writer hits the same error, such as a full disk, and reports it.
             return false;
         }
+    }
+
+    private void DeleteOldCopies()
+    {
+        // The old copy of a mirror may hold rows that PostgreSQL has lost.
+        var current = new FileInfo(_path);
+        if (current.Directory is not { } folder || folder.GetFiles(DatabaseOptions.MarkerFileName).Length > 0)
+        {
+            return;
+        }
+
+        foreach (var copy in folder.GetFiles($"{current.Name}.*{SqliteFile.AsideSuffix}*"))
+        {
+            copy.Delete();
+        }
+    }
+
+    private static void Rebuild(SqliteConnection file, bool isLarge)
+    {
+        var tempStore = isLarge ? "FILE" : "MEMORY";
+        file.Execute($"PRAGMA temp_store={tempStore}; PRAGMA application_id = {RebuildingMark}; VACUUM; BEGIN IMMEDIATE");
+
+        // A deletion after the rebuild marks the file as pending again, and that mark must stay.
+        using var mark = file.Command("PRAGMA application_id");
+        file.Execute(mark.ExecuteScalar() is RebuildingMark ? $"PRAGMA application_id = {CleanMark}; COMMIT" : "COMMIT");
     }
 }
