@@ -190,10 +190,8 @@ internal sealed class StoppedPeerDiagnosis(
             try
             {
                 var members = await ProcessInfo.ListAsync(database.Url, cancellationToken);
-                if (
-                    database.Cluster is not null
-                    && members.Any(member => member is { IsLeader: true, IsUnresponsive: false } && member.Host == Environment.MachineName)
-                )
+                var hasLocalLeader = members.Any(member => member.IsLeader && !member.IsUnresponsive && member.Host == Environment.MachineName);
+                if (database.Cluster is not null && hasLocalLeader)
                 {
                     // The leader on this machine legitimately holds the ports, and this process would start as a follower.
                     return [];

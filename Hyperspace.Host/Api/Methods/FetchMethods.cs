@@ -15,6 +15,13 @@ internal static class FetchMethods
 {
     // A fetch sends its request up to six times and calls Stripe twice, with session and journal operations in between.
     private const int MaxRequests = 8;
+
+    private const string Pending = "pending";
+    private const string Refused = "refused";
+    private const string Paid = "paid";
+
+    // A settlement has the first of these statuses that any of its transfers has.
+    private static readonly string[] StatusPrecedence = [Pending, Refused, Paid];
     private static readonly TimeSpan TimeoutMargin = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan DefaultTransferWait = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
@@ -56,17 +63,10 @@ internal static class FetchMethods
         }
 
         var problems = debts.Problems.ConvertAll(problem => problem.Message);
-        var started = time.GetTimestamp();
-        while (request.Url is null && await debts.GetTransfersAsync() is [_, ..] transfers)
+        var wait = request.TimeoutMs is null ? DefaultTransferWait : timeout;
+        if (request.Url is null && await WaitForTransfersAsync(debts, problems, wait, time, ct) is { } settlement)
         {
-            var byStatus = transfers.ToLookup(transfer => ToPaymentStatus(transfer.Status));
-            var status = ((string[])["pending", "refused", "paid"]).First(byStatus.Contains);
-            if (status != "pending" || time.GetElapsedTime(started) >= (request.TimeoutMs is null ? DefaultTransferWait : timeout))
-            {
-                return new(status, byStatus["paid"].Sum(t => t.Amount.ToDecimal()), transfers.ConvertAll(WalletTransferMethods.ToApi), null, problems);
-            }
-
-            await Task.Delay(PollInterval, time, ct);
+            return settlement;
         }
 
         var unpaid = request.Url is { } url
@@ -79,15 +79,42 @@ internal static class FetchMethods
         }
 
         var response = await FetchAsync(actors, fetch with { MaxPrice = max, Timeout = timeout }, ct);
-        return new(response.Payment, response.Payment == "paid" ? response.Receipt!.Amount : 0, [], response, problems);
+        var paidAmount = response.Payment == Paid ? response.Receipt!.Amount : 0;
+        return new Dto.SessionSettlement(response.Payment, paidAmount, [], response, problems);
+    }
+
+    /// <summary>Waits until no transfer is pending or the time is up. Returns null if there are no transfers.</summary>
+    private static async Task<Dto.SessionSettlement?> WaitForTransfersAsync(
+        SessionDebts debts,
+        List<string> problems,
+        TimeSpan wait,
+        TimeProvider time,
+        CancellationToken ct
+    )
+    {
+        var started = time.GetTimestamp();
+        while (await debts.GetTransfersAsync() is { Count: > 0 } transfers)
+        {
+            var byStatus = transfers.ToLookup(transfer => ToPaymentStatus(transfer.Status));
+            var status = StatusPrecedence.First(byStatus.Contains);
+            if (status != Pending || time.GetElapsedTime(started) >= wait)
+            {
+                var paidAmount = byStatus[Paid].Sum(transfer => transfer.Amount.ToDecimal());
+                return new Dto.SessionSettlement(status, paidAmount, transfers.ConvertAll(WalletTransferMethods.ToApi), null, problems);
+            }
+
+            await Task.Delay(PollInterval, time, ct);
+        }
+
+        return null;
     }
 
     private static string ToPaymentStatus(TokenTransferStatus status) =>
         status switch
         {
-            TokenTransferStatus.Pending => "pending",
-            TokenTransferStatus.Failed => "refused",
-            _ => "paid",
+            TokenTransferStatus.Pending => Pending,
+            TokenTransferStatus.Failed => Refused,
+            _ => Paid,
         };
 
     private static async Task<Dto.Fetched> FetchAsync(PeerActors actors, FetchCommands.Fetch fetch, CancellationToken cancellationToken) =>

@@ -36,42 +36,43 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
                     return ApiResults.MapAll(totals.Paying.Select(ApiResults.From).Concat(totals.Receiving.Select(ApiResults.From)), channel => channel);
                 }
             ),
-            ApiMethod.Create(
-                async (Dto.MicropaymentsChannelGet request, CancellationToken ct) =>
-                {
-                    var totals = await GetTotalsAsync(ct);
-                    if (totals.Paying.FirstOrDefault(c => c.ChannelId?.Value == request.ChannelId) is { } paying)
-                    {
-                        return ApiResults.From(paying);
-                    }
-
-                    if (totals.Receiving.FirstOrDefault(c => c.ChannelId.Value == request.ChannelId) is not { } receiving)
-                    {
-                        throw CreateNotFoundError();
-                    }
-
-                    return ApiResults.From(receiving);
-                }
-            ),
+            ApiMethod.Create<Dto.MicropaymentsChannelGet, Dto.Channel>(GetAsync),
         ];
+
+    private async Task<Dto.Channel> GetAsync(Dto.MicropaymentsChannelGet request, CancellationToken cancellationToken)
+    {
+        var totals = await GetTotalsAsync(cancellationToken);
+        if (totals.Paying.FirstOrDefault(c => c.ChannelId?.Value == request.ChannelId) is { } paying)
+        {
+            return ApiResults.From(paying);
+        }
+
+        if (totals.Receiving.FirstOrDefault(c => c.ChannelId.Value == request.ChannelId) is not { } receiving)
+        {
+            throw CreateNotFoundError();
+        }
+
+        return ApiResults.From(receiving);
+    }
 
     private async Task<Dto.Channel> OpenAsync(Dto.MicropaymentsChannelOpen request, CancellationToken cancellationToken)
     {
         var payee = PeerIdParameter.Normalize(request.Payee, "payee");
-        var chain = request.Chain is > 0 and var id ? (ulong?)id : null;
+        var chain = request.Chain > 0 ? (ulong?)request.Chain : null;
         var budget = request.Budget.ToLimit(request.Currency);
-        var key = IsVisible(payee)
-            ? new ChannelKey(payee, budget.Currency)
-            : throw JsonRpcException.FromRefusal(ProjectScope.Outside(ErrorCodes.OperationDenied, "The payee"));
+        if (!IsVisible(payee))
+        {
+            throw JsonRpcException.FromRefusal(ProjectScope.Outside(ErrorCodes.OperationDenied, "The payee"));
+        }
+
+        var key = new ChannelKey(payee, budget.Currency);
         await RequireLimitAsync(budget, isOnChain: chain is not null);
 
         // Reuse a channel that is already open, for example after a paid call, and raise its deposit if needed to cover the budget.
         var inUse = await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(new PayerChannelCommands.Get(key), cancellationToken: cancellationToken);
-        if (
-            inUse is { ChannelId: not null, Opening: false, Phase: ChannelPhase.Open }
-            && !budget.IsZero
-            && (chain is null ? !inUse.OnChain : inUse.OnChain && inUse.ChainId == chain)
-        )
+        var isOpen = inUse is { ChannelId: not null, Opening: false, Phase: ChannelPhase.Open };
+        var hasSameChain = chain is null ? !inUse.OnChain : inUse.OnChain && inUse.ChainId == chain;
+        if (isOpen && hasSameChain && !budget.IsZero)
         {
             return await RaiseDepositAsync(inUse, Math.Max(inUse.Deposit.MicroUnits, inUse.Signed.MicroUnits + budget.MicroUnits), cancellationToken);
         }
@@ -129,14 +130,8 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
     {
         var (key, currency) = await ResolveChannelKeyAsync(request.ChannelId, cancellationToken);
         var current = await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(new PayerChannelCommands.Get(key), cancellationToken: cancellationToken);
-        return await RaiseDepositAsync(
-            current with
-            {
-                ChannelId = new(request.ChannelId),
-            },
-            current.Deposit.MicroUnits + request.Amount.ToAmount(currency).MicroUnits,
-            cancellationToken
-        );
+        var depositMicro = current.Deposit.MicroUnits + request.Amount.ToAmount(currency).MicroUnits;
+        return await RaiseDepositAsync(current with { ChannelId = new(request.ChannelId) }, depositMicro, cancellationToken);
     }
 
     /// <summary>
@@ -153,13 +148,8 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
     private async Task<Dto.Channel> CloseAsync(Dto.MicropaymentsChannelClose request, CancellationToken cancellationToken)
     {
         var (key, _) = await ResolveChannelKeyAsync(request.ChannelId, cancellationToken);
-        return ApiResults.From(
-            await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(
-                new PayerChannelCommands.Close(key, new(request.ChannelId)),
-                PaymentTimeout,
-                cancellationToken
-            )
-        );
+        var close = new PayerChannelCommands.Close(key, new(request.ChannelId));
+        return ApiResults.From(await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(close, PaymentTimeout, cancellationToken));
     }
 
     /// <summary>
@@ -173,14 +163,13 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
         }
 
         var totals = await GetTotalsAsync(cancellationToken);
-        var found = totals.Paying.FirstOrDefault(c => c.ChannelId?.Value == channelId)
-            ?? throw (
-                totals.Receiving.Any(c => c.ChannelId.Value == channelId)
-                    ? JsonRpcException.FromRefusal(
-                        new Refusal(ErrorCodes.OperationDenied, "This peer is the channel's payee. Only the payer can pay, top up or close the channel.")
-                    )
-                    : CreateNotFoundError()
-            );
+        var found = totals.Paying.FirstOrDefault(c => c.ChannelId?.Value == channelId);
+        if (found is null)
+        {
+            var isPayee = totals.Receiving.Any(c => c.ChannelId.Value == channelId);
+            throw isPayee ? CreateNotPayerError() : CreateNotFoundError();
+        }
+
         if (found.Phase == ChannelPhase.Closed)
         {
             throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.ChannelNotFound, "The channel is closed. Open a new channel."));
@@ -201,6 +190,11 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
     }
 
     private bool IsVisible(string peerId) => directory.ForToken().IsTrusted(peerId) == directory.IsTrusted(peerId);
+
+    private static JsonRpcException CreateNotPayerError() =>
+        JsonRpcException.FromRefusal(
+            new Refusal(ErrorCodes.OperationDenied, "This peer is the channel's payee. Only the payer can pay, top up or close the channel.")
+        );
 
     private static JsonRpcException CreateNotFoundError() =>
         JsonRpcException.FromRefusal(

@@ -65,7 +65,8 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
 
     private async Task<Dto.ReviewResult> ReviewAsync(Dto.LessonsReview request, CancellationToken cancellationToken)
     {
-        var listed = request.Decision == "approve" ? await unapproved.ListAsync(cancellationToken) : [];
+        var isApproval = request.Decision == "approve";
+        var listed = isApproval ? await unapproved.ListAsync(cancellationToken) : [];
         var outside = (
             from id in request.Ids.Distinct()
             let matches = listed.FindAll(item => item.Record.Id.StartsWith(id.Trim(), StringComparison.OrdinalIgnoreCase))
@@ -80,7 +81,7 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
         var isWaiting = false;
 
         // An approval installs a skill on every follower's machine.
-        if (request.Decision == "approve")
+        if (isApproval)
         {
             RequestScope.Caller.RequirePerson();
         }
@@ -92,10 +93,9 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
 
         foreach (var targets in circles)
         {
-            var reply =
-                request.Decision == "approve"
-                    ? await moderation.ApproveAsync(targets.Key.Id, targets.Select(target => target.Id).OfType<string>())
-                    : await moderation.RuleAsync(targets.Key.Id, targets.Select(target => target.Slot), restores: request.Decision == "restore");
+            var reply = isApproval
+                ? await moderation.ApproveAsync(targets.Key.Id, targets.Select(target => target.Id).OfType<string>())
+                : await moderation.RuleAsync(targets.Key.Id, targets.Select(target => target.Slot), restores: request.Decision == "restore");
             if (reply.IsRefused)
             {
                 throw JsonRpcException.FromRefusal(reply.Refusal);
@@ -119,7 +119,9 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
             matches = exact;
         }
 
-        if (prefix.Length < MinPrefixLength || !prefix.All(char.IsAsciiHexDigit) || matches.DistinctBy(target => target.Slot).Count() > 1)
+        var isValid = prefix.Length >= MinPrefixLength && prefix.All(char.IsAsciiHexDigit);
+        var isAmbiguous = matches.DistinctBy(target => target.Slot).Count() > 1;
+        if (!isValid || isAmbiguous)
         {
             throw JsonRpcException.BadParams($"The ID '{prefix}' is invalid or ambiguous, so nothing was changed. Pass the whole ID.");
         }

@@ -27,6 +27,10 @@ internal sealed class SkillMethods(
     CircleModeration moderation
 )
 {
+    private const int MaxDescriptionLength = 1024;
+    private const int MinHashPrefixLength = 8;
+    private const int ShortVersionLength = 12;
+
     public IEnumerable<ApiMethod> All() =>
         [
             Create((Dto.SkillsAdd request, CancellationToken ct) => AddAsync(request, ct)),
@@ -125,12 +129,7 @@ internal sealed class SkillMethods(
         }
 
         var audience = directory.ResolveAudience(request.Audience);
-        if (
-            request.Audience is null
-            && !audience.IsPrivate
-            && directory.Projects.Resolve(request.Path) is { Kind: ScopeKind.Bound } source
-            && source.Audience != audience
-        )
+        if (request.Audience is null && !audience.IsPrivate && IsBoundElsewhere(request.Path, audience))
         {
             throw new SkillException(
                 ErrorCodes.OperationDenied,
@@ -147,7 +146,7 @@ internal sealed class SkillMethods(
         }
 
         // The refusal of a credential names this option, and an agent would simply retry with it.
-        if (request.Examples is [_, ..] && !audience.IsPrivate)
+        if (request.Examples is { Count: > 0 } && !audience.IsPrivate)
         {
             RequestScope.Caller.RequirePerson();
         }
@@ -155,14 +154,25 @@ internal sealed class SkillMethods(
         var skill = await skills.AddAsync(request.Path, audience, directory.GetProjectFor(request.Audience), request.Examples ?? [], request.Replace);
         if (audience.IsPublic)
         {
-            var description = Redactor.Apply(UntrustedText.ToLine(skill.Manifest.Description, 1024), audience);
-            var offer = new ToolCommands.RegisterCapability("skill", skill.Name, description, []) { Audience = new OfferAudience(audience) };
-            await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(offer, cancellationToken: cancellationToken);
+            await AdvertiseAsync(skill, audience, cancellationToken);
         }
 
         var added = ToApi(skill, await GetVisibleAsync());
         string[] confinement = scope.IsConfined && request.Audience is null ? [scope.ExplainConfinement()] : [];
         return added with { Warnings = [.. added.Warnings, .. confinement, .. SkillFormat.GetWarnings(skill.Manifest)] };
+    }
+
+    private bool IsBoundElsewhere(string folder, Audience audience)
+    {
+        var source = directory.Projects.Resolve(folder);
+        return source.Kind == ScopeKind.Bound && source.Audience != audience;
+    }
+
+    private async Task AdvertiseAsync(Skill skill, Audience audience, CancellationToken cancellationToken)
+    {
+        var description = Redactor.Apply(UntrustedText.ToLine(skill.Manifest.Description, MaxDescriptionLength), audience);
+        var offer = new ToolCommands.RegisterCapability("skill", skill.Name, description, []) { Audience = new OfferAudience(audience) };
+        await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(offer, cancellationToken: cancellationToken);
     }
 
     private async Task<Dto.SkillPage> ListAsync(bool includesReplaced)
@@ -252,13 +262,22 @@ internal sealed class SkillMethods(
 
     private async Task<Dto.SkillPage> FollowAsync(Dto.SkillsFollow request)
     {
-        // A circle whose join is pending has no name yet. Only the peer's owner can pass folders.
-        var pending = request is { Into: not null, Audience: { } id } && Audience.FromWire(id) is { CircleId: not null } byId ? byId : null;
-        var circle = pending
-            ?? directory.FindCircle(request.Audience is null ? actors.Scope.Audience : directory.ResolveAudience(request.Audience))?.Audience
-            ?? throw JsonRpcException.BadParams("Only a circle's skills can be followed. Join a circle, or name one.");
-        await skills.FollowAsync(circle, request.Stop ? [] : GetParents(request.Into, circle, null));
+        var circle = ResolveCircle(request);
+        await skills.FollowAsync(circle, request.Stop ? [] : GetParents(request.Into, circle, known: null));
         return await ListAsync(includesReplaced: false);
+    }
+
+    private Audience ResolveCircle(Dto.SkillsFollow request)
+    {
+        // A circle whose join is pending has no name yet. Only the peer's owner can pass folders.
+        if (request.Into is not null && request.Audience is not null && Audience.FromWire(request.Audience) is { CircleId: not null } pending)
+        {
+            return pending;
+        }
+
+        var audience = request.Audience is null ? actors.Scope.Audience : directory.ResolveAudience(request.Audience);
+        return directory.FindCircle(audience)?.Audience
+            ?? throw JsonRpcException.BadParams("Only a circle's skills can be followed. Join a circle, or name one.");
     }
 
     private List<string> GetParents(IReadOnlyList<string>? requested, Audience audience, SkillInstallation? known)
@@ -272,7 +291,7 @@ internal sealed class SkillMethods(
             );
         }
 
-        if ((chosen ?? options.SkillFolders.Installed) is not [_, ..] parents)
+        if ((chosen ?? options.SkillFolders.Installed) is not { Count: > 0 } parents)
         {
             throw JsonRpcException.BadParams("This peer has no home directory for skills. Pass --into with a folder.");
         }
@@ -294,21 +313,24 @@ internal sealed class SkillMethods(
             .ThenBy(skill => skill.Audience.CircleId is null)
             .GroupBy(skill => (skill.IsPending, skill.Folder is null))
             .FirstOrDefault();
-        return matches?.DistinctBy(skill => skill.Manifest.Files).ToList() switch
+        if (matches is not null)
         {
-            [var only] => only,
-            { } several => throw new SkillException(
-                ErrorCodes.Conflict,
-                $"'{name}' has several versions. Pass one of them: {string.Join(", ", several.Select(Describe))}."
-            ),
-            // An ID of a skill that is not public must not be sent to anybody.
-            _ when name.Split('/') is [var author, "skill", var published] && MayFetch(name, author) => await skills.FetchAsync(
-                author,
-                published,
-                cancellationToken
-            ),
-            _ => throw new SkillException(ErrorCodes.NotFound, $"This project has no skill '{name}'. Call skills.list, or pass an ID from matrix.search."),
-        };
+            var versions = matches.DistinctBy(skill => skill.Manifest.Files).ToList();
+            if (versions.Count == 1)
+            {
+                return versions[0];
+            }
+
+            throw new SkillException(ErrorCodes.Conflict, $"'{name}' has several versions. Pass one of them: {string.Join(", ", versions.Select(Describe))}.");
+        }
+
+        // An ID of a skill that is not public must not be sent to anybody.
+        if (name.Split('/') is [var author, "skill", var published] && MayFetch(name, author))
+        {
+            return await skills.FetchAsync(author, published, cancellationToken);
+        }
+
+        throw new SkillException(ErrorCodes.NotFound, $"This project has no skill '{name}'. Call skills.list, or pass an ID from matrix.search.");
     }
 
     private static bool IsNamedBy(Skill skill, string name)
@@ -316,7 +338,7 @@ internal sealed class SkillMethods(
         var hasName = skill.Name == name || (skill.Id == name && !skill.IsPending);
         return (skill.IsCurrent && hasName) || IsPrefixOf(skill.Version) || IsPrefixOf(skill.Record?.Id);
 
-        bool IsPrefixOf(string? hash) => name.Length >= 8 && hash is not null && hash.StartsWith(name, StringComparison.Ordinal);
+        bool IsPrefixOf(string? hash) => name.Length >= MinHashPrefixLength && hash is not null && hash.StartsWith(name, StringComparison.Ordinal);
     }
 
     private bool MayFetch(string id, string author) =>
@@ -327,7 +349,7 @@ internal sealed class SkillMethods(
     private string Describe(Skill skill)
     {
         var source = skill.Folder ?? $"{directory.GetDisplayName(skill.Author)}, {directory.GetAudienceName(skill.Audience)}";
-        return $"{skill.Version[..12]} ({source})";
+        return $"{skill.Version[..ShortVersionLength]} ({source})";
     }
 
     private Dto.SkillInfo ToApi(Skill skill, SkillSnapshot all)
@@ -366,14 +388,14 @@ internal sealed class SkillMethods(
 
     private string DescribeRival(Skill skill, Skill other)
     {
-        if (other.Audience != skill.Audience || (other.Folder ?? skill.Folder) is not null)
+        if (other.Audience != skill.Audience || other.Folder is not null || skill.Folder is not null)
         {
             return $"Name clash with {Describe(other)}.";
         }
 
         if (other.IsPending)
         {
-            return $"{Describe(other)} awaits review. Read it with 'hyperspace skills show {other.Version[..12]}'.";
+            return $"{Describe(other)} awaits review. Read it with 'hyperspace skills show {other.Version[..ShortVersionLength]}'.";
         }
 
         if (skill.Replaces(other.Version))

@@ -12,8 +12,16 @@ namespace Hyperspace.Host.Cli.Common;
 internal sealed class JsoncEditor(string file, string text) : ConfigurationEditor(file, text)
 {
     private const int MaxIndent = 16;
+    private const string DefaultIndent = "  ";
 
-    private string IndentUnit => Root.Children is [var first, ..] && GetIndent(first.Start) is { Length: > 0 and <= MaxIndent } indent ? indent : "  ";
+    private string IndentUnit
+    {
+        get
+        {
+            var indent = Root.Children.Count > 0 ? GetIndent(Root.Children[0].Start) : null;
+            return string.IsNullOrEmpty(indent) || indent.Length > MaxIndent ? DefaultIndent : indent;
+        }
+    }
 
     /// <inheritdoc/>
     protected override ConfigurationNode Parse()
@@ -79,8 +87,8 @@ internal sealed class JsoncEditor(string file, string text) : ConfigurationEdito
                 case ['/', '/', ..]:
                     offset = GetLineEnd(offset);
                     break;
-                case ['/', '*', .. var rest] when rest.IndexOf("*/", StringComparison.Ordinal) is >= 0 and var length:
-                    offset += length + "/**/".Length;
+                case ['/', '*', .. var rest] when rest.Contains("*/", StringComparison.Ordinal):
+                    offset += rest.IndexOf("*/", StringComparison.Ordinal) + "/**/".Length;
                     break;
                 default:
                     return offset;
@@ -94,7 +102,8 @@ internal sealed class JsoncEditor(string file, string text) : ConfigurationEdito
         if (parent.End == 0)
         {
             // The file has no root object yet.
-            Splice(^0.., $"{(Source is "" or [.., '\n'] ? "" : NewLine)}{{}}{NewLine}");
+            var lineBreak = Source.Length == 0 || Source.EndsWith('\n') ? "" : NewLine;
+            Splice(Source.Length.., lineBreak + "{}" + NewLine);
             parent = Root;
         }
 
@@ -107,7 +116,8 @@ internal sealed class JsoncEditor(string file, string text) : ConfigurationEdito
         var outer = string.Concat(Source[GetLineStart(parent.Start)..parent.Start].TakeWhile(char.IsWhiteSpace));
         var inner = outer + IndentUnit;
         var close = parent.End - 1;
-        Splice(Source.AsSpan(0, close).TrimEnd().Length..close, $"{NewLine}{inner}{Format(name, value, inner)}{NewLine}{outer}");
+        var contentEnd = Source.AsSpan(0, close).TrimEnd().Length;
+        Splice(contentEnd..close, $"{NewLine}{inner}{Format(name, value, inner)}{NewLine}{outer}");
     }
 
     private ConfigurationNode ParseValue()

@@ -17,8 +17,10 @@ namespace Hyperspace.Host.Cli.Mcp;
 internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObject, Task> notify, TimeProvider time) : IAsyncDisposable
 {
     private const string ToolsList = "tools/list";
+    private const string TemplatesList = "resources/templates/list";
     private const string SubscriptionMember = "io.modelcontextprotocol/subscriptionId";
     private const int MaxSubscriptions = 16;
+    private const double PollBackoffFactor = 1.2;
 
     /// <summary>The maximum wait for the peer's list. Clients typically allow 30 seconds for a server's whole startup.</summary>
     public static readonly TimeSpan PeerTimeout = TimeSpan.FromSeconds(10);
@@ -32,7 +34,7 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
         [ToolsList] = "tools",
         ["prompts/list"] = "prompts",
         ["resources/list"] = "resources",
-        ["resources/templates/list"] = "resourceTemplates",
+        [TemplatesList] = "resourceTemplates",
     };
 
     private static readonly string[] SubscriptionFilters = ["toolsListChanged", "promptsListChanged", "resourcesListChanged"];
@@ -69,7 +71,7 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
             };
         await respond(response);
         var items = GetItems(response, method);
-        var isFinal = method == "resources/templates/list" || items is null || (fromPeer is not null && IsComplete(method, items));
+        var isFinal = method == TemplatesList || items is null || (fromPeer is not null && IsComplete(method, items));
         await ReplaceWatcherAsync(method, isFinal ? null : ct => WatchAsync(request, method, revision, items!, ct));
     }
 
@@ -111,10 +113,7 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
             [Lists[method]] = method switch
             {
                 ToolsList => JsonSerializer.SerializeToNode(BuiltInTools.All.Select(tool => tool.Definition).ToList(), McpJsonUtilities.DefaultOptions),
-                "resources/templates/list" => JsonSerializer.SerializeToNode(
-                    SessionTraceResources.ListTemplates().ResourceTemplates,
-                    McpJsonUtilities.DefaultOptions
-                ),
+                TemplatesList => JsonSerializer.SerializeToNode(SessionTraceResources.ListTemplates().ResourceTemplates, McpJsonUtilities.DefaultOptions),
                 _ => new JsonArray(),
             },
         };
@@ -129,10 +128,16 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
     }
 
     /// <summary>Returns the items of a response in a fixed order, or null if the response is an error.</summary>
-    private static JsonArray? GetItems(JsonObject? response, string method) =>
-        response?["result"]?[Lists[method]] is JsonArray items
-            ? new JsonArray([.. items.OrderBy(item => item?["name"]?.ToString(), StringComparer.Ordinal).Select(item => item?.DeepClone())])
-            : null;
+    private static JsonArray? GetItems(JsonObject? response, string method)
+    {
+        if (response?["result"]?[Lists[method]] is not JsonArray items)
+        {
+            return null;
+        }
+
+        var ordered = items.OrderBy(item => item?["name"]?.ToString(), StringComparer.Ordinal);
+        return new JsonArray([.. ordered.Select(item => item?.DeepClone())]);
+    }
 
     private bool IsComplete(string method, JsonArray items) => method != ToolsList || items.Count >= BuiltInTools.All.Count + peer.PinCount;
 
@@ -198,7 +203,8 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
             while (true)
             {
                 await Task.Delay(interval, time, cancellationToken);
-                interval = interval * 1.2 < MaxPollInterval ? interval * 1.2 : MaxPollInterval;
+                var longer = interval * PollBackoffFactor;
+                interval = longer < MaxPollInterval ? longer : MaxPollInterval;
                 if (!await peer.IsReadyAsync(cancellationToken))
                 {
                     continue;

@@ -50,9 +50,8 @@ internal sealed partial class ClaudeCodeTranscriptParser(RunCollector runs)
         {
             _command = null;
         }
-        else if (line.FindMember("origin")?.FindString("kind") is not (null or "human") || (line.IsTrue("isMeta") && line.FindString("turnOrigin") is not null))
+        else if (IsStartedByTimerOrAgent(line))
         {
-            // A timer or another agent started this turn.
             _command = null;
             runs.Break();
         }
@@ -60,6 +59,17 @@ internal sealed partial class ClaudeCodeTranscriptParser(RunCollector runs)
         {
             ReadRequest(content, text, at);
         }
+    }
+
+    private static bool IsStartedByTimerOrAgent(JsonElement line)
+    {
+        var origin = line.FindMember("origin")?.FindString("kind");
+        if (origin is not (null or "human"))
+        {
+            return true;
+        }
+
+        return line.IsTrue("isMeta") && line.FindString("turnOrigin") is not null;
     }
 
     private void ReadRequest(JsonElement? content, string text, DateTimeOffset? at)
@@ -107,7 +117,8 @@ internal sealed partial class ClaudeCodeTranscriptParser(RunCollector runs)
         }
 
         var fields = NotificationField().Matches(text).ToLookup(field => field.Groups[1].Value, field => field.Groups[2].Value);
-        if (fields["status"].FirstOrDefault() is ("completed" or "failed") and var status)
+        var status = fields["status"].FirstOrDefault();
+        if (status is "completed" or "failed")
         {
             runs.AddToolResult(fields["tool-use-id"].FirstOrDefault() ?? "", fields["summary"].FirstOrDefault() ?? "", status == "completed", at);
         }

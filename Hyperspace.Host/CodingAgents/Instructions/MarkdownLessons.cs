@@ -218,26 +218,28 @@ internal sealed partial class MarkdownLessons
     private static string? RenderCode(string code, string language)
     {
         var lines = code.Replace("\\\n", " ", StringComparison.Ordinal).Split('\n').Select(PlaybookRules.Sanitize).Where(line => line.Length > 0).ToList();
-        if (language is "mermaid" || code.AsSpan().ContainsAnyInRange('─', '▼'))
+        var isDiagram = language == "mermaid" || code.AsSpan().ContainsAnyInRange('─', '▼');
+        if (isDiagram)
         {
             return null;
         }
 
         if (language is "sh" or "bash" or "shell" or "zsh" or "console" or "powershell")
         {
-            return lines
-                .Select(line =>
-                    line switch
-                    {
-                        ['#', ..] => $"{line.Trim('#', ' ', ':', '.')}:",
-                        _ when line.Split(" # ", 2) is [var command, var remark] => $"`{command}` ({remark}).",
-                        _ => $"`{line}`.",
-                    }
-                )
-                .Aggregate("", Join);
+            return lines.Select(RenderShellLine).Aggregate("", Join);
         }
 
         return code.Length <= MaxCodeLength ? $"`{string.Join(" ⏎ ", lines)}`" : null;
+    }
+
+    private static string RenderShellLine(string line)
+    {
+        if (line.StartsWith('#'))
+        {
+            return $"{line.Trim('#', ' ', ':', '.')}:";
+        }
+
+        return line.Split(" # ", 2) is [var command, var remark] ? $"`{command}` ({remark})." : $"`{line}`.";
     }
 
     private string GetSource(Block block) => _markdown.Substring(block.Span.Start, Math.Clamp(block.Span.Length, 0, _markdown.Length - block.Span.Start));

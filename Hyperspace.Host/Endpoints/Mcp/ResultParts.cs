@@ -92,16 +92,25 @@ internal sealed class ResultParts
         where file is not null
         select _isStranger ? MarkAsUntrusted(uri, block, file) : file;
 
-    private static ResourceContents MarkAsUntrusted(string uri, JsonElement block, ResourceContents file) =>
-        GetText(file) is null && StrangerTools.KeepMedia(block) is { } media && TryParse(media) is EmbeddedResourceBlock binary
-            ? binary.Resource
-            : new TextResourceContents { Uri = uri, Text = StrangerTools.Mark(GetText(file) ?? ContentBlocks.ToText([block])) };
+    private static ResourceContents MarkAsUntrusted(string uri, JsonElement block, ResourceContents file)
+    {
+        var text = GetText(file);
+        if (text is null && TryParseMedia(block) is EmbeddedResourceBlock binary)
+        {
+            return binary.Resource;
+        }
+
+        return new TextResourceContents { Uri = uri, Text = StrangerTools.Mark(text ?? ContentBlocks.ToText([block])) };
+    }
+
+    private static ContentBlock? TryParseMedia(JsonElement block) => StrangerTools.KeepMedia(block) is { } media ? TryParse(media) : null;
 
     // One block that the SDK or a client cannot parse would make the whole result fail.
     private static ContentBlock? TryParse(JsonElement block)
     {
         var data = block.TryGetProperty("resource", out var resource) ? ResultContent.GetString(resource, "blob") : ResultContent.GetString(block, "data");
-        if (ResultContent.GetString(block, "type") is not ("image" or "audio" or "resource" or "resource_link") || (data is not null && !Base64.IsValid(data)))
+        var isKnownType = ResultContent.GetString(block, "type") is "image" or "audio" or "resource" or "resource_link";
+        if (!isKnownType || (data is not null && !Base64.IsValid(data)))
         {
             return null;
         }
@@ -141,19 +150,24 @@ internal sealed class ResultParts
                     },
                     Annotations = embedded.Annotations,
                 });
+                AddFileName(block);
                 break;
             case ResourceLinkBlock link:
                 AddWhole(link, block);
-                return;
+                break;
             case { } binary:
                 AddWhole(binary, block);
+                AddFileName(block);
                 break;
             default:
                 AddText(ReadableJson.Unescape(ResultContent.GetText(block) ?? block.GetRawText()), text => new TextContentBlock { Text = text });
-                return;
+                break;
         }
+    }
 
-        // MCP has no field for the name of an embedded file.
+    // MCP has no field for the name of an embedded file.
+    private void AddFileName(JsonElement block)
+    {
         if (ResultContent.GetString(block, "name") is { Length: > 0 } name)
         {
             AddText($"File name: {name}", text => new TextContentBlock { Text = text });
@@ -170,8 +184,8 @@ internal sealed class ResultParts
         }
 
         _parts[^1].Add(parsed);
-        _usedShare = _usedShare + share;
-        Size = Size + json.Length;
+        _usedShare += share;
+        Size += json.Length;
     }
 
     private void AddText(string text, Func<string, ContentBlock> createBlock)
@@ -235,7 +249,8 @@ internal sealed class ResultParts
         _parts.Clear();
         foreach (var piece in McpResultSplitter.Split(quoted))
         {
-            _parts.Add([new TextContentBlock { Text = $"{StrangerTools.OutputHeader}\n{(_parts.Count == 0 ? "" : "> ")}{piece}" }]);
+            var quotePrefix = _parts.Count == 0 ? "" : "> ";
+            _parts.Add([new TextContentBlock { Text = $"{StrangerTools.OutputHeader}\n{quotePrefix}{piece}" }]);
         }
 
         _parts[0].AddRange(files);

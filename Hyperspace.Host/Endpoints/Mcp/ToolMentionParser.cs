@@ -37,7 +37,9 @@ internal sealed partial class ToolMentionParser(IReadOnlyList<string> trustedIds
     {
         var name = GetNames(toolId)[^1];
         var words = GetWords(GetName(toolId));
-        return text => Contains(text, name) || ((Contains(text, "tool") || Contains(text, "endpoint")) && words.Exists(word => Contains(text, word)));
+        return text => Contains(text, name) || MayHavePhrase(text);
+
+        bool MayHavePhrase(string text) => (Contains(text, "tool") || Contains(text, "endpoint")) && words.Exists(word => Contains(text, word));
 
         static bool Contains(string text, string part) => text.Contains(part, StringComparison.OrdinalIgnoreCase);
     }
@@ -118,24 +120,24 @@ internal sealed partial class ToolMentionParser(IReadOnlyList<string> trustedIds
         foreach (Match token in Token().Matches(text))
         {
             var end = token.Index + token.Length;
-            if (phrase is [.., var last] && text[(last.Index + last.Length)..token.Index].Trim(' ', '`', '"', '\'').Length > 0)
+            if (phrase.Count > 0 && !AreAdjacent(text, phrase[^1], token))
             {
                 phrase.Clear();
             }
 
             if (token.Value.ToLowerInvariant() is "tool" or "endpoint")
             {
-                mentions.AddRange(
-                    Enumerable
-                        .Range(0, phrase.Count)
-                        .TakeLast(MaxPhraseWords)
-                        .Select(i => new Mention(phrase[i].Index, end, ResolvePhrase(text[phrase[i].Index..token.Index], text, usedIds)))
-                        .Where(mention => mention.Ids.Count is > 0 and <= MaxToolsPerPhrase)
-                        .Take(1)
-                );
+                if (FindLongestPhrase(text, phrase, token, usedIds) is { } mention)
+                {
+                    mentions.Add(mention);
+                }
+
                 phrase.Clear();
+                continue;
             }
-            else if (ResolveName(token.Value, usedIds) is [_, ..] ids && (ids.Exists(usedIds.Contains) || IsUsedAsName(token, text)))
+
+            var ids = ResolveName(token.Value, usedIds);
+            if (ids.Count > 0 && (ids.Exists(usedIds.Contains) || IsUsedAsName(token, text)))
             {
                 mentions.Add(new Mention(token.Index, end, ids));
                 phrase.Clear();
@@ -147,6 +149,23 @@ internal sealed partial class ToolMentionParser(IReadOnlyList<string> trustedIds
         }
 
         return mentions;
+    }
+
+    private static bool AreAdjacent(string text, Match first, Match second) =>
+        text[(first.Index + first.Length)..second.Index].Trim(' ', '`', '"', '\'').Length == 0;
+
+    private Mention? FindLongestPhrase(string text, List<Match> words, Match keyword, IReadOnlyList<string> usedIds)
+    {
+        foreach (var first in words.TakeLast(MaxPhraseWords))
+        {
+            var ids = ResolvePhrase(text[first.Index..keyword.Index], text, usedIds);
+            if (ids.Count is > 0 and <= MaxToolsPerPhrase)
+            {
+                return new Mention(first.Index, keyword.Index + keyword.Length, ids);
+            }
+        }
+
+        return null;
     }
 
     private List<string> ResolveName(string token, IReadOnlyList<string> usedIds)
@@ -164,19 +183,25 @@ internal sealed partial class ToolMentionParser(IReadOnlyList<string> trustedIds
 
     private List<string> ResolvePhrase(string phrase, string text, IReadOnlyList<string> usedIds)
     {
-        if (GetWords(phrase) is not [.., var noun] words)
+        var words = GetWords(phrase);
+        if (words.Count == 0)
         {
             return [];
         }
 
+        var noun = words[^1];
         var context = GetWords(text);
-        return KeepBest(_byWord[noun].Union(usedIds).Where(id => !words.Except(GetWords(GetName(id))).Any()), id => (Score(id), usedIds.Contains(id)));
+        var candidates = _byWord[noun].Union(usedIds).Where(id => !words.Except(GetWords(GetName(id))).Any());
+        return KeepBest(candidates, id => (Score(id), usedIds.Contains(id)));
 
         // "The record tool" is crm_record rather than record_payment or delete_record, unless the lesson is about payments or deleting.
         int Score(string id)
         {
             var name = GetWords(GetName(id));
-            return name.Intersect(context).Count() + (name[^1] == noun ? 1 : 0) - name.Intersect(WritingVerbs).Except(context).Count();
+            var sharedWords = name.Intersect(context).Count();
+            var nounBonus = name[^1] == noun ? 1 : 0;
+            var unmentionedVerbs = name.Intersect(WritingVerbs).Except(context).Count();
+            return sharedWords + nounBonus - unmentionedVerbs;
         }
     }
 
