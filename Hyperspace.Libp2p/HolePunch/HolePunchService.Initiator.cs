@@ -5,6 +5,8 @@ namespace Hyperspace.Libp2p.HolePunch;
 /// <content>The initiator, which starts rounds of attempts for as long as an inbound relayed connection is the only path to its peer.</content>
 public sealed partial class HolePunchService
 {
+    private const int RetryDelayFactor = 5;
+
     private static readonly string[] Protocols = [HolePunchMessages.Protocol];
     private static readonly TimeSpan InitialRetryDelay = TimeSpan.FromSeconds(5);
 
@@ -19,10 +21,16 @@ public sealed partial class HolePunchService
     /// <summary>
     /// Returns the retry delay after a number of failed rounds. The delay grows quickly, because routers remember a failed attempt for about two minutes.
     /// </summary>
-    internal static TimeSpan GetRetryDelay(int failures, bool isSymmetric) =>
-        isSymmetric && failures > 1
-            ? HolePunchLimits.MaxRetryDelay
-            : TimeSpan.FromSeconds(Math.Min(InitialRetryDelay.TotalSeconds * Math.Pow(5, failures - 1), HolePunchLimits.MaxRetryDelay.TotalSeconds));
+    internal static TimeSpan GetRetryDelay(int failures, bool isSymmetric)
+    {
+        if (isSymmetric && failures > 1)
+        {
+            return HolePunchLimits.MaxRetryDelay;
+        }
+
+        var seconds = InitialRetryDelay.TotalSeconds * Math.Pow(RetryDelayFactor, failures - 1);
+        return TimeSpan.FromSeconds(Math.Min(seconds, HolePunchLimits.MaxRetryDelay.TotalSeconds));
+    }
 
     // The backoff belongs to the peer, not to a circuit, because limited circuits are replaced every two minutes.
     private async Task UpgradeAsync(PeerId peer)
@@ -58,7 +66,8 @@ public sealed partial class HolePunchService
                 // A round that lost its circuit is repeated on the next one without a delay.
                 if (relayed.IsUsable)
                 {
-                    backoff = Task.WhenAny(changed, Task.Delay(GetRetryDelay(++failures, IsSymmetric), _time, ended.Token));
+                    failures++;
+                    backoff = Task.WhenAny(changed, Task.Delay(GetRetryDelay(failures, IsSymmetric), _time, ended.Token));
                 }
             }
         }
