@@ -109,7 +109,7 @@ internal sealed class CircuitTransport : ITransport
         }
 
         // A connection that awaits a ping may be dead. The dial below reuses it if it responds.
-        if (_switch.FindDirectConnection(circuit.Relay) is { HasPendingProbe: false } connected)
+        if (_switch.FindDirectConnection(circuit.Relay) is { Liveness.HasPendingProbe: false } connected)
         {
             return connected;
         }
@@ -136,7 +136,7 @@ internal sealed class CircuitTransport : ITransport
             }
         }
 
-        if (_switch.FindDirectConnection(circuit.Relay) is { IsSilent: false } responsive)
+        if (_switch.FindDirectConnection(circuit.Relay) is { Liveness.IsSilent: false } responsive)
         {
             return responsive;
         }

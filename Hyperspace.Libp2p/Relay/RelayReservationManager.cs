@@ -240,7 +240,7 @@ public sealed class RelayReservationManager : IAsyncDisposable
             entry.Rank = _options.Rank!(offer);
         }
 
-        var state = GetState(entry, now, isResponsive: connection is not (null or { IsSilent: true, IsLoopback: false }));
+        var state = GetState(entry, now, isResponsive: connection is not (null or { Liveness.IsSilent: true, IsLoopback: false }));
         var host = connection is not null && PublicAddress.IsPublic(connection.RemoteAddress) ? IpGroup.From(connection.RemoteAddress) : null;
         return new RelayCandidate(entry.Relay, entry.Rank, state, hasIPv4, host);
     }

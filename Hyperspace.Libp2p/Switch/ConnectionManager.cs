@@ -58,8 +58,8 @@ internal sealed class ConnectionManager(Libp2pSwitch host, SwitchOptions options
             let tags = host.Tags.Get(c.RemotePeer)
             select new TrimCandidate<PeerConnection>(
                 c,
-                tags.Value + (c.IsProviderInUse ? InUseValue : 0) + (dialed.Contains(c) ? DialedValue : 0),
-                tags.Protected || c.HasOpenRequests,
+                tags.Value + (c.Traffic.IsProviderInUse ? InUseValue : 0) + (dialed.Contains(c) ? DialedValue : 0),
+                tags.Protected || c.Traffic.HasOpenRequests,
                 c.Limited,
                 c.StreamCount,
                 options.TimeProvider.GetElapsedTime(c.StartedAt),

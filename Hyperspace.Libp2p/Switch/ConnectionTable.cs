@@ -186,7 +186,7 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
             {
                 if (connection.IsUsable && filter(connection))
                 {
-                    anyAwaitingProbe |= connection.HasPendingProbe;
+                    anyAwaitingProbe |= connection.Liveness.HasPendingProbe;
                     if (best is null || IsBetter(connection, best, anyAwaitingProbe))
                     {
                         best = connection;
@@ -200,13 +200,13 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
 
     private static bool IsBetter(PeerConnection newer, PeerConnection older, bool anyAwaitingProbe)
     {
-        var order = (newer.IsSilent, newer.Rank).CompareTo((older.IsSilent, older.Rank));
+        var order = (newer.Liveness.IsSilent, newer.Rank).CompareTo((older.Liveness.IsSilent, older.Rank));
         if (order != 0)
         {
             return order < 0;
         }
 
-        return newer.Limited || (anyAwaitingProbe && newer.LastReceivedAt > older.LastReceivedAt);
+        return newer.Limited || (anyAwaitingProbe && newer.Liveness.LastReceivedAt > older.Liveness.LastReceivedAt);
     }
 
     /// <summary>Returns a usable outbound connection to an address, or null.</summary>

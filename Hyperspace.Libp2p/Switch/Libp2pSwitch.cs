@@ -151,14 +151,14 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
     public IReadOnlyCollection<PeerId> LimitedPeers => Table.LimitedPeers;
 
     /// <inheritdoc/>
-    public TimeSpan? GetRoundTripTime(PeerId peer) => Table.SelectBest(peer, allowLimited: true)?.RoundTrip ?? Responsiveness.GetRoundTrip(peer);
+    public TimeSpan? GetRoundTripTime(PeerId peer) => Table.SelectBest(peer, allowLimited: true)?.Liveness.RoundTrip ?? Responsiveness.GetRoundTrip(peer);
 
     /// <inheritdoc/>
     public bool IsUnresponsive(PeerId peer)
     {
         if (Table.GetConnections(peer) is { Count: > 0 } connections)
         {
-            return connections.All(c => c.IsUnresponsive);
+            return connections.All(c => c.Liveness.IsUnresponsive);
         }
 
         if (Responsiveness.TryStartProbe(peer))
@@ -193,7 +193,12 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
     public bool IsTransient(PeerId peer) =>
         !IsProtected(peer)
         && GetConnections(peer)
-            .All(c => !c.IsLoopback && !c.IsInCall && !c.IsProviderInUse && _options.TimeProvider.GetElapsedTime(c.StartedAt) < SwitchLimits.TransientFor);
+            .All(c =>
+                !c.IsLoopback
+                && !c.Traffic.IsInCall
+                && !c.Traffic.IsProviderInUse
+                && _options.TimeProvider.GetElapsedTime(c.StartedAt) < SwitchLimits.TransientFor
+            );
 
     /// <inheritdoc/>
     public Task<PeerId> DialAsync(Multiaddr address, CancellationToken cancellationToken = default)
@@ -403,7 +408,7 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
         }
 
         Dialer.Backoff.RecordSuccess(upgraded.RemotePeer);
-        Responsiveness.OnMeasured(connection.RemotePeer, connection.RoundTrip);
+        Responsiveness.OnMeasured(connection.RemotePeer, connection.Liveness.RoundTrip);
         Recovery.WatchPath(connection);
         Relayed.Start(connection, upgraded);
         _ = _trimming.RunAsync();
@@ -430,7 +435,7 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
     private async Task RunAsync(PeerConnection connection)
     {
         await connection.RunAsync().ConfigureAwait(false);
-        Responsiveness.OnMeasured(connection.RemotePeer, connection.RoundTrip);
+        Responsiveness.OnMeasured(connection.RemotePeer, connection.Liveness.RoundTrip);
         if (connection.WasUnresponsive)
         {
             Responsiveness.OnTimedOut(connection.RemotePeer);

@@ -29,7 +29,7 @@ internal sealed class LivenessMonitor(Libp2pSwitch host, SwitchOptions options)
 
     private async Task MonitorLivenessAsync(PeerId peer)
     {
-        var grace = host.GetConnections(peer).Select(c => c.ProbeGrace).DefaultIfEmpty().Max();
+        var grace = host.GetConnections(peer).Select(c => c.Liveness.ProbeGrace).DefaultIfEmpty().Max();
         var detector = new DeadConnectionDetector<PeerConnection>(host.Recovery.GetChecksUntilTimeout(peer), grace);
         while (true)
         {
@@ -40,7 +40,7 @@ internal sealed class LivenessMonitor(Libp2pSwitch host, SwitchOptions options)
             lock (_gate)
             {
                 verdict = detector.Check(
-                    [.. host.Table.GetConnections(peer).Select(c => (c, c.HasPendingProbe))],
+                    [.. host.Table.GetConnections(peer).Select(c => (c, c.Liveness.HasPendingProbe))],
                     options.TimeProvider.GetElapsedTime(probedAt)
                 );
                 if (verdict.Done || host.Stopped.IsCancellationRequested)
@@ -54,7 +54,7 @@ internal sealed class LivenessMonitor(Libp2pSwitch host, SwitchOptions options)
                 // The requests can continue on another circuit, but not on another connection.
                 if (
                     dead is { Chain: { } chain, CarriesRequests: true }
-                    && options.TimeProvider.GetElapsedTime(dead.LastReceivedAt) < SwitchLimits.SilenceTimeout
+                    && options.TimeProvider.GetElapsedTime(dead.Liveness.LastReceivedAt) < SwitchLimits.SilenceTimeout
                 )
                 {
                     chain.MarkStalled();
@@ -92,7 +92,7 @@ internal sealed class LivenessMonitor(Libp2pSwitch host, SwitchOptions options)
     {
         StartCheck(connection.RemotePeer);
         var probe = connection.ProbeAsync();
-        await probe.WaitAsync(connection.ProbeDelay, options.TimeProvider, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await probe.WaitAsync(connection.Liveness.ProbeDelay, options.TimeProvider, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
         return probe.IsCompleted && connection.IsUsable;
     }
@@ -131,7 +131,7 @@ internal sealed class LivenessMonitor(Libp2pSwitch host, SwitchOptions options)
         var time = options.TimeProvider;
         var interval = DeadConnectionDetector<PeerConnection>.CheckInterval;
         var startedAt = time.GetTimestamp();
-        for (TimeSpan timeout = connection.ProbeDelay, waited = timeout; ; timeout = interval, waited += interval)
+        for (TimeSpan timeout = connection.Liveness.ProbeDelay, waited = timeout; ; timeout = interval, waited += interval)
         {
             await response.WaitAsync(timeout, time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (response.IsCompleted)
@@ -142,19 +142,23 @@ internal sealed class LivenessMonitor(Libp2pSwitch host, SwitchOptions options)
             StartCheck(connection.RemotePeer);
             if (
                 host.Table.SelectBest(connection.RemotePeer, runOnLimited) is { } other
-                && other.LastReceivedAt > startedAt
-                && time.GetElapsedTime(connection.LastReceivedAt, other.LastReceivedAt) > 2 * interval
+                && other.Liveness.LastReceivedAt > startedAt
+                && time.GetElapsedTime(connection.Liveness.LastReceivedAt, other.Liveness.LastReceivedAt) > 2 * interval
             )
             {
                 return false;
             }
 
             // The intervals are counted instead of measured, so that a pause of this process is not blamed on the peer. Other protocols can afford to wait.
-            var limit = PeerResponsiveness.GetLostTimeout(connection.RoundTrip);
+            var limit = PeerResponsiveness.GetLostTimeout(connection.Liveness.RoundTrip);
 
             // On the same machine, silence means that the machine is busy.
-            var isLate = runOnLimited && waited >= limit && !connection.IsSameMachine;
-            if (isLate && host.GetConnections(connection.RemotePeer).All(c => time.GetElapsedTime(c.LastReceivedAt) >= waited - connection.ProbeDelay))
+            var isLate = runOnLimited && waited >= limit && !connection.Liveness.IsSameMachine;
+            if (
+                isLate
+                && host.GetConnections(connection.RemotePeer)
+                    .All(c => time.GetElapsedTime(c.Liveness.LastReceivedAt) >= waited - connection.Liveness.ProbeDelay)
+            )
             {
                 throw PeerResponsiveness.CreateLostException(connection.RemotePeer, waited);
             }

@@ -123,7 +123,7 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
 
         var connections = host.Table.All.Where(c => !c.IsLoopback || c.IsRelayed).ToList();
         var isInCall = SendKeepAlives([.. connections.Where(c => !c.IsLoopback && c.IsUsable)]);
-        var isBusy = isInCall || connections.Exists(c => c.HasPendingProbe);
+        var isBusy = isInCall || connections.Exists(c => c.Liveness.HasPendingProbe);
         foreach (var connection in connections)
         {
             host.Relayed.MaintainPath(connection);
@@ -145,7 +145,7 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
     private bool SendKeepAlives(PeerConnection[] connections)
     {
         HashSet<PeerId> sentinels = [.. host.ListenAddresses.Where(a => a.IsRelayed).Select(RelayedPaths.GetRelay).OfType<PeerId>()];
-        if (connections.Any(c => c.IsInCall))
+        if (connections.Any(c => c.Traffic.IsInCall))
         {
             _inCallAt = options.TimeProvider.GetTimestamp();
         }
@@ -164,10 +164,10 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
         {
             connection.ConfirmReceipt();
             var isSentinel = !connection.IsRelayed && sentinels.Contains(connection.RemotePeer);
-            isSentinelSilent |= isSentinel && connection.IsSilent;
-            var silence = options.TimeProvider.GetElapsedTime(connection.LastReceivedAt);
-            var isWatched = isSentinel || connection is { HasOpenCalls: true, IsRelayed: true };
-            if ((isWatched && silence >= maxSilence) || connection.IsAwaitingResponse)
+            isSentinelSilent |= isSentinel && connection.Liveness.IsSilent;
+            var silence = options.TimeProvider.GetElapsedTime(connection.Liveness.LastReceivedAt);
+            var isWatched = isSentinel || connection is { Traffic.HasOpenCalls: true, IsRelayed: true };
+            if ((isWatched && silence >= maxSilence) || connection.Liveness.IsAwaitingResponse)
             {
                 host.Liveness.StartCheck(connection.RemotePeer);
             }
@@ -228,7 +228,7 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
 
         if (CrossesRouter(lost))
         {
-            if (!host.Table.All.Any(c => CrossesRouter(c) && c.IsUsable && !c.IsSilent && c.StartedAt < lost.LastReceivedAt))
+            if (!host.Table.All.Any(c => CrossesRouter(c) && c.IsUsable && !c.Liveness.IsSilent && c.StartedAt < lost.Liveness.LastReceivedAt))
             {
                 host.Logger.LogDebug("Assuming a network change, because no connection to the internet has survived");
                 OnAddressChanged(this, EventArgs.Empty);
@@ -244,7 +244,7 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
 
     private void RedialIfNeeded(PeerId peer)
     {
-        if (!host.IsNeighbor(peer) || host.Table.SelectBest(peer, allowLimited: true) is { IsSilent: false })
+        if (!host.IsNeighbor(peer) || host.Table.SelectBest(peer, allowLimited: true) is { Liveness.IsSilent: false })
         {
             return;
         }
@@ -289,7 +289,7 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
             _recovering.Remove(peer);
         }
 
-        bool IsReachable() => host.Table.SelectBest(peer, allowLimited: true) is { IsSilent: false };
+        bool IsReachable() => host.Table.SelectBest(peer, allowLimited: true) is { Liveness.IsSilent: false };
     }
 
     public bool IsRecovering(PeerId peer)
@@ -319,7 +319,7 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
         var connections = host.Table.All;
         foreach (var connection in connections)
         {
-            connection.MarkSuspect();
+            connection.Liveness.MarkSuspect();
         }
 
         foreach (var peer in connections.Select(c => c.RemotePeer).Distinct())

@@ -2,7 +2,6 @@ using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Multistream;
 using Hyperspace.Libp2p.Noise;
 using Hyperspace.Libp2p.Relay;
-using Hyperspace.Libp2p.Relay.Wire;
 using Hyperspace.Libp2p.Traffic;
 using Hyperspace.Libp2p.Transports;
 using Hyperspace.Libp2p.Yamux;
@@ -10,48 +9,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <summary>The components of a connection after encryption and a stream multiplexer have been negotiated.</summary>
-/// <param name="Transport">The transport stream, which the connection owns.</param>
-/// <param name="Channel">The Noise channel over the transport.</param>
-/// <param name="RemotePeer">The authenticated remote peer.</param>
-/// <param name="RemoteAddress">The remote address, without <c>/p2p</c>.</param>
-/// <param name="Inbound">Whether the remote peer dialed the connection.</param>
-/// <param name="EarlyMuxer">Whether the muxer was negotiated in the Noise handshake.</param>
-/// <param name="Limit">The data and time that a relay allows.</param>
-internal sealed record UpgradedConnection(
-    Stream Transport,
-    SecureChannel Channel,
-    PeerId RemotePeer,
-    Multiaddr RemoteAddress,
-    bool Inbound,
-    bool EarlyMuxer,
-    RelayLimit Limit
-)
-{
-    /// <inheritdoc cref="RawConnection.Endpoints"/>
-    public TcpEndpoints? Endpoints { get; init; }
-
-    /// <summary>The duration of the Noise handshake, which is one round trip on either side.</summary>
-    public TimeSpan HandshakeRoundTrip { get; init; }
-
-    /// <inheritdoc cref="NoiseSession.AcceptsEarlyData"/>
-    public bool AcceptsEarlyData { get; init; }
-
-    /// <summary>Whether this is a circuit of a <see cref="CircuitChain"/>.</summary>
-    public bool IsChained { get; init; }
-
-    /// <summary>The frame that assigns an inbound circuit to its chain.</summary>
-    public ChainFrame? FirstFrame { get; init; }
-}
-
 /// <summary>
-/// A connection to a peer. One loop reads from the socket and passes the bytes to the Yamux session. Another loop sends the outgoing frames. Frames that are
-/// buffered during one send are batched into the next send. One lock serializes access to the session, and no code waits while holding that lock.
+/// A connection to a peer. One loop reads from the socket and passes the bytes to the Yamux session, whose events the <see cref="StreamDispatcher"/> applies.
+/// The <see cref="ConnectionWriter"/> sends the outgoing frames. One lock serializes access to the session, and no code waits while holding that lock.
 /// </summary>
-internal sealed partial class PeerConnection
+internal sealed class PeerConnection
 {
     private static readonly TimeSpan TickPeriod = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan GoAwayTimeout = TimeSpan.FromSeconds(1);
+
+    // The remote peer normally closes a retired connection much earlier.
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Lock _gate = new();
     private readonly UpgradedConnection _upgraded;
@@ -64,16 +32,18 @@ internal sealed partial class PeerConnection
     private readonly SemaphoreSlim _backlog;
     private readonly SwitchOptions _options;
     private readonly long _startedAt;
+    private readonly StreamDispatcher _dispatcher;
     private ITimer? _ticks;
     private bool _isTickDueSoon = true;
     private IOException? _fault;
     private StrangerPool.Lease? _buffers;
     private int _exemptStreams;
+    private CancellationTokenSource _moveRequested = new();
+    private long _retiredAt;
 
     public PeerConnection(UpgradedConnection upgraded, SwitchOptions options, Libp2pSwitch host)
     {
         _upgraded = upgraded;
-        _session = new YamuxSession(!upgraded.Inbound, options.Yamux, this);
         _options = options;
         _time = options.TimeProvider;
         _host = host;
@@ -83,11 +53,23 @@ internal sealed partial class PeerConnection
         Chain = upgraded.IsChained ? new CircuitChain(upgraded.FirstFrame?.Id ?? Random.Shared.NextInt64(), _time) : null;
         _channel = Chain ?? (IFrameChannel)upgraded.Channel;
         _backlog = new SemaphoreSlim(options.Yamux.AckBacklog);
-        _startedAt = LastUsedAt = _lastReceivedAt = _time.GetTimestamp();
+        _startedAt = _time.GetTimestamp();
+        LastUsedAt = _startedAt;
         ClosedToken = _closed.Token;
         IsRelayed = upgraded.RemoteAddress.IsRelayed;
         IsLoopback = IsOnThisMachine(upgraded.RemoteAddress);
+        _dispatcher = new StreamDispatcher(this, host, _backlog);
+        _session = new YamuxSession(!upgraded.Inbound, options.Yamux, _dispatcher);
+        Writer = new ConnectionWriter(this, _gate, _session, _channel, _time);
+        Liveness = new ConnectionLiveness(_session, upgraded.HandshakeRoundTrip, IsLoopback, _time, _startedAt);
+        Traffic = new ConnectionTraffic(host.Traffic, upgraded.Inbound, _time);
     }
+
+    public ConnectionWriter Writer { get; }
+
+    public ConnectionLiveness Liveness { get; }
+
+    public ConnectionTraffic Traffic { get; }
 
     /// <summary>The switch's traffic meter.</summary>
     public TrafficMeter Meter => _host.Traffic;
@@ -161,12 +143,61 @@ internal sealed partial class PeerConnection
         }
     }
 
-    private TimeSpan Now => _time.GetElapsedTime(_startedAt);
+    /// <summary>The protocols in the remote peer's latest Identify message, or null before the first message. Set by the switch.</summary>
+    public IReadOnlyList<string>? RemoteProtocols { get; set; }
+
+    /// <inheritdoc cref="UpgradedConnection.AcceptsEarlyData"/>
+    public bool AcceptsEarlyData => _upgraded.AcceptsEarlyData;
+
+    /// <summary>Whether this peer closed the connection while the remote peer was unresponsive.</summary>
+    public bool WasUnresponsive { get; private set; }
+
+    /// <summary>Whether an RPC is in flight or still arriving. A limited connection has no other lasting streams.</summary>
+    public bool CarriesRequests => Traffic.HasOpenRequests || (Limited && StreamCount > 0);
+
+    /// <summary>Whether the connection passes through a relay.</summary>
+    public bool IsRelayed { get; }
+
+    /// <summary>Whether the remote host, or the relay, is this machine.</summary>
+    public bool IsLoopback { get; }
+
+    /// <summary>Whether an Identify message has arrived, which proves that the remote peer accepted the connection.</summary>
+    public bool IsIdentified { get; set; }
+
+    /// <summary>The preference for new streams: 0 for a direct connection, 1 for an unlimited circuit and 2 for a limited circuit.</summary>
+    public int Rank
+    {
+        get
+        {
+            if (Limited)
+            {
+                return 2;
+            }
+
+            if (IsRelayed)
+            {
+                return 1;
+            }
+
+            return 0;
+        }
+    }
+
+    /// <inheritdoc cref="IPeerStream.MoveRequested"/>
+    public CancellationToken MoveRequested => Volatile.Read(ref _moveRequested).Token;
+
+    /// <summary>The time since the connection was established, which is the clock of the Yamux session.</summary>
+    public TimeSpan Now => _time.GetElapsedTime(_startedAt);
+
+    public bool IsClosed => _fault is not null;
+
+    /// <inheritdoc cref="UpgradedConnection.HandshakeRoundTrip"/>
+    public TimeSpan HandshakeRoundTrip => _upgraded.HandshakeRoundTrip;
 
     /// <summary>Runs the connection until it closes. Does not throw.</summary>
     public async Task RunAsync()
     {
-        using (Sending())
+        using (Writer.Sending())
         {
             _ticks = _time.CreateTimer(_ => Tick(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
             ScheduleTick(TickPeriod);
@@ -196,17 +227,16 @@ internal sealed partial class PeerConnection
         }
 
         Abort(reason, isByRemote: true);
-        await WaitForDrainAsync().ConfigureAwait(false);
+        await Writer.WaitForDrainAsync().ConfigureAwait(false);
         await _ticks.DisposeAsync().ConfigureAwait(false);
         _channel.Dispose();
-        _pending.Dispose();
-        _spare.Dispose();
+        Writer.Dispose();
     }
 
     /// <summary>Sends GoAway, flushes pending frames for up to one second, and closes the connection.</summary>
     public async Task CloseAsync(YamuxGoAway reason = YamuxGoAway.Normal, IOException? fault = null)
     {
-        using (Sending())
+        using (Writer.Sending())
         {
             if (_fault is not null)
             {
@@ -216,7 +246,7 @@ internal sealed partial class PeerConnection
             _session.GoAway(reason);
         }
 
-        await WaitForDrainAsync().WaitAsync(GoAwayTimeout, _time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Writer.WaitForDrainAsync().WaitAsync(GoAwayTimeout, _time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Abort(fault ?? new IOException("The connection was closed by this peer."));
     }
 
@@ -248,11 +278,9 @@ internal sealed partial class PeerConnection
         }
     }
 
-    // Operations called by streams. Each updates the session under the lock and flushes the resulting frames.
-
     public void CloseWrite(PeerStream stream)
     {
-        using var sending = Sending();
+        using var sending = Writer.Sending();
         OnActivity();
         stream.ThrowIfFaulted();
         _session.CloseWrite(stream.State);
@@ -261,7 +289,7 @@ internal sealed partial class PeerConnection
 
     public void Reset(PeerStream stream, IOException? reason = null)
     {
-        using var sending = Sending();
+        using var sending = Writer.Sending();
         OnActivity();
         if (_fault is null)
         {
@@ -275,37 +303,35 @@ internal sealed partial class PeerConnection
         }
 
         stream.Fault(reason ?? new IOException("The stream was reset by this peer."));
-        ReleaseSlotIfDisposed(stream);
+        stream.ReleaseSlotIfDisposed();
     }
 
     /// <summary>Releases a disposed stream. Sends FIN if it was not sent yet, and discards any data that still arrives.</summary>
     public void Release(PeerStream stream)
     {
-        using var sending = Sending();
+        using var sending = Writer.Sending();
         OnActivity();
         if (_fault is null)
         {
             if (!stream.State.IsRemoved)
             {
-                var canDefer = CanDeferFin(stream);
-                _session.CloseWrite(stream.State);
-                _deferredBytes = canDefer ? _pending.Length : 0;
+                Writer.AppendFin(stream);
             }
 
             _session.Discard(stream.State, Now);
         }
 
-        // A stream that waits for the remote peer'stream FIN still uses memory.
+        // A stream that waits for the remote peer's FIN still uses memory.
         stream.Lease?.End(keepsSlot: !stream.State.IsRemoved);
         _exemptStreams -= stream.IsExempt ? 1 : 0;
         stream.IsExempt = false;
-        EndCounting(stream);
+        Traffic.EndCounting(stream);
         stream.EndOfInput();
     }
 
     public void Consumed(PeerStream stream, uint count)
     {
-        using var sending = Sending();
+        using var sending = Writer.Sending();
         if (_fault is null)
         {
             _session.Consumed(stream.State, count, Now);
@@ -315,28 +341,238 @@ internal sealed partial class PeerConnection
     public void GrowWindow(PeerStream stream, uint size, bool isSpeculative)
     {
         // A speculative window leaves with the request. On loopback it is not needed, because a window update costs no time.
-        using var sending = Sending(flushes: !isSpeculative);
+        using var sending = Writer.Sending(flushes: !isSpeculative);
         if (_fault is null && !(isSpeculative && IsLoopback))
         {
             _session.GrowWindow(stream.State, size, isSpeculative);
         }
     }
 
-    private static void ReleaseSlotIfDisposed(PeerStream stream)
+    /// <summary>Opens a stream and negotiates the first of <paramref name="protocols"/> that the remote peer supports.</summary>
+    /// <exception cref="IOException">The connection is closed, or the remote peer supports none of the protocols.</exception>
+    public async Task<PeerStream> OpenAsync(IReadOnlyList<string> protocols, CancellationToken cancellationToken)
     {
-        if (stream.State.Discarding)
+        if (!_backlog.Wait(0, CancellationToken.None))
         {
-            stream.Lease?.End();
+            await WaitForBacklogAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        PeerStream stream;
+        var isOptimistic = CanOpenOptimistically(protocols[0]);
+        var proposal = new MultistreamDialer(isOptimistic && protocols.Count > 1 ? [protocols[0]] : protocols);
+        lock (_gate)
+        {
+            // The backlog slot is not released on failure, because this connection cannot open any more streams.
+            ThrowIfClosed();
+            stream = new PeerStream(this, _session.Open(Now));
+            OnDataSent();
+            Liveness.OnResponseExpected();
+            if (isOptimistic)
+            {
+                // The proposal is sent together with the first write.
+                _session.Write(stream.State, proposal.Start().Span);
+                stream.SetPendingProposal(protocols[0], proposal);
+                return stream;
+            }
+        }
+
+        try
+        {
+            stream.Protocol = await stream.NegotiateAsync(proposal, SwitchLimits.NegotiationTimeout, _time, cancellationToken).ConfigureAwait(false);
+            return stream;
+        }
+        catch
+        {
+            stream.Reset();
+            await stream.DisposeAsync().ConfigureAwait(false);
+            throw;
         }
     }
 
-    private void CountBuffers()
+    /// <summary>Completes an optimistic negotiation by reading the remote peer's response. Returns the failure, or null if the protocol was accepted.</summary>
+    public async Task<IOException?> CompleteNegotiationAsync(PeerStream stream, IByteChannel channel, MultistreamDialer proposal)
+    {
+        // Flush the proposal, in case the caller reads before writing.
+        Writer.Sending().Dispose();
+        try
+        {
+            await channel.NegotiateAsync(proposal, SwitchLimits.NegotiationTimeout, _time, CancellationToken.None, isStarted: true).ConfigureAwait(false);
+            return null;
+        }
+        catch (Exception e) when (e is IOException or ObjectDisposedException)
+        {
+            // The acceptance precedes everything else that the remote peer sends on the stream, so without it no handler has run.
+            var isRejected = proposal.IsRejected || stream.IsEndedByRemote || WasRefused;
+            stream.Reset();
+            return isRejected
+                ? new StreamRejectedException($"The remote peer rejected the stream for {stream.Protocol}: {e.Message}", e)
+                : e as IOException ?? stream.CreateClosedException();
+        }
+    }
+
+    /// <summary>Waits for a task that needs a response. Returns false if this connection is silent while another connection to the peer responds.</summary>
+    public ValueTask<bool> WaitForResponseAsync(Task response) => _host.Liveness.WaitForResponseAsync(this, response, runOnLimited: true);
+
+    /// <summary>Pings the remote peer. The task completes when any data arrives or the connection closes.</summary>
+    public Task ProbeAsync()
+    {
+        using (Writer.Sending())
+        {
+            if (_fault is not null)
+            {
+                return Task.CompletedTask;
+            }
+
+            if (Liveness.HasPendingProbe)
+            {
+                OnActivity();
+            }
+
+            var response = Liveness.BeginProbe();
+            _session.Ping(Now);
+            return response;
+        }
+    }
+
+    /// <inheritdoc cref="Yamux.YamuxSession.ConfirmReceipt"/>
+    public void ConfirmReceipt()
+    {
+        using var sending = Writer.Sending();
+        if (_fault is null)
+        {
+            _session.ConfirmReceipt();
+            Writer.ReleaseDeferred();
+        }
+    }
+
+    /// <summary>Aborts a dead connection without sending GoAway.</summary>
+    public void AbortAsDead() => Abort(new IOException("The connection is dead: the remote peer has stopped responding on it."));
+
+    public List<PeerStream> GetCappedCalls()
+    {
+        lock (_gate)
+        {
+            return [.. _session.Streams.Select(stream => stream.Host).OfType<PeerStream>().Where(stream => stream.IsCappedCall)];
+        }
+    }
+
+    /// <summary>
+    /// Returns whether this connection makes another connection redundant. If both have the same rank, the same side must have dialed both. Otherwise, the
+    /// two peers could disagree about which connection is older, and each would close a different one.
+    /// </summary>
+    public bool Replaces(PeerConnection other)
+    {
+        if (Rank != other.Rank)
+        {
+            return Rank < other.Rank;
+        }
+
+        if (Limited)
+        {
+            return Inbound == other.Inbound && StartedAt > other.StartedAt;
+        }
+
+        return !Inbound && !other.Inbound && StartedAt < other.StartedAt && RemoteAddress.Equals(other.RemoteAddress);
+    }
+
+    /// <summary>Asks the open streams to continue on another connection.</summary>
+    public void RequestMove() => _ = Interlocked.Exchange(ref _moveRequested, new()).CancelAsync();
+
+    /// <summary>
+    /// Asks the open streams to move, or sends GoAway if there are none. Streams that the remote peer opens before it receives the GoAway are still served.
+    /// </summary>
+    public void Retire()
+    {
+        using (Writer.Sending())
+        {
+            if (IsUsable && _session.StreamCount == 0)
+            {
+                _retiredAt = _time.GetTimestamp();
+                _session.Drain();
+                OnActivity();
+            }
+        }
+
+        RequestMove();
+    }
+
+    /// <summary>Closes the connection if a GoAway was exchanged and no more streams can arrive.</summary>
+    public Task CloseIfDrainedAsync()
+    {
+        lock (_gate)
+        {
+            if (!IsDrained())
+            {
+                return Task.CompletedTask;
+            }
+        }
+
+        return CloseAsync();
+    }
+
+    /// <summary>Charges the connection's buffers to the strangers' pool. Called under the lock.</summary>
+    public void CountBuffers()
     {
         if (_fault is null)
         {
             _buffers ??= Strangers.CreateLease(this);
-            _buffers?.TryHold(_channel.MinimizeBuffers() + (_flushing ? _pending.Length + _spare.Length : 0), isAllocated: true);
+            _buffers?.TryHold(_channel.MinimizeBuffers() + Writer.FlushingBytes, isAllocated: true);
         }
+    }
+
+    /// <summary>Resumes the frequent checks, which an idle connection does not need. Called under the lock.</summary>
+    public void OnActivity()
+    {
+        _host.Recovery.OnActivity();
+        if (!_isTickDueSoon && _fault is null)
+        {
+            ScheduleTick(TickPeriod);
+        }
+    }
+
+    /// <summary>Closes the connection without sending GoAway, and fails its streams.</summary>
+    public void Abort(IOException reason, bool isByRemote = false)
+    {
+        lock (_gate)
+        {
+            if (_fault is not null)
+            {
+                return;
+            }
+
+            WasRefused = isByRemote && !Liveness.HasReceived && !IsRelayed;
+            WasUnresponsive |= !isByRemote && Liveness.IsUnresponsive;
+            _fault = reason;
+            Liveness.EndProbe();
+            foreach (var stream in _session.Streams)
+            {
+                ((PeerStream)stream.Host!).Fault(reason);
+            }
+
+            Writer.WakeAllWriters();
+        }
+
+        _logger.LogDebug("Connection with {Peer} closed: {Reason}", RemotePeer, reason.Message);
+        (Chain ?? (IDisposable)_upgraded.Transport).Dispose();
+        _closed.Cancel();
+    }
+
+    public static bool IsEndOfConnection(Exception e) => e is IOException or OperationCanceledException or ObjectDisposedException;
+
+    /// <inheritdoc cref="IPeerStream.CountAs"/>
+    public void CountAs(PeerStream stream, TrafficAccount? account, TrafficKind kind)
+    {
+        lock (_gate)
+        {
+            Traffic.CountAs(stream, account, kind);
+        }
+    }
+
+    /// <summary>Starts waiting for a response to sent data. Called under the lock.</summary>
+    public void OnDataSent()
+    {
+        Liveness.OnDataSent();
+        OnActivity();
     }
 
     // Ticks are aligned to whole seconds, so that 1,000 connections wake the process once per second instead of 200 times.
@@ -346,21 +582,11 @@ internal sealed partial class PeerConnection
         _ticks?.Change(delay - TimeSpan.FromTicks((_time.GetElapsedTime(0) + delay).Ticks % TimeSpan.TicksPerSecond), Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Resumes the frequent checks, which an idle connection does not need. Called under the lock.</summary>
-    private void OnActivity()
-    {
-        _host.Recovery.OnActivity();
-        if (!_isTickDueSoon && _fault is null)
-        {
-            ScheduleTick(TickPeriod);
-        }
-    }
-
     private void Tick()
     {
         var isUnresponsive = false;
         IOException? end = null;
-        using (Sending())
+        using (Writer.Sending())
         {
             if (_fault is not null)
             {
@@ -371,9 +597,9 @@ internal sealed partial class PeerConnection
             {
                 var keepAlive = Inbound ? SwitchLimits.KeepAliveInterval + 3 * TickPeriod : SwitchLimits.KeepAliveInterval;
                 var due = _session.Tick(Now, IsLoopback ? null : keepAlive);
-                ScheduleTick(_awaitingResponseSince != 0 || _session.GoingAway || due - Now < TickPeriod ? TickPeriod : due - Now + TimeSpan.FromSeconds(1));
-                isUnresponsive = IsResponseOverdue();
-                _deferredBytes = 0;
+                ScheduleTick(Liveness.HasUnansweredData || _session.GoingAway || due - Now < TickPeriod ? TickPeriod : due - Now + TimeSpan.FromSeconds(1));
+                isUnresponsive = Liveness.IsResponseOverdue();
+                Writer.ReleaseDeferred();
                 if (IsDrained())
                 {
                     end = new IOException("The connection was closed after a GoAway.");
@@ -396,38 +622,6 @@ internal sealed partial class PeerConnection
         }
     }
 
-    private void Abort(IOException reason, bool isByRemote = false)
-    {
-        lock (_gate)
-        {
-            if (_fault is not null)
-            {
-                return;
-            }
-
-            WasRefused = isByRemote && !_hasReceived && !IsRelayed;
-            WasUnresponsive |= !isByRemote && IsUnresponsive;
-            _fault = reason;
-            _pendingProbe?.TrySetResult();
-            _pendingProbe = null;
-            foreach (var stream in _session.Streams)
-            {
-                ((PeerStream)stream.Host!).Fault(reason);
-            }
-
-            while (_waitingWriters.TryDequeue(out var writer))
-            {
-                writer.TrySetResult();
-            }
-        }
-
-        _logger.LogDebug("Connection with {Peer} closed: {Reason}", RemotePeer, reason.Message);
-        (Chain ?? (IDisposable)_upgraded.Transport).Dispose();
-        _closed.Cancel();
-    }
-
-    private static bool IsEndOfConnection(Exception e) => e is IOException or OperationCanceledException or ObjectDisposedException;
-
     private async Task WaitForBacklogAsync(CancellationToken cancellationToken)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, ClosedToken);
@@ -447,6 +641,54 @@ internal sealed partial class PeerConnection
         if (_fault is not null)
         {
             throw new IOException($"The connection to {RemotePeer} is closed: {_fault.Message}", _fault);
+        }
+    }
+
+    // If the connection may be dead or the protocol unsupported, waiting for the negotiation proves that a failed request was never sent.
+    private bool CanOpenOptimistically(string protocol) =>
+        AcceptsEarlyData && !Liveness.IsSuspect && _options.OptimisticProtocols.Contains(protocol) && RemoteProtocols?.Contains(protocol) != false;
+
+    private static bool IsOnThisMachine(Multiaddr address) => PublicAddress.IsLoopback(address) || address.Components is [{ Value: "localhost" }, ..];
+
+    // Called under the lock.
+    private bool IsDrained()
+    {
+        if (_session is not { GoingAway: true, StreamCount: 0 })
+        {
+            return false;
+        }
+
+        return !_session.IsDraining || _time.GetElapsedTime(_retiredAt) >= DrainTimeout;
+    }
+
+    /// <summary>Reads until the connection ends and returns the reason.</summary>
+    private async Task<IOException> ReadAsync()
+    {
+        while (true)
+        {
+            while (_channel.TryReadFrame(out var plaintext))
+            {
+                lock (_gate)
+                {
+                    Liveness.HasReceived = true;
+                    _dispatcher.Receive(_session, plaintext);
+                    if (Writer.HasOverflowed)
+                    {
+                        throw new YamuxException("The remote peer keeps sending frames that require a response, but is not reading the responses.");
+                    }
+                }
+            }
+
+            using (Writer.Sending())
+            {
+                Liveness.OnDataReceived();
+                CountBuffers();
+            }
+
+            if (!await _channel.FillAsync(ClosedToken).ConfigureAwait(false))
+            {
+                return new IOException("The remote peer closed the connection.");
+            }
         }
     }
 }

@@ -50,12 +50,12 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
 
     private async Task<PeerConnection> ConnectAsync(PeerId peer)
     {
-        if (host.Table.SelectBest(peer) is { HasPendingProbe: false } current)
+        if (host.Table.SelectBest(peer) is { Liveness.HasPendingProbe: false } current)
         {
             return current;
         }
 
-        var relayed = host.Table.SelectBest(peer, allowLimited: true) is { HasPendingProbe: false };
+        var relayed = host.Table.SelectBest(peer, allowLimited: true) is { Liveness.HasPendingProbe: false };
         var addresses = (host.Store.Find(peer)?.Addresses ?? []).Where(a => !relayed || !a.IsRelayed).ToArray();
         if (relayed && addresses.Length == 0)
         {
@@ -246,7 +246,7 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
         try
         {
             var addresses = await ResolveAsync(expected is null ? name : name.WithPeer(expected), host.Stopped).ConfigureAwait(false);
-            var connection = addresses.Select(a => host.Table.SelectBest(a.PeerId!)).FirstOrDefault(c => c is { HasPendingProbe: false })
+            var connection = addresses.Select(a => host.Table.SelectBest(a.PeerId!)).FirstOrDefault(c => c is { Liveness.HasPendingProbe: false })
                 ?? AddDialedConnection(await host.Dialer.DialFirstAsync(addresses).ConfigureAwait(false));
             host.Dialer.Failures.RecordSuccess(name);
             return connection;

@@ -244,10 +244,10 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     }
 
     public ValueTask WriteAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default) =>
-        _connection.WriteAsync(this, data, isLast: false, cancellationToken);
+        _connection.Writer.WriteAsync(this, data, isLast: false, cancellationToken);
 
     public ValueTask WriteLastAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default) =>
-        _connection.WriteAsync(this, data, isLast: true, cancellationToken);
+        _connection.Writer.WriteAsync(this, data, isLast: true, cancellationToken);
 
     public ValueTask CloseWriteAsync(CancellationToken cancellationToken = default)
     {
@@ -259,6 +259,15 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     public void CountAs(TrafficAccount? account, TrafficKind kind) => _connection.CountAs(this, account, kind);
 
     public void Reset() => _connection.Reset(this);
+
+    /// <summary>Returns a disposed stream's slot to the strangers' pool. Called under the connection's lock.</summary>
+    public void ReleaseSlotIfDisposed()
+    {
+        if (State.Discarding)
+        {
+            Lease?.End();
+        }
+    }
 
     public ValueTask DisposeAsync()
     {

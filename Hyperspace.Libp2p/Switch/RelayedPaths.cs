@@ -57,7 +57,8 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
             host.Tasks.Run(connection.CloseIfDrainedAsync);
         }
         else if (
-            host.GetConnections(connection.RemotePeer).Any(c => c is { IsIdentified: true, IsUsable: true, HasPendingProbe: false } && c.Replaces(connection))
+            host.GetConnections(connection.RemotePeer)
+                .Any(c => c is { IsIdentified: true, IsUsable: true, Liveness.HasPendingProbe: false } && c.Replaces(connection))
         )
         {
             connection.Retire();
@@ -173,7 +174,7 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
     }
 
     private bool IsNeeded(PeerConnection connection) =>
-        host.IsNeighbor(connection.RemotePeer) && (host.IsProtected(connection.RemotePeer) || connection.IsProviderInUse || HasFewNeighbors());
+        host.IsNeighbor(connection.RemotePeer) && (host.IsProtected(connection.RemotePeer) || connection.Traffic.IsProviderInUse || HasFewNeighbors());
 
     private bool HasFewNeighbors() => host.ConnectedPeers.Concat(host.LimitedPeers).Count(host.IsNeighbor) <= SwitchLimits.MaxRenewedPeers;
 

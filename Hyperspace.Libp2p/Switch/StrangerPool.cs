@@ -77,7 +77,7 @@ internal sealed class StrangerPool(Func<PeerId, bool> isTrusted, PeerTags tags)
                 .Keys.OrderByDescending(c => c.StartedAt)
                 .Skip(max / 4)
                 .Where(c => !IsNeeded(c))
-                .MinBy(c => (c.IsInCall || c.IsProviderInUse || tags.Get(c.RemotePeer).Value > 0, c.LastUsedAt));
+                .MinBy(c => (c.Traffic.IsInCall || c.Traffic.IsProviderInUse || tags.Get(c.RemotePeer).Value > 0, c.LastUsedAt));
             Evict(victim ?? newest.Connection);
         }
     }

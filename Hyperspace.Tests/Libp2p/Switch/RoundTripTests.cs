@@ -214,7 +214,7 @@ public sealed class RoundTripTests : IAsyncLifetime
         _time.Advance(Tick);
         await _callee.Switch.DialAsync(CallerAddress);
         await Eventually.TrueAsync(() => _caller.Switch.GetConnections(_callee.PeerId).Any(c => c is { Inbound: true, IsIdentified: true }));
-        _time.Advance(_caller.Switch.GetConnections(_callee.PeerId)[0].ProbeDelay - Tick);
+        _time.Advance(_caller.Switch.GetConnections(_callee.PeerId)[0].Liveness.ProbeDelay - Tick);
         await Eventually.TrueAsync(() => _secondLink.Down.WrittenBytes > RequestBytes);
 
         // If the first copy was served, the response can only come over the first connection.
@@ -322,14 +322,14 @@ public sealed class RoundTripTests : IAsyncLifetime
                 HoldsBatches = false;
             }
 
-            Advance(PeerConnection.InitialBatchDelay);
+            Advance(ConnectionWriter.InitialBatchDelay);
         }
 
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
             lock (_gate)
             {
-                return dueTime == PeerConnection.InitialBatchDelay && !HoldsBatches
+                return dueTime == ConnectionWriter.InitialBatchDelay && !HoldsBatches
                     ? System.CreateTimer(callback, state, dueTime, period)
                     : base.CreateTimer(callback, state, dueTime, period);
             }

@@ -1,10 +1,14 @@
 using Hyperspace.Libp2p.Noise;
 using Hyperspace.Libp2p.Traffic;
+using Hyperspace.Libp2p.Yamux;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <content>The write path. Writers share a bounded buffer, and a flush sends one buffer while the next fills.</content>
-internal sealed partial class PeerConnection
+/// <summary>
+/// The write path of a connection. Writers share a bounded buffer, and a flush sends one buffer while the next fills. <see cref="Sending"/> and the
+/// asynchronous methods take the connection's lock. Use the other members under that lock.
+/// </summary>
+internal sealed class ConnectionWriter(PeerConnection connection, Lock gate, YamuxSession session, IFrameChannel channel, TimeProvider time) : IDisposable
 {
     /// <summary>The maximum number of frame bytes buffered for the socket. Beyond this limit, writers wait.</summary>
     private const int MaxPendingBytes = 256 * 1024;
@@ -33,6 +37,7 @@ internal sealed partial class PeerConnection
     internal static readonly TimeSpan InitialBatchDelay = TimeSpan.FromMilliseconds(4);
 
     private readonly Queue<TaskCompletionSource> _waitingWriters = new();
+    private int _sentDataBytes;
     private NoiseFrameWriter _pending = new();
     private NoiseFrameWriter _spare = new();
     private TaskCompletionSource? _drained;
@@ -42,8 +47,21 @@ internal sealed partial class PeerConnection
     // The pending bytes that do not start a flush. They are sent with the next frame, path check or tick.
     private int _deferredBytes;
 
+    /// <summary>Whether a control frame was dropped because the remote peer is not reading. The connection must then be closed.</summary>
+    public bool HasOverflowed { get; private set; }
+
+    /// <summary>The bytes that a running flush holds.</summary>
+    public int FlushingBytes => _flushing ? _pending.Length + _spare.Length : 0;
+
     // Large writes take turns with small slices, so that a small call does not wait behind them. On loopback, even a full buffer leaves immediately.
-    private int SliceBytes => IsLoopback ? MaxPendingBytes : 16 * 1024;
+    private int SliceBytes => connection.IsLoopback ? MaxPendingBytes : 16 * 1024;
+
+    /// <summary>Takes the lock. Disposing the result releases it, and sends the frames that were added meanwhile.</summary>
+    public SendScope Sending(bool flushes = true)
+    {
+        gate.Enter();
+        return new SendScope(this, flushes);
+    }
 
     /// <summary>
     /// Writes all data, waiting as needed for the remote peer's receive window and for space in the send buffer. If this is the last write, sends FIN
@@ -70,16 +88,16 @@ internal sealed partial class PeerConnection
 
                 for (; data.Length > 0 && _pending.Length < (hasTurn ? MaxPendingBytes : maxPending); hasTurn = false)
                 {
-                    var written = _session.Write(stream.State, data.Span[..Math.Min(data.Length, SliceBytes)]);
+                    var written = session.Write(stream.State, data.Span[..Math.Min(data.Length, SliceBytes)]);
                     if (written == 0)
                     {
                         wait = stream.WaitForWindowAsync();
                         break;
                     }
 
-                    OnDataSent();
+                    connection.OnDataSent();
                     _sentDataBytes += written;
-                    CountData(stream, written, 0);
+                    connection.Traffic.CountData(stream, written, 0);
                     data = data[written..];
                 }
 
@@ -93,13 +111,13 @@ internal sealed partial class PeerConnection
                 {
                     if (isLast && wait is null)
                     {
-                        _session.CloseWrite(stream.State);
+                        session.CloseWrite(stream.State);
                     }
 
                     WakeNextWriter();
                 }
 
-                CountBuffers();
+                connection.CountBuffers();
             }
 
             if (wait is null)
@@ -132,23 +150,91 @@ internal sealed partial class PeerConnection
         }
     }
 
+    public Task WaitForDrainAsync()
+    {
+        lock (gate)
+        {
+            return _flushing ? (_drained ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task : Task.CompletedTask;
+        }
+    }
+
+    /// <summary>Buffers a frame of the Yamux session.</summary>
+    public void Append(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload)
+    {
+        if (payload.IsEmpty && _pending.Length > MaxPendingBytes + ControlReserveBytes)
+        {
+            // Do not throw here, because this method also sends FIN and GoAway. The read loop ends the connection instead.
+            HasOverflowed = true;
+            return;
+        }
+
+        if (payload.IsEmpty && YamuxHeader.Read(header) is { Type: YamuxType.Ping } ping)
+        {
+            connection.Meter.ChargePing(connection.Inbound || ping.Flags == YamuxFlags.Ack);
+        }
+
+        _pending.Append(header);
+        _pending.Append(payload);
+    }
+
+    /// <summary>Buffers the FIN of a disposed stream. If the remote peer is not waiting for the FIN, it starts no flush.</summary>
+    public void AppendFin(PeerStream stream)
+    {
+        var canDefer = CanDeferFin(stream);
+        session.CloseWrite(stream.State);
+        _deferredBytes = canDefer ? _pending.Length : 0;
+    }
+
+    /// <summary>Makes the current <see cref="Sending"/> scope flush the deferred frames.</summary>
+    public void ReleaseDeferred() => _deferredBytes = 0;
+
+    /// <summary>Wakes all writers that wait for buffer space, so that they see that the connection has closed.</summary>
+    public void WakeAllWriters()
+    {
+        while (_waitingWriters.TryDequeue(out var writer))
+        {
+            writer.TrySetResult();
+        }
+    }
+
+    /// <summary>Releases the buffers. Call this after the connection has closed and drained.</summary>
+    public void Dispose()
+    {
+        _pending.Dispose();
+        _spare.Dispose();
+    }
+
+    /// <summary>Charges the rest of a write in advance, so that concurrent messages do not all break off. Returns false if the cap does not apply.</summary>
+    private bool ChargeRelayCap(PeerStream stream, int bytes, bool isInsideWrite)
+    {
+        if (!stream.IsUnderRelayCap)
+        {
+            return false;
+        }
+
+        if (stream.SpendRelayCap(bytes))
+        {
+            return true;
+        }
+
+        lock (gate)
+        {
+            WakeNextWriter();
+        }
+
+        throw stream.FailAtRelayCap(isInsideWrite);
+    }
+
     /// <summary>
     /// Returns whether a stream's FIN can share a later packet. The remote peer does not wait for the FIN of a request that it has completed. A separate packet
     /// would be a quarter of a background request's traffic, and a quarter of the sends in a burst of calls.
     /// </summary>
     private bool CanDeferFin(PeerStream stream) =>
         stream is { State: { Inbound: false, ReadClosed: true }, Traffic.IsOpenRequest: true }
-        && (stream.Traffic.Kind == TrafficKind.Call ? _time.GetElapsedTime(LastOutboundCallAt) < CallBurstInterval : !IsLoopback)
+        && (stream.Traffic.Kind == TrafficKind.Call ? time.GetElapsedTime(connection.Traffic.LastOutboundCallAt) < CallBurstInterval : !connection.IsLoopback)
         && _pending.Length == _deferredBytes
-        && IsUsable
-        && !IsRelayed;
-
-    /// <summary>Takes the lock. Disposing the result releases it, and sends the frames that were added meanwhile.</summary>
-    private SendScope Sending(bool flushes = true)
-    {
-        _gate.Enter();
-        return new SendScope(this, flushes);
-    }
+        && connection.IsUsable
+        && !connection.IsRelayed;
 
     /// <summary>
     /// Starts sending the buffered frames. If the connection was idle, they are sent on the calling thread, which gives the lowest latency for a single
@@ -156,17 +242,17 @@ internal sealed partial class PeerConnection
     /// </summary>
     private void ExitAndFlush(bool flushes)
     {
-        flushes &= !_flushing && _fault is null && _pending.Length != _deferredBytes;
+        flushes &= !_flushing && !connection.IsClosed && _pending.Length != _deferredBytes;
         _flushing |= flushes;
-        _gate.Exit();
+        gate.Exit();
         if (!flushes)
         {
             return;
         }
 
-        if (Volatile.Read(ref _openCalls) > 1 || _time.GetElapsedTime(Volatile.Read(ref _flushedAt)) < BurstThreshold)
+        if (connection.Traffic.HasConcurrentCalls || time.GetElapsedTime(Volatile.Read(ref _flushedAt)) < BurstThreshold)
         {
-            ThreadPool.UnsafeQueueUserWorkItem(static connection => _ = connection.FlushAsync(), this, preferLocal: false);
+            ThreadPool.UnsafeQueueUserWorkItem(static writer => _ = writer.FlushAsync(), this, preferLocal: false);
         }
         else
         {
@@ -180,17 +266,18 @@ internal sealed partial class PeerConnection
         {
             // Linux counts its initial congestion window in packets, whatever their size. Ten small frames, each sent alone, would delay the first response
             // by a round trip.
-            if (!IsLoopback && !IsRelayed && _upgraded.HandshakeRoundTrip >= MinBatchingRoundTrip && Now < _upgraded.HandshakeRoundTrip)
+            var roundTrip = connection.HandshakeRoundTrip;
+            if (!connection.IsLoopback && !connection.IsRelayed && roundTrip >= MinBatchingRoundTrip && connection.Now < roundTrip)
             {
-                await Task.Delay(InitialBatchDelay, _time, ClosedToken).ConfigureAwait(false);
+                await Task.Delay(InitialBatchDelay, time, connection.ClosedToken).ConfigureAwait(false);
             }
 
             while (true)
             {
                 NoiseFrameWriter batch;
-                lock (_gate)
+                lock (gate)
                 {
-                    if (_pending.Length == 0 || _fault is not null)
+                    if (_pending.Length == 0 || connection.IsClosed)
                     {
                         EndFlush();
                         return;
@@ -199,7 +286,7 @@ internal sealed partial class PeerConnection
                     batch = _pending;
                     _pending = _spare;
                     _spare = batch;
-                    Meter.CountFrames(batch.Length, _sentDataBytes, isSent: true, IsRelayed);
+                    connection.Meter.CountFrames(batch.Length, _sentDataBytes, isSent: true, connection.IsRelayed);
                     _sentDataBytes = 0;
                     _deferredBytes = 0;
                     for (var i = 0; i < WritersPerFlush; i++)
@@ -208,14 +295,14 @@ internal sealed partial class PeerConnection
                     }
                 }
 
-                await _channel.SendAsync(batch, ClosedToken).ConfigureAwait(false);
+                await channel.SendAsync(batch, connection.ClosedToken).ConfigureAwait(false);
                 batch.Clear();
             }
         }
-        catch (Exception e) when (IsEndOfConnection(e))
+        catch (Exception e) when (PeerConnection.IsEndOfConnection(e))
         {
-            Abort(e as IOException ?? new IOException("The connection was closed.", e), isByRemote: true);
-            lock (_gate)
+            connection.Abort(e as IOException ?? new IOException("The connection was closed.", e), isByRemote: true);
+            lock (gate)
             {
                 EndFlush();
             }
@@ -225,18 +312,10 @@ internal sealed partial class PeerConnection
     private void EndFlush()
     {
         _flushing = false;
-        CountBuffers();
-        Volatile.Write(ref _flushedAt, _time.GetTimestamp());
+        connection.CountBuffers();
+        Volatile.Write(ref _flushedAt, time.GetTimestamp());
         _drained?.TrySetResult();
         _drained = null;
-    }
-
-    private Task WaitForDrainAsync()
-    {
-        lock (_gate)
-        {
-            return _flushing ? (_drained ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task : Task.CompletedTask;
-        }
     }
 
     private void WakeNextWriter()
@@ -250,15 +329,15 @@ internal sealed partial class PeerConnection
     {
         if (turn is not null && !turn.TrySetCanceled())
         {
-            lock (_gate)
+            lock (gate)
             {
                 WakeNextWriter();
             }
         }
     }
 
-    private readonly ref struct SendScope(PeerConnection connection, bool flushes)
+    public readonly ref struct SendScope(ConnectionWriter writer, bool flushes)
     {
-        public void Dispose() => connection.ExitAndFlush(flushes);
+        public void Dispose() => writer.ExitAndFlush(flushes);
     }
 }
