@@ -42,6 +42,9 @@ internal sealed class PeerState(PeerId peer, GossipSubVersion version, bool outb
     /// <summary>The control RPC to send after the current event is processed, or null if there is none.</summary>
     public GossipRpc? Pending { get; set; }
 
+    /// <summary>Returns whether the peer has sent IDONTWANT for a message.</summary>
+    public bool HasDeclined(MessageKey key) => Unwanted is { } unwanted && unwanted.ContainsKey(key);
+
     public override string ToString() => Peer.ToString();
 }
 
