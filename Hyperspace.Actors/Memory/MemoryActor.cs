@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -9,23 +10,31 @@ using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Memory.Shards;
 using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory;
 
 /// <summary>
-/// Manages this peer's own notes. The actor stores every note in the record store and sends it to its replicas. It searches the local notes, the notes of
-/// its circles and the public notes of all peers. Commands are stashed until the notes have been loaded from disk.
+/// Manages this peer's own notes. The actor stores every note in the record store, sends it to its replicas, and schedules their repair. It searches the local
+/// notes, the notes of its circles and the public notes of all peers. Commands are stashed until the notes have been loaded from disk.
 /// </summary>
-internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedStash
+internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedStash
 {
+    private const int MaxEmbeddedResults = 1024;
+
+    // The number of repair intervals for which changes of public notes are batched.
+    private const int PublishIntervals = 6;
+
     // A deletion waits this long for the peers beyond the write quorum. Replica repair reaches them later.
     private static readonly TimeSpan DeletionTimeout = TimeSpan.FromSeconds(1);
+    private static readonly Dictionary<string, ItemRecord> NoRecords = [];
 
     private readonly MemoryServices _services;
-    private readonly IActorRef _replicaHost;
+    private readonly OwnReplica _ownReplica;
     private readonly IActorRef _self;
     private readonly RecordReplicator _replicator;
     private readonly NetworkRecall _network;
@@ -33,20 +42,34 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly NoteView _notes;
     private readonly NoteWriter _writer;
+    private readonly Queue<string> _embeddedResults = [];
+    private readonly ReplicaRepairScheduler _repairs;
+    private readonly ReplicaRepair _repair;
+    private readonly RingPublisher _publisher;
+    private readonly NoteReader _reader;
     private RecordFeed _feed = null!;
+    private IDisposable? _observation;
+    private ReplicaPlacement? _placement;
+    private PlacementRing? _repairedRing;
+    private bool _isMaintenanceIdle;
+    private bool _hasUnpublishedChanges;
+    private DateTimeOffset _nextPublication;
+    private DateTimeOffset _nextPurge;
+    private NoteRecovery _recovery = null!;
 
     /// <param name="services">The shared memory services.</param>
     /// <param name="replicaHost">The actor that hosts this peer's vnode replicas.</param>
     public MemoryActor(MemoryServices services, IActorRef replicaHost)
     {
         _services = services;
-        _replicaHost = replicaHost;
+        _ownReplica = new OwnReplica(services, replicaHost, _stopping.Token);
         _self = Self;
         _replicator = new RecordReplicator(services);
         _network = new NetworkRecall(services);
         _repair = new ReplicaRepair(services);
         _publisher = new RingPublisher(services.Identity, services.Clock, services.Exchange);
         _notes = new NoteView(services.LocalPeerId.ToString(), services.Encryption, services.Directory, services.Vectors);
+        _reader = new NoteReader(services, _notes);
         _writer = new NoteWriter(services.Identity.Keys, services.Clock, services.Encryption, _notes);
         _repairs = new ReplicaRepairScheduler(services.Options);
         Receive<RecordChanges>(OnChanges);
@@ -113,7 +136,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
 
     private void OnStore(MemoryCommands.Store store)
     {
-        if (FindImported(store) is { } imported)
+        if (_reader.FindImported(store) is { } imported)
         {
             Sender.Tell(new MemoryStored(imported.Id, 1, 0) { DuplicateAudience = imported.Audience });
             return;
@@ -131,19 +154,13 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         });
     }
 
-    private MemoryNote? FindImported(MemoryCommands.Store store) =>
-        store.At?.ToUnixTimeMilliseconds() is { } at
-            ? _notes
-                .Mine.Where(note => (long)note.WallMs == at && (note.Audience == store.Audience || store.Scope.Includes(note.Audience, note.Project)))
-                .Select(note => ReadLocal(note.Id))
-                .FirstOrDefault(note => note?.Content == store.Content && note.SessionId.Value == store.SessionId)
-            : null;
-
     private MemoryDecision Decide(MemoryCommands.Store store) =>
-        ExpandId(store.Replaces, out var id) is { } refusal ? new([], refusal) : _writer.Decide(store with { Replaces = id }, _services.Time.GetUtcNow());
+        _reader.ExpandId(store.Replaces, out var id) is { } refusal
+            ? new([], refusal)
+            : _writer.Decide(store with { Replaces = id }, _services.Time.GetUtcNow());
 
     private MemoryDecision Decide(MemoryCommands.Forget forget) =>
-        ExpandId(forget.Id, out var id) is { } refusal ? new([], refusal) : _writer.Decide(forget with { Id = id });
+        _reader.ExpandId(forget.Id, out var id) is { } refusal ? new([], refusal) : _writer.Decide(forget with { Id = id });
 
     private void OnChanges(RecordChanges changes)
     {
@@ -213,7 +230,11 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         FaultPoints.Hit("memory.written");
         var placed = decision.Records.Where(record => record.Route != RecordRoute.Circle).ToList();
         var leftovers = placed.FindAll(record => record is ForgetRecord) is [_, ..] tombstones
-            ? _repair.DeleteLeftoversAsync(tombstones, GetPossibleReplicas(_services.Ring.Placement).Concat(_services.Ring.Closest), _stopping.Token)
+            ? _repair.DeleteLeftoversAsync(
+                tombstones,
+                _services.Ring.GetPossibleReplicas(_services.Ring.Placement).Concat(_services.Ring.Closest),
+                _stopping.Token
+            )
             : null;
         var writes = placed.GroupBy(record => (record.Scope.Vnode, record.Route), (key, records) => ReplicateAsync(key.Vnode, key.Route, [.. records]));
         var results = await Task.WhenAll(writes).ConfigureAwait(false);
@@ -233,45 +254,10 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     private async Task<RecordReplicator.ReplicationResult> ReplicateAsync(int vnode, RecordRoute route, IReadOnlyList<MemoryRecord> records)
     {
         var remoteWrites = _replicator.PutAsync(vnode, route, [.. records.Select(record => record.Envelope)], _stopping.Token);
-        var isStoredLocally = !BelongsInLocalReplica(vnode, route) || await StoreInLocalReplicaAsync(vnode, records).ConfigureAwait(false);
+        var isStoredLocally = !_ownReplica.ShouldStore(vnode, route) || await _ownReplica.StoreAsync(vnode, records).ConfigureAwait(false);
         var result = await remoteWrites.ConfigureAwait(false);
         _ = result.Completion.PipeTo(_self, success: isComplete => new Replicated(isComplete && isStoredLocally), failure: _ => new Replicated(false));
         return result;
-    }
-
-    /// <summary>
-    /// Returns whether a record must also be stored in this peer's own replica of a vnode. A peer that is not a member of its own ring stores all its
-    /// public notes there, so that trusted neighbors can find them without the index. Deletions are also stored if the replica already holds records of
-    /// this peer, for example from an earlier ring.
-    /// </summary>
-    private bool BelongsInLocalReplica(int vnode, RecordRoute route)
-    {
-        var self = _services.LocalPeerId;
-        var ring = _services.Ring.Placement.Ring;
-        var held = GetLocalFingerprints(vnode);
-        return _services.HostsReplicas
-            && (
-                route == RecordRoute.Ring
-                    ? held.Published != 0 || ring.IsReplica(self, vnode) || !ring.Members.Contains(self)
-                    : route == RecordRoute.Amendment && held.Unpublished != 0
-            );
-    }
-
-    private (ulong Published, ulong Unpublished) GetLocalFingerprints(int vnode) =>
-        _services.LocalReplicas.Find(vnode)?.GetFingerprints(_services.LocalPeerId.ToString()) ?? default;
-
-    /// <summary>Stores records in this peer's own replica of their partition (vnode). Returns false if the replica rejected them or timed out.</summary>
-    private async Task<bool> StoreInLocalReplicaAsync(int vnode, IReadOnlyList<MemoryRecord> records)
-    {
-        try
-        {
-            return await _replicaHost.AskAsync<object>(new ShardMessages.Put(vnode, records), MemoryServices.Timeout, _stopping.Token).ConfigureAwait(false)
-                is Akka.Done;
-        }
-        catch (AskTimeoutException)
-        {
-            return false;
-        }
     }
 
     private static Refusal ToRefusal(Exception e) =>
@@ -280,7 +266,442 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
             $"The change may not have been saved: {e.Message} Check with memory.list, then retry."
         );
 
+    private void RegisterQueryHandlers()
+    {
+        Receive<MemoryCommands.Recall>(OnRecall);
+        Receive<QueryEmbedded>(OnQueryEmbedded);
+        Receive<RecallFailed>(OnRecallFailed);
+        Receive<MemoryCommands.List>(OnList);
+        Receive<MemoryCommands.Get>(OnGet);
+        Receive<Recalled>(recalled => ReplyToRecall(recalled.RecallQuery, recalled.Result));
+        Receive<FetchCompleted>(OnFetchCompleted);
+        Receive<MemoryCommands.GetStatus>(_ => OnGetStatus());
+    }
+
+    private void OnList(MemoryCommands.List list)
+    {
+        var before = _notes.FindCursor(NoteId.GetEnvelopeId(list.Before));
+        if (list.Before is not null && before is null)
+        {
+            Sender.Tell(new Refusal(ErrorCodes.NotFound, "Invalid value for 'before': the note is unknown. List again without 'before'."));
+            return;
+        }
+
+        var after = _notes.GetNewest(NoteFilter.Create(list.SessionId, list.Tags) with { Scope = list.Scope }, _services.Time.GetUtcNow(), before);
+        var page = after.Where(note => note.IsUnapproved || !list.IsUnapproved).Take(list.Limit);
+        Sender.Tell(new MemoriesFound([.. page.Select(note => _reader.ReadLocal(note.Id)).OfType<MemoryNote>()]));
+    }
+
+    private void OnGetStatus()
+    {
+        var held = _services.LocalReplicas.GetVnodes().Select(vnode => vnode.Records.Count).Where(count => count > 0).ToList();
+        var mine = _notes.Mine.Count(note => !note.IsExpired(_services.Time.GetUtcNow()));
+        var ringMembers = _services.Ring.Refresh().Ring.Members.Count;
+        var unreadable = _notes.All.Count(note => !note.IsReadable);
+        Sender.Tell(new MemoryStatus(mine, held.Sum(), held.Count, ringMembers, unreadable));
+    }
+
+    private void OnRecallFailed(RecallFailed failed)
+    {
+        _log.Warning(failed.Cause, "Network memory search failed");
+        Sender.Tell(
+            new Refusal(
+                ErrorCodes.Internal,
+                "The network search failed. See the peer's log for the cause, or use the scope \"circles\", which does not need the network."
+            )
+        );
+    }
+
+    private void OnRecall(MemoryCommands.Recall recall)
+    {
+        if (string.IsNullOrWhiteSpace(recall.Query))
+        {
+            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "query is empty. Describe the notes to find, or call memory.list for the newest notes."));
+            return;
+        }
+
+        if (recall.Source == MemoryScopes.Session && string.IsNullOrEmpty(recall.SessionId))
+        {
+            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "The scope \"session\" requires a sessionId."));
+            return;
+        }
+
+        var terms = SearchTokenizer.GetQueryTerms(recall.Query);
+        var filter = NoteFilter.Create(recall.SessionId, recall.Tags, recall.Since, recall.Until) with { Scope = recall.Scope };
+        var includesMembers = recall.Source is MemoryScopes.Circles or MemoryScopes.Network;
+        var vectors = recall.Source == MemoryScopes.Network || _services.Vectors is { Model.IsLocal: true } ? _services.Vectors : null;
+        var query = new RecallQuery(recall.Query, terms, filter, Math.Clamp(recall.Limit, 1, MemoryLimits.MaxResults), includesMembers, vectors);
+
+        // Request extra candidates, because some may prove invalid when they are read.
+        var limit = 2 * query.CandidateCount;
+        if (recall.Source != MemoryScopes.Network)
+        {
+            var (privateResult, sharedResult) = SearchLocal();
+            var merged = RecallResult.Merge([privateResult, sharedResult], query.Terms.Count);
+            ReplyToRecall(query, new NetworkRecall.Result(merged.Rank(limit), merged.Items, NoRecords));
+            return;
+        }
+
+        _network
+            .In(recall.Scope)
+            .QueryAsync(query.Terms, query.Filter, limit, SearchLocal, _stopping.Token)
+            .PipeTo(_self, Sender, success: result => new Recalled(query, result), failure: e => new RecallFailed(e));
+
+        (RecallResult Private, RecallResult Shared) SearchLocal() =>
+            _notes.Search(query.Terms, query.Filter, _services.Time.GetUtcNow(), limit, query.IncludesMembers);
+    }
+
+    private void ReplyToRecall(RecallQuery query, NetworkRecall.Result result)
+    {
+        var notes = NoteOrder.PutReplacementsFirst(_reader.LoadRankedNotes(result, query.CandidateCount), id => _reader.ReadMatching(id, query.Filter));
+        if (query.Vectors is not { } vectors)
+        {
+            ReplyWithNotes(query, notes);
+            return;
+        }
+
+        // Notes from the ring are not in the view, so only the latest results keep their embeddings.
+        foreach (var note in notes.Where(note => _notes.Find(NoteId.GetEnvelopeId(note.Id)) is null && !_embeddedResults.Contains(note.Id)))
+        {
+            vectors.Put(VectorKind.Note, note.Id, NoteSimilarity.SplitIntoChunks(note.Content), note.Audience, isFromStranger: true);
+            _embeddedResults.Enqueue(note.Id);
+            if (_embeddedResults.Count > MaxEmbeddedResults)
+            {
+                vectors.Remove(VectorKind.Note, _embeddedResults.Dequeue());
+            }
+        }
+
+        var text = NoteSimilarity.RemoveCommonNames(query.Query, query.Terms, result.Items);
+        vectors.PrepareAsync(text, query.Filter.Scope, VectorKind.Note).PipeTo(_self, Sender, () => new QueryEmbedded(query with { Query = text }, notes));
+    }
+
+    private void OnQueryEmbedded(QueryEmbedded embedded)
+    {
+        var (query, found) = embedded;
+        var cosines = query.Vectors!.Compare(VectorKind.Note, query.Query);
+        var nearest = cosines
+            .Where(note => note.Value >= NoteSimilarity.MinCosine)
+            .OrderByDescending(note => note.Value)
+            .Where(note => _notes.Find(NoteId.GetEnvelopeId(note.Key)) is { } known && (query.IncludesMembers || _notes.IsMine(known)))
+            .Select(note => _reader.ReadMatching(note.Key, query.Filter));
+        List<MemoryNote> notes = [.. found.UnionBy(nearest.OfType<MemoryNote>().Take(query.Limit), note => note.Id)];
+        var ordered = NoteSimilarity.Rerank(notes, notes.ConvertAll(note => cosines.TryGetValue(note.Id, out var cosine) ? cosine : (double?)null));
+        ReplyWithNotes(query, ordered);
+    }
+
+    private void ReplyWithNotes(RecallQuery query, IReadOnlyList<MemoryNote> ranked)
+    {
+        var ordered = NoteVersions.PutNewerFirst(ranked, query.Terms);
+        Sender.Tell(new MemoriesFound([.. NoteOrder.PutReplacementsFirst(ordered, id => _reader.ReadMatching(id, query.Filter)).Take(query.Limit)]));
+    }
+
+    private void OnGet(MemoryCommands.Get get)
+    {
+        if (_reader.ExpandId(get.Id, out var expanded) is { } ambiguous)
+        {
+            Sender.Tell(ambiguous);
+            return;
+        }
+
+        if (_reader.ReadMatching(expanded!, NoteFilter.All with { Scope = get.Scope }) is { } localNote)
+        {
+            Sender.Tell(localNote);
+            return;
+        }
+
+        if (NoteId.Parse(expanded!) is not var (vnode, id))
+        {
+            Sender.Tell(
+                NoteId.IsPrefix(get.Id)
+                    ? new Refusal(ErrorCodes.NotFound, $"No note of yours or of your circles starts with id '{get.Id}'. A public note needs its full id.")
+                    : new Refusal(ErrorCodes.InvalidParams, "Invalid id: expected a note id returned by memory.store, memory.recall or memory.list.")
+            );
+            return;
+        }
+
+        _network.FindAsync(vnode, id, _stopping.Token).PipeTo(_self, Sender, success: record => new FetchCompleted(record));
+    }
+
+    private void OnFetchCompleted(FetchCompleted fetch)
+    {
+        if (fetch.Record is { } record && _reader.ReadShared(record, null) is { } note)
+        {
+            Sender.Tell(note);
+            return;
+        }
+
+        Sender.Tell(
+            new Refusal(
+                ErrorCodes.NotFound,
+                "No reachable peer has a shared note with this id. "
+                    + "The note may have been forgotten, may have expired, may be another peer's private note, or may belong to another circle."
+            )
+        );
+    }
+
+    private void RegisterRestoreHandlers()
+    {
+        _recovery = new NoteRecovery(_services, _self, _notes.HasPlacedRecords, _stopping.Token);
+        Receive<MemoryCommands.Restore>(OnRestore);
+        Receive<NoteRecovery.Fetched>(fetched => StoreFetchedAsync(fetched).PipeTo(Sender, Self, reply => reply.ToMessage(), ToRefusal));
+        Receive<PurgeDue>(_ =>
+        {
+            _repairs.Request(resetBackoff: true);
+            _hasUnpublishedChanges = true;
+            var count = _notes.Mine.Count();
+            PurgeAsync(_services.Time.GetUtcNow()).PipeTo(Sender, Self, _ => count);
+        });
+        Receive<NoteRecovery.CompareDigests>(compare =>
+        {
+            var placed = _notes.GetPlacedRecords(_services.Time.GetUtcNow());
+            var differing = compare.Digests.Keys.Where(vnode => NoteRecovery.Differ(placed.GetValueOrDefault(vnode, []), compare.Digests[vnode]));
+            Sender.Tell(differing.Order().ToList());
+        });
+    }
+
+    private void OnRestore(MemoryCommands.Restore restore)
+    {
+        var before = _notes.Mine.Count();
+        if (restore.Key is { } exported && exported != _services.Encryption.ExportedKey)
+        {
+            if (NoteEncryption.ParseKey(exported) is not { } key)
+            {
+                Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "Invalid key: expected 64 hex digits, as returned by memory.export."));
+                return;
+            }
+
+            if (_notes.Mine.Any(note => note.Route == RecordRoute.Encrypted))
+            {
+                Sender.Tell(
+                    new Refusal(
+                        ErrorCodes.Conflict,
+                        "This peer has private notes encrypted with a different key. Importing the new key would make those notes unreadable. "
+                            + "Export and forget them first."
+                    )
+                );
+                return;
+            }
+
+            _services.Encryption.ReplaceKey(key);
+            var unreadable = _services.Find(_notes.All.Where(note => !note.IsReadable).Select(note => note.Id));
+            _notes.Apply(new RecordChanges([], unreadable.ConvertAll(note => note.Envelope)));
+        }
+
+        _recovery.FetchAuthoredRecordsAsync().PipeTo(_self, Sender, success: records => new NoteRecovery.Fetched(records, before));
+    }
+
+    private async Task<Reply<MemoriesRestored>> StoreFetchedAsync(NoteRecovery.Fetched fetched)
+    {
+        var wanted = fetched.Records.Where(record => record is not ItemRecord note || !_notes.IsForgotten(NoteInfo.From(note, null))).ToList();
+        var written = await WriteAsync(wanted, []).ConfigureAwait(false);
+        if (written.Refusal is { } refusal)
+        {
+            return refusal;
+        }
+
+        var count = await _self.AskAsync<int>(new PurgeDue(), MemoryServices.Timeout).ConfigureAwait(false);
+        return new MemoriesRestored(count - fetched.Before);
+    }
+
+    private void StartMaintenance()
+    {
+        _observation = _services.Network.Observe(new NeighborObserver(_self));
+        _services.Directory.Changed += OnTrustChanged;
+        ScheduleMaintenance(isIdle: false);
+    }
+
+    private void OnTrustChanged() => _self.Tell(new TrustChanged(), ActorRefs.NoSender);
+
+    private void ResumeMaintenance()
+    {
+        if (_isMaintenanceIdle)
+        {
+            ScheduleMaintenance(isIdle: false);
+        }
+    }
+
+    private void RegisterRepairHandlers()
+    {
+        Receive<Replicated>(replicated =>
+        {
+            if (!replicated.IsComplete)
+            {
+                _repairs.Request();
+            }
+        });
+        Receive<TrustChanged>(_ => ResumeMaintenance());
+        Receive<NeighborChanged>(neighbor =>
+        {
+            ResumeMaintenance();
+
+            // A replica that reconnects may have missed or lost records.
+            var placement = _services.Ring.Refresh();
+            if (neighbor.IsNewConnection && placement.Ring.Members.Concat(placement.Trusted.Members).Contains(neighbor.Peer))
+            {
+                _repairs.Request();
+                _recovery.CatchUpAsync([neighbor.Peer]).LogFailure(_log, "fetch missed notes");
+            }
+        });
+        Receive<MaintenanceDue>(_ =>
+        {
+            ScheduleMaintenance(isIdle: !_notes.HasPlacedRecords && !_hasUnpublishedChanges);
+            var now = _services.Time.GetUtcNow();
+            if (now.HasReached(_nextPurge, _services.Options.CheckInterval))
+            {
+                PurgeAsync(now)
+                    .PipeTo(
+                        Self,
+                        success: reply => reply.IsRefused ? new MaintenanceFailed(new IOException(reply.Refusal.Message)) : Akka.Done.Instance,
+                        failure: e => new MaintenanceFailed(e)
+                    );
+            }
+
+            Repair(now);
+            Publish(now);
+        });
+        Receive<RepairCompleted>(completed =>
+        {
+            _repairs.End(completed.IsComplete, _services.Time.GetUtcNow());
+            _placement = completed.Placement;
+            _repairedRing = completed.Placement.Ring;
+            _hasUnpublishedChanges = true;
+        });
+        Receive<MaintenanceFailed>(failed => _log.Warning(failed.Cause, "Failed to maintain the replicas of this peer's notes; retrying later"));
+        Receive<RepairFailed>(failed =>
+        {
+            _repairs.End(isComplete: false, _services.Time.GetUtcNow());
+            Self.Tell(new MaintenanceFailed(failed.Cause));
+        });
+        Receive<Akka.Done>(_ => { });
+    }
+
+    /// <summary>Erases the notes that have expired, or that were forgotten on a linked device, after a backup or just before a crash.</summary>
+    private Task<Reply<Publication>> PurgeAsync(DateTimeOffset now)
+    {
+        _nextPurge = now + _services.Options.CheckInterval;
+        return WriteAsync([], _notes.GetObsolete(now));
+    }
+
+    private void Repair(DateTimeOffset now)
+    {
+        var placement = _services.Ring.Refresh();
+        if (placement != _placement)
+        {
+            _repairs.Request(resetBackoff: placement.Trusted != _placement?.Trusted);
+            _placement = placement;
+            _recovery.CatchUpAsync(placement.Trusted.Members).LogFailure(_log, "fetch missed notes");
+        }
+
+        if (_notes.HasPlacedRecords && _repairs.TryBegin(now))
+        {
+            var records = _notes.GetPlacedRecords(now);
+            var token = _stopping.Token;
+            Task.Run(() => RepairAsync(records, token), token).PipeTo(_self, failure: e => new RepairFailed(e));
+        }
+    }
+
+    private async Task<RepairCompleted> RepairAsync(IReadOnlyDictionary<int, IReadOnlyList<RecordInfo>> records, CancellationToken cancellationToken)
+    {
+        // Repeated failures must not repeat the lookup, but each periodic check needs a new one.
+        await _services.Ring.LookUpAsync(_services.Options.CheckInterval / 2, cancellationToken).ConfigureAwait(false);
+        var placement = _services.Ring.Placement;
+
+        // Before any note is sent, so that a note that was forgotten after a backup does not reach new replicas.
+        await _recovery.CatchUpAsync(_services.Ring.GetPossibleReplicas(placement)).ConfigureAwait(false);
+        var isComplete = await _ownReplica.RepairAsync(records).ConfigureAwait(false);
+        isComplete &= await _repair
+            .RunAsync(
+                _services.LocalPeerId,
+                records,
+                _services.Ring.GetPossibleReplicas(placement),
+                (vnode, route) => _replicator.GetTargets(placement, vnode, route),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        return new RepairCompleted(placement, isComplete);
+    }
+
+    // Readers are pointed only to a ring that has received the notes.
+    private void Publish(DateTimeOffset now)
+    {
+        var interval = PublishIntervals * _services.Options.RepairInterval;
+        if (!_hasUnpublishedChanges || !now.HasReached(_nextPublication, interval) || _repairedRing is not { } ring)
+        {
+            return;
+        }
+
+        _hasUnpublishedChanges = false;
+        _nextPublication = now + interval;
+        var ids = _notes
+            .GetNewest(NoteFilter.All, now)
+            .Where(note => note.Route == RecordRoute.Ring)
+            .Take(MemoryLimits.MaxIndexedNotes)
+            .Select(note => note.Id)
+            .ToList();
+        Task.Run(() =>
+            {
+                var notes = _services.Find(ids).OfType<ItemRecord>();
+                _publisher.Publish(ring, [.. notes.Select(note => note.Item.Open.Text)], now);
+                return Akka.Done.Instance;
+            })
+            .PipeTo(_self, failure: e => new MaintenanceFailed(e));
+    }
+
+    private void ScheduleMaintenance(bool isIdle)
+    {
+        _isMaintenanceIdle = isIdle;
+        var delay = isIdle ? _services.Options.CheckInterval : _services.Options.RepairInterval * (0.5 + _services.Random.NextDouble());
+        Timers.StartSingleTimer(nameof(MaintenanceDue), new MaintenanceDue(), delay);
+    }
+
     private sealed record Loaded(bool IsComplete);
 
     private sealed record PurgeDue;
+
+    /// <summary>A note search that is in progress.</summary>
+    /// <param name="Query">The original query text.</param>
+    /// <param name="Terms">The query's terms.</param>
+    /// <param name="Filter">The filter that notes must match.</param>
+    /// <param name="Limit">The maximum number of notes to return.</param>
+    /// <param name="IncludesMembers">Whether the notes of circle members are searched.</param>
+    /// <param name="Vectors">The embeddings, or null to rank by keywords only.</param>
+    private sealed record RecallQuery(string Query, IReadOnlyList<uint> Terms, NoteFilter Filter, int Limit, bool IncludesMembers, VectorStore? Vectors)
+    {
+        /// <summary>
+        /// The number of notes to retrieve with the keyword search. If the results will be reranked, this can be more than the number of notes that the caller
+        /// requested.
+        /// </summary>
+        public int CandidateCount => Math.Max(Limit, Vectors is null ? NoteVersions.MaxCompared : NoteSimilarity.CandidateCount);
+    }
+
+    private sealed record Recalled(RecallQuery RecallQuery, NetworkRecall.Result Result);
+
+    private sealed record QueryEmbedded(RecallQuery RecallQuery, List<MemoryNote> Notes);
+
+    private sealed record FetchCompleted(ItemRecord? Record);
+
+    private sealed record RecallFailed(Exception Cause);
+
+    private sealed record Replicated(bool IsComplete);
+
+    private sealed record NeighborChanged(PeerId Peer, bool IsNewConnection);
+
+    private sealed record RepairCompleted(ReplicaPlacement Placement, bool IsComplete);
+
+    private sealed record RepairFailed(Exception Cause);
+
+    private sealed record MaintenanceFailed(Exception Cause);
+
+    private sealed record MaintenanceDue;
+
+    private sealed record TrustChanged;
+
+    private sealed class NeighborObserver(IActorRef actor) : ISwitchObserver
+    {
+        public void PeerIdentified(PeerRecord peer) => actor.Tell(new NeighborChanged(peer.Peer, IsNewConnection: true));
+
+        public void PeerUpdated(PeerRecord peer) => actor.Tell(new NeighborChanged(peer.Peer, IsNewConnection: false));
+
+        public void PeerDisconnected(PeerId peer) { }
+    }
 }

@@ -87,6 +87,12 @@ internal sealed class LocalRing(
                 .Take(MemoryLimits.MaxQueriedNeighbors),
         ];
 
+    /// <summary>
+    /// Returns the peers that should store this peer's records. Also includes the neighbors, which may still store records from an earlier ring.
+    /// </summary>
+    public IEnumerable<PeerId> GetPossibleReplicas(ReplicaPlacement placement) =>
+        placement.Ring.Members.Concat(placement.Trusted.Members).Concat(GetNeighbors());
+
     /// <summary>Looks up the closest index peers, unless the last lookup is newer than <paramref name="maxAge"/>.</summary>
     public async Task LookUpAsync(TimeSpan maxAge, CancellationToken cancellationToken)
     {

@@ -1,0 +1,125 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Memory;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Memory;
+
+/// <summary>Reads notes in the form that callers receive: decrypted, unexpired, and cleaned if a stranger wrote them. This type is not thread-safe.</summary>
+internal sealed class NoteReader(MemoryServices services, NoteView view)
+{
+    /// <summary>Reads a note of this peer or its circles by envelope ID. Returns null if there is no such note.</summary>
+    public MemoryNote? ReadLocal(string id)
+    {
+        if (view.Find(id) is not { } note || services.Find([id]) is not [ItemRecord item])
+        {
+            return null;
+        }
+
+        if (item.IsExpired(services.Time.GetUtcNow()) || view.Read(item) is not { } content)
+        {
+            return null;
+        }
+
+        return ToMemoryNote(item, content, view.GetReplacementId(note));
+    }
+
+    /// <summary>
+    /// Reads a shared note by any author. Returns null if the note is private, has expired, has a blocked author or was deleted by this peer. The deletion
+    /// is checked here because the replica that returned the note may not have received it yet.
+    /// </summary>
+    public MemoryNote? ReadShared(ItemRecord item, string? replacedBy)
+    {
+        if (item.Item.Open is not { } content || item.IsExpired(services.Time.GetUtcNow()))
+        {
+            return null;
+        }
+
+        if (view.IsForgotten(NoteInfo.From(item, null)) || services.Directory.GetRelation(item.Scope.Author) == PeerRelation.Blocked)
+        {
+            return null;
+        }
+
+        return ToMemoryNote(item, content, replacedBy);
+    }
+
+    /// <summary>
+    /// Reads one of this peer's notes or a circle note by its API id. Returns null if there is no such note or if it does not match the filter.
+    /// </summary>
+    public MemoryNote? ReadMatching(string noteId, NoteFilter filter) =>
+        view.Find(NoteId.GetEnvelopeId(noteId)) is { } note && note.Matches(filter, (ulong)services.Time.GetUtcNow().ToUnixTimeMilliseconds())
+            ? ReadLocal(note.Id)
+            : null;
+
+    public List<MemoryNote> LoadRankedNotes(NetworkRecall.Result result, int limit)
+    {
+        var notes = new List<MemoryNote>();
+        foreach (var (candidate, score) in result.Ranked)
+        {
+            var note = ReadLocal(candidate.Id);
+            if (note is null && result.Records.TryGetValue(candidate.Id, out var record))
+            {
+                note = ReadShared(record, candidate.ReplacedBy);
+            }
+
+            if (note is not null && notes.Count < limit)
+            {
+                notes.Add(note with { Score = Math.Round(score, 4) });
+            }
+        }
+
+        return [.. notes.OrderByDescending(note => note.Score).ThenByDescending(note => note.At)];
+    }
+
+    public MemoryNote? FindImported(MemoryCommands.Store store) =>
+        store.At?.ToUnixTimeMilliseconds() is { } at
+            ? view
+                .Mine.Where(note => (long)note.WallMs == at && (note.Audience == store.Audience || store.Scope.Includes(note.Audience, note.Project)))
+                .Select(note => ReadLocal(note.Id))
+                .FirstOrDefault(note => note?.Content == store.Content && note.SessionId.Value == store.SessionId)
+            : null;
+
+    /// <summary>
+    /// Expands the shortened id of one of this peer's notes or a circle note. Any other value is left unchanged. Returns a refusal if several notes match.
+    /// </summary>
+    public Refusal? ExpandId(string? id, out string? expanded)
+    {
+        var matches = id is not null && NoteId.IsPrefix(id) ? view.All.Where(note => NoteId.HasPrefix(note, id)).ToList() : [];
+        expanded = matches is [var only] ? GetNoteId(only) : id;
+        return matches.Count > 1
+            ? new Refusal(ErrorCodes.InvalidParams, $"The id '{id}' matches {matches.Count} notes. Pass the full id, as returned by memory.recall.")
+            : null;
+    }
+
+    private MemoryNote ToMemoryNote(ItemRecord item, MemoryContent content, string? replacedBy)
+    {
+        var isTrusted = services.Directory.IsTrusted(item.Scope.Author, item.Audience);
+        string Clean(string text) => isTrusted ? text : UntrustedText.Clean(text);
+
+        return new MemoryNote(
+            item.NoteId,
+            Clean(content.Text),
+            0,
+            item.Scope.Author,
+            new(Clean(content.SessionId)),
+            DateTimeOffset.FromUnixTimeMilliseconds((long)item.Envelope.Time.WallMs),
+            [.. content.Tags.Select(Clean)],
+            item.Route == RecordRoute.Encrypted ? Audience.PrivateTo(content.Owner) : item.Audience,
+            replacedBy,
+            item.Item.ExpiresMs == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds((long)item.Item.ExpiresMs)
+        )
+        {
+            AudienceName = services.Directory.GetAudienceName(item.Audience),
+            AuthorName = services.Directory.GetDisplayName(item.Scope.Author),
+            Project = content.Project.Length > 0 ? Clean(content.Project) : null,
+            IsTrusted = isTrusted,
+            Origin = content.Origin,
+            HeldFor = item.Route == RecordRoute.Encrypted && content.HasHeldFor ? new(content.HeldFor) : null,
+            Replaces = content.Replaces.Length > 0 ? content.Replaces : null,
+        };
+    }
+
+    private static string GetNoteId(NoteInfo note) => NoteId.Format(note.Route, note.Scope, note.Id);
+}
