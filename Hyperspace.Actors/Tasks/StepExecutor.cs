@@ -41,9 +41,9 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     /// <param name="available">The unreserved part of the task's budget, or null if the whole remaining budget may be assumed.</param>
     public async Task<Reply<StepRouted>> RouteAsync(TaskState state, StepState step, IReadOnlySet<ToolId> declined, Amount? available = null)
     {
-        if (step is { Question: not null, Worker: { } asker })
+        if (step is { Question: not null, Worker: { } askingWorker })
         {
-            return RouteAnswer(state, step, asker, declined);
+            return RouteAnswer(state, step, askingWorker, declined);
         }
 
         var (input, refusal) = StepInput.Resolve(step.Step.Input, state.GetStepOutput);
@@ -294,16 +294,16 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     // The worker declined the call that carried an answer. No other worker can use that answer.
-    private static Reply<StepRouted> RouteAnswer(TaskState state, StepState step, ToolId asker, IReadOnlySet<ToolId> declined)
+    private static Reply<StepRouted> RouteAnswer(TaskState state, StepState step, ToolId askingWorker, IReadOnlySet<ToolId> declined)
     {
-        if (declined.Contains(asker))
+        if (declined.Contains(askingWorker))
         {
             return new Refusal(GetDeclineCode(step.Error), $"The worker declined the answer. {step.Error?.ToErrorText()}");
         }
 
         var workId = TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt + 1);
         Amount? price = step.PriceMicro is { } micro ? new Amount(micro, step.Cost.Currency) : null;
-        return new StepRouted(asker, WorkerInput.WithWorkId(step.Input!, workId.Value), price);
+        return new StepRouted(askingWorker, WorkerInput.WithWorkId(step.Input!, workId.Value), price);
     }
 
     private static string GetIdempotencyKey(string stepId, int attempt) => $"{stepId}.{attempt}";

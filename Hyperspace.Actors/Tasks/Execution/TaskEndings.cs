@@ -5,9 +5,38 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks.Execution;
 
-/// <summary>The ends of steps and tasks that no worker decides: exceeded limits, timeouts and reused results.</summary>
+/// <summary>Decides how steps and tasks end: with a worker's result, an exceeded limit, a timeout or a reused result.</summary>
 internal static class TaskEndings
 {
+    /// <summary>Returns the effects that end an attempt at a step, and that end the task if the step decides its outcome.</summary>
+    public static IReadOnlyList<ITaskEffect> EndStep(TaskState state, StepState step, StepResult result, bool isOverdue, DateTimeOffset now)
+    {
+        var ended = new TaskEvents.StepEnded(step.Step.Id, step.Attempt, result.End!.Value, result.Output, result.Error, result.Cost, now)
+        {
+            Text = result.Text,
+            Blocks = result.Blocks,
+        };
+        var exceeded = CheckLimits(state, step, ended, isOverdue);
+        if (exceeded is not null)
+        {
+            ended = new TaskEvents.StepEnded(step.Step.Id, step.Attempt, StepOutcome.Fatal, null, exceeded, result.Cost, now);
+        }
+
+        // A nested plan can still be waiting for an answer when another step fails the task.
+        var next = TaskState.Apply(state, ended);
+        var write = next.DecideEnd(now) is { } taskEnded
+            ? new TaskEffects.Persist([ended, taskEnded]) { StepsToCancel = [.. next.GetRunningSteps()] }
+            : new TaskEffects.Persist([ended]);
+
+        // The caller ends with either the result or the price.
+        if ((exceeded is not null || result.IsUndeliverable) && step.Worker is { } worker)
+        {
+            return [new TaskEffects.Abandon(step.Step.Id, step.Attempt, worker), write];
+        }
+
+        return [write];
+    }
+
     /// <summary>Returns the error for a step's result that exceeds a limit of its task, or null.</summary>
     public static Refusal? CheckLimits(TaskState state, StepState step, TaskEvents.StepEnded ended, bool isOverdue)
     {

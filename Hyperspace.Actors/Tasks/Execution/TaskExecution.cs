@@ -1,29 +1,40 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tasks.Execution;
 
 /// <summary>The result of settling a task: the cost, whether the task read private files, and whether refunds are pending.</summary>
 internal sealed record TaskSettlement(Amount Spent, bool IsPrivate, bool MayBeRefunded = false);
 
+/// <summary>The worker and input selected for a step.</summary>
+/// <param name="Worker">The tool to call, or null if the step is a nested plan or an approval.</param>
+/// <param name="Input">The tool's parameters or the nested plan's input, as JSON text.</param>
+/// <param name="Price">The worker's price, or null if it is unknown.</param>
+internal sealed record StepRouted(ToolId? Worker, string Input, Amount? Price = null);
+
 /// <summary>
 /// The state machine that decides when to start, retry and end the steps of a task. It does no I/O. Besides the persisted <see cref="TaskState"/>, it holds
 /// in-memory state that is lost on a restart. That state tracks retries and the progress of reserving and charging the budget. Each method returns the next
 /// state and queues the actions to perform. The caller collects these actions with <see cref="TakeEffects"/>.
 /// </summary>
+/// <remarks>
+/// A timeout first ends the call to the worker, which yields either the late result or a refund. A result that was ready in time is thus used even if this
+/// peer was suspended or stopped at the deadline. The cost of an ended task equals its session's spending, including lost calls and late refunds.
+/// </remarks>
 /// <param name="Id">The id of the task.</param>
-internal sealed partial record TaskExecution(TaskId Id)
+internal sealed record TaskExecution(TaskId Id)
 {
-    private enum FundingPhase
-    {
-        Unfunded,
-        Pending,
-        Funded,
-    }
+    // After a restart, this peer has to reconnect first, so a resumed attempt gets the longest heartbeat timeout.
+    private static readonly TimeSpan ResumedAge = TimeSpan.FromMinutes(4);
+    private static readonly TimeSpan RetryDiscoveryTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WorkerDiscoveryTimeout = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan MinDefaultStepTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>The persisted state, or null if the task has not begun.</summary>
     public TaskState? State { get; private init; }
@@ -50,6 +61,20 @@ internal sealed partial record TaskExecution(TaskId Id)
     private IReadOnlyList<TaskStepView> EarlierSteps { get; init; } = [];
 
     private ImmutableList<ITaskEffect> Effects { get; init; } = [];
+
+    /// <summary>The steps that are searching for a worker, calling a worker, or waiting for a retry. The collection is empty once the task has ended.</summary>
+    private ImmutableDictionary<string, ActiveStep> ActiveSteps { get; init; } = ImmutableDictionary<string, ActiveStep>.Empty;
+
+    private Amount Zero => Amount.Zero(State!.Begun.Budget.Currency);
+
+    /// <summary>Whether the task's deadline has passed. If true, no new attempts start, and running attempts are being ended.</summary>
+    private bool IsOverdue { get; init; }
+
+    /// <summary>The deadline for which the timer is set, or null before the task has begun.</summary>
+    private DateTimeOffset? ScheduledDeadline { get; init; }
+
+    /// <summary>The amount that the task's session had spent when settlement last polled it, or null before the first poll.</summary>
+    private Amount? SessionSpent { get; init; }
 
     /// <summary>
     /// Returns the queued actions, in the order in which they must be performed. Also returns a copy of the state in which the queue is empty.
@@ -175,23 +200,6 @@ internal sealed partial record TaskExecution(TaskId Id)
     /// <summary>Continues the task after a batch of events has been persisted and applied.</summary>
     public TaskExecution OnPersisted(TaskEffects.Persist write, DateTimeOffset now) => HandleWrite(write).ScheduleDeadline(now).Continue(now);
 
-    private TaskExecution HandleWrite(TaskEffects.Persist write) =>
-        write.Events[^1] switch
-        {
-            _ when write.Events[0] is TaskEvents.Begun => this,
-            TaskEvents.SubtaskAsked => this,
-            TaskEvents.StepStarted started when write.Events[0] is TaskEvents.StepEnded replaced => Emit(
-                    new TaskEffects.Abandon(replaced.StepId, replaced.Attempt, State!.GetStep(replaced.StepId).Replaced[^1].Worker)
-                )
-                .OnStepStarted(started),
-            TaskEvents.StepStarted started => OnStepStarted(started),
-            TaskEvents.StepEnded ended => OnStepEnded(ended),
-            TaskEvents.Ended ended => OnEnded(ended, write.StepsToCancel),
-            TaskEvents.Settled when write.IsCorrection => ReportRefund(),
-            TaskEvents.Settled => CloseListEntry().RecordTrajectory().UpdateCost(),
-            var evt => throw new InvalidOperationException($"Unexpected task event: {evt.GetType().Name}."),
-        };
-
     /// <summary>
     /// Advances the task. If the task has ended, charges its final cost. Otherwise reserves the task's budget if necessary, and starts the steps that are
     /// ready.
@@ -255,6 +263,269 @@ internal sealed partial record TaskExecution(TaskId Id)
         return CloseListEntry();
     }
 
+    /// <summary>Handles the result of a worker search.</summary>
+    public TaskExecution OnRouted(string stepId, Reply<StepRouted> route, DateTimeOffset now)
+    {
+        if (IsOverdue || !ActiveSteps.TryGetValue(stepId, out var active))
+        {
+            return this;
+        }
+
+        var step = State!.GetStep(stepId);
+        if (!route.IsRefused)
+        {
+            var (worker, input, price) = route.Value;
+            return Persist(new TaskEvents.StepStarted(stepId, step.Attempt + 1, worker, input, now) { PriceMicro = price?.MicroUnits });
+        }
+
+        var searchingSince = active.SearchingSince ?? now;
+        return route.Refusal.Code switch
+        {
+            // All workers are busy. Retry them with backoff until the task times out.
+            ErrorCodes.RateLimited or ErrorCodes.Timeout or ErrorCodes.JournalFailed => ScheduleRetry(
+                stepId,
+                active with
+                {
+                    Declined = [],
+                    Progress = "waiting for a free worker",
+                }
+            ),
+
+            // A peer that has just started has not discovered every worker yet, and a worker that disconnected may return.
+            ErrorCodes.NotFound when now - searchingSince < (step.Attempt == 0 ? WorkerDiscoveryTimeout : RetryDiscoveryTimeout) => ScheduleRetry(
+                stepId,
+                active with
+                {
+                    SearchingSince = searchingSince,
+                    Progress = "searching for a worker",
+                }
+            ),
+            _ => EndStep(step, new StepResult(StepOutcome.Fatal, null, route.Refusal, Zero), now),
+        };
+    }
+
+    /// <summary>Handles a worker's reply to an attempt at a step.</summary>
+    public TaskExecution OnToolReplied(string stepId, int attempt, Reply<InvocationResult> reply, DateTimeOffset now) =>
+        FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now) : this;
+
+    /// <summary>Handles the reply from a subtask that was started to run a step. A subtask replies when it ends or its questions change.</summary>
+    public TaskExecution OnSubtaskReplied(string stepId, int attempt, Reply<TaskView> reply, DateTimeOffset now)
+    {
+        if (FindActiveAttempt(stepId, attempt) is not { } step)
+        {
+            return this;
+        }
+
+        if (reply.Value is { EndedAt: null } live)
+        {
+            return EmitAll(TaskQuestions.OnSubtaskAsked(step, live, now));
+        }
+
+        return OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now);
+    }
+
+    /// <summary>Handles the timeout of a worker's heartbeats by searching for a replacement. The call to the worker stays in flight.</summary>
+    public TaskExecution OnWorkerLost(string stepId, int attempt) =>
+        FindActiveAttempt(stepId, attempt) is { } step ? RouteReplacement(step, isUnsent: false) : this;
+
+    /// <summary>
+    /// Handles the result of a search for a replacement for an unreachable worker. If a replacement is available, one journal write ends the current
+    /// attempt and starts the next. Otherwise the step stays with the unreachable worker.
+    /// </summary>
+    public TaskExecution OnReplacementRouted(TaskEffects.RouteReplacement search, Reply<StepRouted> route, DateTimeOffset now)
+    {
+        var id = search.Step.Step.Id;
+        if (FindActiveAttempt(id, search.Step.Attempt) is not { } step || IsEnding(step))
+        {
+            return this;
+        }
+
+        if (route.Value is not { Worker: { } other } replacement || other == step.Worker)
+        {
+            return search.IsUnsent ? ScheduleRetry(id, ActiveSteps[id]) : Watch(step, now - ActiveSteps[id].StartedAt);
+        }
+
+        var error = new Refusal(ErrorCodes.PeerUnreachable, $"The worker {step.Worker} was unreachable and was replaced.");
+
+        // An unsent call has already reported its own failure.
+        return (search.IsUnsent ? this : Emit(new TaskEffects.ReportUnresponsive(step.Worker!.Value))).Persist(
+            new TaskEvents.StepEnded(id, step.Attempt, StepOutcome.Replaced, null, error, Zero, now),
+            new TaskEvents.StepStarted(id, step.Attempt + 1, other, replacement.Input, now) { PriceMicro = replacement.Price?.MicroUnits }
+        );
+    }
+
+    /// <summary>Returns whether an attempt at a step is still running.</summary>
+    public bool IsRunning(string stepId, int attempt) => FindActiveAttempt(stepId, attempt) is not null;
+
+    /// <summary>Retries a step after the retry delay has passed, either by calling the worker again or by searching for a worker again.</summary>
+    public TaskExecution OnRetryDue(string stepId)
+    {
+        if (!ActiveSteps.TryGetValue(stepId, out var active))
+        {
+            return this;
+        }
+
+        if (State!.GetStep(stepId) is not { Status: WorkStatus.Working } running)
+        {
+            return Route(State.GetStep(stepId), active);
+        }
+
+        return IsEnding(running) ? this : Call(running, active);
+    }
+
+    /// <summary>Records a progress report. Reports from any peer other than the step's worker are ignored.</summary>
+    public TaskExecution OnProgressed(string stepId, string peer, string progress)
+    {
+        if (!ActiveSteps.TryGetValue(stepId, out var active))
+        {
+            return this;
+        }
+
+        var step = State!.GetStep(stepId);
+        if (step.Worker is not { } worker || !worker.Value.StartsWith(peer + "/", StringComparison.Ordinal))
+        {
+            return this;
+        }
+
+        return WithActive(stepId, active with { Progress = progress, ProgressedAttempt = step.Attempt }).Emit(new TaskEffects.NotifyWatchers());
+    }
+
+    /// <summary>
+    /// Handles the task's deadline by ending the calls of the running steps and starting a grace period. The task fails when the grace period ends, or
+    /// immediately if no step is running.
+    /// </summary>
+    public TaskExecution OnDeadlinePassed(DateTimeOffset now)
+    {
+        if (IsOverdue || State!.Ended is not null || !State.GetRunningSteps().Any())
+        {
+            return End(TaskEndings.CreateTimeout(State!, now));
+        }
+
+        var overdue = Emit(new TaskEffects.ScheduleDeadline(TaskLimits.DeadlineGracePeriod)) with { IsOverdue = true };
+        foreach (var step in State.GetRunningSteps().Where(step => ActiveSteps.ContainsKey(step.Step.Id)))
+        {
+            overdue = overdue.EndCall(step);
+        }
+
+        return overdue;
+    }
+
+    /// <summary>
+    /// Handles the timeout of an attempt. A step's explicit timeout always ends the attempt. The default timeout ends it only if the worker reported no
+    /// progress and another worker is available.
+    /// </summary>
+    public TaskExecution OnStepDue(string stepId, int attempt, DateTimeOffset now)
+    {
+        if (FindActiveAttempt(stepId, attempt) is not { } step || IsEnding(step))
+        {
+            return this;
+        }
+
+        if (step.Step.Timeout is not null)
+        {
+            return EndCall(step);
+        }
+
+        if (ActiveSteps[stepId].ProgressedAttempt == attempt)
+        {
+            return WithActive(stepId, ActiveSteps[stepId] with { ProgressedAttempt = 0 }).StartTimeout(step, now);
+        }
+
+        return Emit(new TaskEffects.FindAlternative(step, step.FailedWorkers.Add(step.Worker!.Value)));
+    }
+
+    /// <summary>Ends an attempt that has exceeded the default timeout if another worker was found. Otherwise extends the timeout.</summary>
+    public TaskExecution OnAlternativeSearched(string stepId, int attempt, bool isFound, DateTimeOffset now)
+    {
+        if (FindActiveAttempt(stepId, attempt) is not { } step)
+        {
+            return this;
+        }
+
+        if (isFound)
+        {
+            return EndCall(step);
+        }
+
+        return StartTimeout(step, now);
+    }
+
+    /// <summary>
+    /// Handles the last reply for an attempt that timed out. If the worker was unreachable, the refund is claimed when the worker is reachable again.
+    /// </summary>
+    public TaskExecution OnCallEnded(string stepId, int attempt, Reply<InvocationResult> reply, DateTimeOffset now)
+    {
+        if (FindActiveAttempt(stepId, attempt) is not { } step)
+        {
+            return this;
+        }
+
+        var result = StepResult.From(reply, step.Step.OutputSchema, Zero);
+        if (!reply.IsRefused && result is { End: not null, Error: not { Code: ErrorCodes.Timeout } })
+        {
+            return EndStep(step, result, now);
+        }
+
+        var error = IsOverdue ? TaskEndings.CreateTimeout(State!, now).Error : StepRetryPolicy.CreateStepTimeout(step, now - ActiveSteps[stepId].StartedAt);
+        var failed = new StepResult(StepOutcome.Failed, null, error, result.Cost) { IsUndeliverable = result.End is null || result.IsUndeliverable };
+        var isUnsent = reply.Refusal is { Code: ErrorCodes.NotFound };
+        if (isUnsent)
+        {
+            return EndStep(step, failed, now);
+        }
+
+        return Emit(new TaskEffects.ReportUnresponsive(step.Worker!.Value)).EndStep(step, failed, now);
+    }
+
+    /// <summary>Handles the caller's answer. The answer is persisted, forwarded to the subtask that asked, or refused.</summary>
+    /// <param name="stepId">The step that asked, or null if only one question is open.</param>
+    /// <param name="input">The answer as JSON text.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="canApprove">Whether the answer may decide an approval.</param>
+    public TaskExecution Answer(string? stepId, string input, DateTimeOffset now, bool canApprove = false) =>
+        State is null
+            ? Emit(new TaskEffects.ReplyToSender(null))
+            : EmitAll(TaskQuestions.Answer(State, new(Id, stepId, input) { CanApprove = canApprove }, IsOverdue, now));
+
+    /// <summary>
+    /// Handles a subtask's reply to a forwarded answer. This task removes the answered question from its own list before it replies to the caller.
+    /// </summary>
+    public TaskExecution OnSubtaskAnswered(TaskEffects.ForwardAnswer forward, Reply<TaskView> reply, DateTimeOffset now) =>
+        Emit(TaskQuestions.OnSubtaskAnswered(State, forward, reply, now));
+
+    /// <summary>
+    /// Handles a settlement that is delayed because a payment's outcome is still unknown. Waiting callers receive the task with its cost so far.
+    /// </summary>
+    public TaskExecution OnSettlementDelayed(Amount? spent) => Emit(new TaskEffects.NotifyWaiters()) with { SessionSpent = spent ?? SessionSpent };
+
+    /// <summary>Reads the cost of a settled task again if refunds were pending.</summary>
+    public TaskExecution UpdateCost() => State is { MayBeRefunded: true } ? Emit(new TaskEffects.ReadCost()) : this;
+
+    /// <summary>
+    /// Corrects the cost of a settled task after a refund. A settled cost can only decrease, so a higher amount comes from an outdated reply.
+    /// </summary>
+    public TaskExecution OnCostRead(TaskSettlement cost) =>
+        State is { MayBeRefunded: true, Spent: { } spent } && (cost.Spent < spent || !cost.MayBeRefunded)
+            ? Emit(new TaskEffects.Persist([new TaskEvents.Settled(cost.Spent, cost.MayBeRefunded)]) { IsCorrection = true })
+            : this;
+
+    private TaskExecution HandleWrite(TaskEffects.Persist write) =>
+        write.Events[^1] switch
+        {
+            _ when write.Events[0] is TaskEvents.Begun => this,
+            TaskEvents.SubtaskAsked => this,
+            TaskEvents.StepStarted started when write.Events[0] is TaskEvents.StepEnded replaced => Emit(
+                    new TaskEffects.Abandon(replaced.StepId, replaced.Attempt, State!.GetStep(replaced.StepId).Replaced[^1].Worker)
+                )
+                .OnStepStarted(started),
+            TaskEvents.StepStarted started => OnStepStarted(started),
+            TaskEvents.StepEnded ended => OnStepEnded(ended),
+            TaskEvents.Ended ended => OnEnded(ended, write.StepsToCancel),
+            TaskEvents.Settled when write.IsCorrection => ReportRefund(),
+            TaskEvents.Settled => CloseListEntry().RecordTrajectory().UpdateCost(),
+            var evt => throw new InvalidOperationException($"Unexpected task event: {evt.GetType().Name}."),
+        };
+
     private TaskExecution Fund(TaskEvents.Begun begun) => Emit(new TaskEffects.Fund(begun)) with { Funding = FundingPhase.Pending };
 
     // A crash may have occurred before the refunds were requested.
@@ -290,7 +561,164 @@ internal sealed partial record TaskExecution(TaskId Id)
     private TaskExecution RecordTrajectory() =>
         !HasReadPrivateFiles && TaskProjections.ToTrajectory(State!) is { } command ? Emit(new TaskEffects.RecordTrajectory(command)) : this;
 
+    private TaskExecution StartSteps(DateTimeOffset now)
+    {
+        var next = this;
+        if (State!.Steps.Exists(step => step.Status == WorkStatus.Failed))
+        {
+            // The task has failed, so do not start steps that are still waiting for a worker.
+            foreach (var waiting in State.Steps.Where(step => step.Status == WorkStatus.Waiting))
+            {
+                next = next.WithoutActive(waiting.Step.Id);
+            }
+        }
+
+        if (Funding == FundingPhase.Funded)
+        {
+            var age = IsRecovered ? ResumedAge : TimeSpan.Zero;
+            foreach (var step in State.GetRunningSteps().Where(IsInactive))
+            {
+                next = next.Call(step, new ActiveStep { StartedAt = now - age }).Watch(step, age).StartTimeout(step, now);
+            }
+        }
+
+        foreach (var ready in State.GetReadySteps().Where(step => !IsOverdue && IsInactive(step)))
+        {
+            next = next.Route(ready, new ActiveStep());
+        }
+
+        return next;
+
+        bool IsInactive(StepState step) => !ActiveSteps.ContainsKey(step.Step.Id);
+    }
+
+    // Without a reserved budget the step becomes inactive, and StartSteps calls its worker after funding. An approval has no worker.
+    private TaskExecution OnStepStarted(TaskEvents.StepStarted started)
+    {
+        if (Funding != FundingPhase.Funded || State!.GetStep(started.StepId) is not { Status: WorkStatus.Working } step)
+        {
+            return WithoutActive(started.StepId);
+        }
+
+        var previous = ActiveSteps.GetValueOrDefault(started.StepId) ?? new ActiveStep();
+        var active = previous with { SearchingSince = null, Progress = null, StartedAt = started.At };
+        return Call(step, active).Watch(step, TimeSpan.Zero).StartTimeout(step, started.At);
+    }
+
+    private TaskExecution OnStepEnded(TaskEvents.StepEnded ended)
+    {
+        if (!IsOverdue && ActiveSteps.TryGetValue(ended.StepId, out var active) && State!.GetStep(ended.StepId) is { Status: WorkStatus.Waiting } step)
+        {
+            return Route(step, ended.End == StepOutcome.Declined ? active : active with { Backoff = StepRetryPolicy.InitialBackoff });
+        }
+
+        return WithoutActive(ended.StepId);
+    }
+
+    private TaskExecution OnResult(StepState step, StepResult result, DateTimeOffset now)
+    {
+        var id = step.Step.Id;
+        var active = ActiveSteps[step.Step.Id];
+        if (IsEnding(step) && result.End is not (StepOutcome.Done or StepOutcome.Asked))
+        {
+            // The call was aborted. OnCallEnded receives its outcome.
+            return this;
+        }
+
+        if (result.End is null)
+        {
+            // Unless the call was never sent, it may still be running or already paid for, so repeat the same call to get its outcome.
+            return result.Error is { IsUnsent: true } && !step.IsPinned ? RouteReplacement(step, isUnsent: true) : ScheduleRetry(id, active);
+        }
+
+        if (result.End == StepOutcome.Declined && step.Worker is { } worker)
+        {
+            return WithActive(id, active with { Declined = active.Declined.Add(worker) }).EndStep(step, result, now);
+        }
+
+        return EndStep(step, result, now);
+    }
+
+    private TaskExecution EndStep(StepState step, StepResult result, DateTimeOffset now) => EmitAll(TaskEndings.EndStep(State!, step, result, IsOverdue, now));
+
+    private TaskExecution Route(StepState step, ActiveStep active) => WithActive(step.Step.Id, active).Emit(new TaskEffects.Route(step, active.Declined));
+
+    private TaskExecution Call(StepState step, ActiveStep active) =>
+        WithActive(step.Step.Id, active).Emit(step.Worker is { } worker ? new TaskEffects.CallTool(step, worker) : new TaskEffects.RunSubtask(step));
+
+    private TaskExecution Watch(StepState step, TimeSpan age) =>
+        step is { Worker: { } worker, IsPinned: false } ? Emit(new TaskEffects.WatchWorker(step.Step.Id, step.Attempt, worker, age)) : this;
+
+    private TaskExecution RouteReplacement(StepState step, bool isUnsent) =>
+        Emit(new TaskEffects.RouteReplacement(step, ActiveSteps[step.Step.Id].Declined.Union(step.FailedWorkers).Add(step.Worker!.Value), isUnsent));
+
+    private TaskExecution ScheduleRetry(string stepId, ActiveStep active) =>
+        WithActive(stepId, active with { Backoff = StepRetryPolicy.GetNextBackoff(active.Backoff) })
+            .Emit(new TaskEffects.ScheduleRetry(stepId, active.Backoff));
+
+    // Returns null for a late reply to an earlier attempt or to an ended task.
+    private StepState? FindActiveAttempt(string stepId, int attempt)
+    {
+        if (!ActiveSteps.ContainsKey(stepId))
+        {
+            return null;
+        }
+
+        var step = State!.GetStep(stepId);
+        return step.Attempt == attempt && step.Status == WorkStatus.Working ? step : null;
+    }
+
+    private TaskExecution WithActive(string stepId, ActiveStep active) => this with { ActiveSteps = ActiveSteps.SetItem(stepId, active) };
+
+    private TaskExecution WithoutActive(string stepId) => this with { ActiveSteps = ActiveSteps.Remove(stepId) };
+
+    // By default, an attempt gets half of the task's remaining time, so that the next worker has as much time as this one.
+    private TaskExecution StartTimeout(StepState step, DateTimeOffset now)
+    {
+        var half = State!.GetRemainingTime(now) / 2;
+        var isReplaceable = !step.IsPinned && step.Failures + 1 < step.Step.Tries && half >= MinDefaultStepTimeout;
+        if (IsOverdue)
+        {
+            return EndCall(step);
+        }
+
+        TimeSpan? defaultTimeout = isReplaceable ? half : null;
+        var timeout = step.Step.Timeout ?? defaultTimeout;
+        if (step.Worker is not null && timeout is { } delay)
+        {
+            return Emit(new TaskEffects.ScheduleStepTimeout(step.Step.Id, step.Attempt, delay));
+        }
+
+        return this;
+    }
+
+    // A nested plan has no call to end. Its subtask has its own deadline.
+    private TaskExecution EndCall(StepState step)
+    {
+        if (step.Worker is not { } worker || IsEnding(step))
+        {
+            return this;
+        }
+
+        var ending = ActiveSteps[step.Step.Id] with { EndingAttempt = step.Attempt };
+        return WithActive(step.Step.Id, ending).Emit(new TaskEffects.EndCall(step, worker));
+    }
+
+    private bool IsEnding(StepState step) => ActiveSteps[step.Step.Id].EndingAttempt == step.Attempt;
+
+    private TaskExecution ReportRefund() =>
+        State is { MayBeRefunded: false, Begun.Request.SessionId: { } payer } ? Emit(new TaskEffects.ReportRefund(payer)) : this;
+
     private TaskExecution Persist(params ImmutableArray<ITaskEvent> events) => Emit(new TaskEffects.Persist(events));
 
     private TaskExecution Emit(ITaskEffect effect) => this with { Effects = Effects.Add(effect) };
+
+    private TaskExecution EmitAll(IEnumerable<ITaskEffect> effects) => this with { Effects = Effects.AddRange(effects) };
+
+    private enum FundingPhase
+    {
+        Unfunded,
+        Pending,
+        Funded,
+    }
 }

@@ -1,0 +1,88 @@
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
+
+namespace Hyperspace.Actors.Tasks.Execution;
+
+/// <summary>Decides the effects of workers' questions, of approvals and of their answers. A task stores a copy of each subtask's open questions.</summary>
+internal static class TaskQuestions
+{
+    /// <summary>Returns the effects that persist an answer, forward it to the subtask that asked, or refuse it.</summary>
+    public static IReadOnlyList<ITaskEffect> Answer(TaskState state, TaskCommands.Answer answer, bool isOverdue, DateTimeOffset now)
+    {
+        var (id, stepId, input) = answer;
+        if (isOverdue || state.Questions.FindAll(open => stepId is null || open.StepId == stepId) is not [var question])
+        {
+            return [new TaskEffects.ReplyToSender(TaskAnswers.CreateNoQuestionRefusal(id, state, isOverdue))];
+        }
+
+        if (question.IsApproval && !answer.CanApprove)
+        {
+            var message = $"Only a person can decide this approval. Ask the user to run: hyperspace task answer {id} yes|no --step {question.StepId}";
+            return [new TaskEffects.ReplyToSender(new Refusal(ErrorCodes.OperationDenied, message))];
+        }
+
+        if (TaskAnswers.Validate(question, input) is { } invalid)
+        {
+            return [new TaskEffects.ReplyToSender(invalid)];
+        }
+
+        input = UntrustedJson.Sanitize(input)!;
+        var path = question.StepId.Split('.', 2);
+        var step = state.GetStep(path[0]);
+        if (path is [_, var inner])
+        {
+            var subtask = TaskValidation.GetSubtaskId(id, step.Step.Id, step.Attempt);
+            return [new TaskEffects.ForwardAnswer(step, new(subtask, inner, input) { CanApprove = answer.CanApprove })];
+        }
+
+        if (step.Question is { } asked)
+        {
+            var parameters = WorkerInput.WithWorkId(
+                WorkerInput.CreateAnswer(step.Input!, input, asked.TaskId, asked.ContextId),
+                TaskValidation.GetSubtaskId(id, step.Step.Id, step.Attempt + 1).Value
+            );
+            var started = new TaskEvents.StepStarted(step.Step.Id, step.Attempt + 1, step.Worker, parameters, now) { PriceMicro = step.PriceMicro };
+            return [new TaskEffects.Persist([started])];
+        }
+
+        var zero = Amount.Zero(state.Begun.Budget.Currency);
+        if (TaskAnswers.ParseApproval(input) is true)
+        {
+            return TaskEndings.EndStep(state, step, new StepResult(StepOutcome.Done, step.Input, null, zero), isOverdue, now);
+        }
+
+        var denial = new Refusal(ErrorCodes.OperationDenied, "The approval was denied. The decision is final, so the steps that depend on it were not run.");
+        return TaskEndings.EndStep(state, step, new StepResult(StepOutcome.Denied, null, denial, zero), isOverdue, now);
+    }
+
+    /// <summary>Returns the effect of a subtask's reply to a forwarded answer.</summary>
+    public static ITaskEffect OnSubtaskAnswered(TaskState? state, TaskEffects.ForwardAnswer forward, Reply<TaskView> reply, DateTimeOffset now)
+    {
+        if (reply.Value is { } subtask && state is { Ended: null })
+        {
+            var step = state.GetStep(forward.Step.Step.Id);
+            var isSameAttempt = step.Status == WorkStatus.Working && step.Attempt == forward.Step.Attempt;
+            if (isSameAttempt && GetNewerQuestions(step, subtask, now) is { } asked)
+            {
+                return new TaskEffects.Persist([asked]);
+            }
+        }
+
+        return new TaskEffects.ReplyToSender(reply.Refusal);
+    }
+
+    /// <summary>Returns the effects that wait for a subtask again, and persist its questions if they have changed.</summary>
+    public static IReadOnlyList<ITaskEffect> OnSubtaskAsked(StepState step, TaskView subtask, DateTimeOffset now) =>
+        GetNewerQuestions(step, subtask, now) is { } asked
+            ? [new TaskEffects.RunSubtask(step with { SubtaskQuestions = asked }), new TaskEffects.Persist([asked])]
+            : [new TaskEffects.RunSubtask(step)];
+
+    private static TaskEvents.SubtaskAsked? GetNewerQuestions(StepState step, TaskView subtask, DateTimeOffset now)
+    {
+        var knownVersion = step.SubtaskQuestions?.Version ?? 0;
+        return subtask.QuestionsVersion > knownVersion ? new(step.Step.Id, subtask.QuestionsVersion, subtask.Questions, now) : null;
+    }
+}
