@@ -17,15 +17,6 @@ public partial class ArchitectureTests
 {
     private const int MaxTypeLines = 800;
 
-    // These types still exceed MaxTypeLines. Entries may only be removed.
-    private static readonly string[] OversizedTypes =
-    [
-        "Hyperspace.Actors.Memory.MemoryActor",
-        "Hyperspace.Libp2p.GossipSub.GossipSubRouter",
-        "Hyperspace.Libp2p.GossipSub.GossipSubService",
-        "Hyperspace.Libp2p.Switch.PeerConnection",
-    ];
-
     private static readonly Dictionary<string, string[]> ProjectArrows = new()
     {
         ["Hyperspace.Contracts"] = [],
@@ -301,8 +292,7 @@ public partial class ArchitectureTests
             where parts.Sum() > MaxTypeLines
             select (parts.Key, parts.Sum())
         ).ToDictionary();
-        Assert.All(oversized, type => Assert.True(OversizedTypes.Contains(type.Key), $"{type.Key} has {type.Value} lines. Extract another type from it."));
-        Assert.All(OversizedTypes, name => Assert.True(oversized.ContainsKey(name), $"{name} is within the limit. Remove it from {nameof(OversizedTypes)}."));
+        Assert.Empty(oversized);
     }
 
     private static bool IsOursOrAkka(AssemblyName name) =>
