@@ -5,7 +5,7 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Records;
 
 /// <summary>
-/// Runs the background work of the <see cref="PublicExchange"/>, and reports the views that fail to follow the store. Records bypass the mailbox, which is
+/// Runs the background work of the <see cref="PublicExchange"/>, and reports failures of the views and of the index. Records bypass the mailbox, which is
 /// unbounded: strangers control how many arrive.
 /// </summary>
 internal sealed class ExchangeActor : HandlerActor
@@ -16,7 +16,7 @@ internal sealed class ExchangeActor : HandlerActor
     public ExchangeActor(PublicExchange exchange)
     {
         _exchange = exchange;
-        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult(DescribeFailingViews())));
+        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult(DescribeFailingViews() ?? _exchange.IndexProblem)));
         Receive<Status.Failure>(failure =>
         {
             // A restart cancels the previous instance's work.

@@ -70,7 +70,7 @@ internal sealed class IndexReader(
 
         foreach (var batch in batches)
         {
-            _ = network.TryAsync("read", kind, () => RunAsync(batch, isBackground));
+            _ = network.TryOnIndexAsync("read", kind, () => RunAsync(batch, isBackground));
         }
 
         var results = await Task.WhenAll(reads).ConfigureAwait(false);

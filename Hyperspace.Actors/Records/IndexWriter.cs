@@ -164,7 +164,7 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
     private async Task ProbeAsync(Subject subject)
     {
         var bytes = 0;
-        await network.TryAsync("read", kind, ReadAsync).ConfigureAwait(false);
+        await network.TryOnIndexAsync("read", kind, ReadAsync).ConfigureAwait(false);
         lock (_gate)
         {
             _budget.Spend(ExchangeLimits.FetchedCopies * bytes, network.Now);
@@ -191,15 +191,22 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
         foreach (var entry in best.SelectMany(ofKey => ofKey.Take(ExchangeLimits.MaxBatchRecords)).ToList())
         {
             subject.Pending.Remove(entry);
-            if (!stopping.IsCancellationRequested && kind.Place(entry.Envelope, network.Now) is not null)
+
+            // This can run on a timer's thread, where an exception from the kind's rules or the index would end the process.
+            _ = network.TryOnIndexAsync("publish", kind, () =>
             {
-                _budget.Spend(ExchangeLimits.PublishedCopies * entry.Envelope.Bytes.Length, network.Now);
-                _ = network.TryAsync("publish", kind, () =>
-                {
-                    network.Index.Publish(entry.Envelope);
-                    return Task.CompletedTask;
-                });
-            }
+                Write(entry);
+                return Task.CompletedTask;
+            });
+        }
+    }
+
+    private void Write(IndexEntry entry)
+    {
+        if (!stopping.IsCancellationRequested && kind.Place(entry.Envelope, network.Now) is not null)
+        {
+            _budget.Spend(ExchangeLimits.PublishedCopies * entry.Envelope.Bytes.Length, network.Now);
+            network.Index.Publish(entry.Envelope);
         }
     }
 

@@ -23,6 +23,7 @@ public sealed partial class OutcomeLog : IDisposable
     private const double MaxWeightPerMember = 3;
 
     private static readonly TimeSpan SaveDelay = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
     private readonly RecordExchange _records;
@@ -168,16 +169,41 @@ public sealed partial class OutcomeLog : IDisposable
         return true;
     }
 
-    // Counts are totals, so those of a failed write are saved with the subject's next outcome.
     private async Task<Refusal?> PublishAsync()
     {
-        var unsaved = _unsaved.Values.ToList();
-        var lifetime = TimeSpan.FromDays(RecordLimits.OutcomeDays);
+        var batches = _unsaved.Values.GroupBy(history => history.Audience).ToList();
         _unsaved.Clear();
-        var signed = unsaved.Select(history => _records.Sign(EnvelopeTypes.Outcomes, history.Wire.ToByteArray(), history.Audience, history.Slot, lifetime));
-        var batches = signed.GroupBy(record => record.Audience);
-        var replies = await Task.WhenAll(batches.Select(batch => _records.PublishAsync([.. batch]))).ConfigureAwait(false);
-        return replies.Select(reply => reply.Refusal).FirstOrDefault(refusal => refusal is not null);
+        var refusals = await Task.WhenAll(batches.Select(batch => PublishBatchAsync([.. batch]))).ConfigureAwait(false);
+        return refusals.FirstOrDefault(refusal => refusal is not null);
+    }
+
+    private async Task<Refusal?> PublishBatchAsync(List<OutcomeHistory> batch)
+    {
+        var lifetime = TimeSpan.FromDays(RecordLimits.OutcomeDays);
+        var signed = batch.ConvertAll(history => _records.Sign(EnvelopeTypes.Outcomes, history.Wire.ToByteArray(), history.Audience, history.Slot, lifetime));
+        var reply = await _records.PublishAsync(signed).ConfigureAwait(false);
+
+        // Any other refusal would recur. Counts are totals, so the subject's next outcome includes them.
+        if (reply.Refusal is { Code: ErrorCodes.JournalFailed } && !_feed.IsStopped)
+        {
+            ScheduleRetry(batch);
+        }
+
+        return reply.Refusal;
+    }
+
+    private void ScheduleRetry(List<OutcomeHistory> failed)
+    {
+        lock (_gate)
+        {
+            // A later outcome may have been saved meanwhile, and the failed counts must not replace it.
+            foreach (var current in failed.Select(FindSame).OfType<OutcomeHistory>())
+            {
+                _unsaved.TryAdd((current.Slot, current.Audience), current);
+            }
+
+            _timer.Change(RetryDelay, Timeout.InfiniteTimeSpan);
+        }
     }
 
     private Task ApplyAsync(RecordChanges changes, CancellationToken cancellationToken)

@@ -43,6 +43,9 @@ internal sealed class PublicExchange : IDisposable
     /// <summary>The exchange through which records are published, and through which own and circle records arrive.</summary>
     public RecordExchange Records { get; }
 
+    /// <inheritdoc cref="PublicNetwork.IndexProblem"/>
+    public string? IndexProblem => _network.IndexProblem;
+
     /// <summary>Sends a short-lived public record immediately, without storing it. Its author signs a new one after a restart.</summary>
     public void Announce(SignedEnvelope record, bool toIndex = true, bool toTopic = true) =>
         Send(record, toIndex ? (_, _) => _network.Index.Publish(record) : null, toTopic);

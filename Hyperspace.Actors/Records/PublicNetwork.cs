@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
@@ -20,8 +21,22 @@ internal sealed record PublicNetwork(
     ILogger<PublicExchange> Logger
 )
 {
+    private volatile Failure? _lastIndexFailure;
+
     /// <summary>The current time.</summary>
     public DateTimeOffset Now => Time.GetUtcNow();
+
+    /// <summary>The health problem if a step of <see cref="TryOnIndexAsync"/> failed in the last minute, or null.</summary>
+    public string? IndexProblem => _lastIndexFailure is { } last && Time.GetElapsedTime(last.Timestamp) < RootActor.CrashReportDuration ? last.Problem : null;
+
+    /// <summary>Runs a read or write of the index like <see cref="TryAsync"/>, and also reports its failure as the <see cref="IndexProblem"/>.</summary>
+    public async Task TryOnIndexAsync(string action, RecordKind kind, Func<Task> step)
+    {
+        if (!await TryAsync(action, kind, step).ConfigureAwait(false))
+        {
+            _lastIndexFailure = new Failure($"Failed to {action} public records of type {kind.Types[0].EnvelopeType} in the last minute.", Time.GetTimestamp());
+        }
+    }
 
     /// <summary>Runs a step of the exchange, and returns whether it succeeded. A failure is logged, because no caller could handle it.</summary>
     public async Task<bool> TryAsync(string action, RecordKind kind, Func<Task> step)
@@ -38,6 +53,8 @@ internal sealed record PublicNetwork(
             return false;
         }
     }
+
+    private sealed record Failure(string Problem, long Timestamp);
 }
 
 internal static partial class ExchangeLog

@@ -1,3 +1,5 @@
+using Hyperspace.Contracts.Records;
+using Hyperspace.Actors.Indexing;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Akka.Actor;
@@ -126,6 +128,37 @@ public sealed partial class ActorTreeTests : VirtualTimeTest
 
         delivery = Task.CompletedTask;
         await Network.PollAsync(() => ListUnhealthyAsync(peer), unhealthy => unhealthy.Count == 0);
+    }
+
+    [Fact]
+    public async Task Failed_index_step_degrades_the_records_for_a_minute()
+    {
+        var peer = await Network.StartAsync("alice");
+        var kind = new RecordKind(peer.Get<IEnumerable<IndexKind>>().First());
+        await peer.Get<PublicNetwork>().TryOnIndexAsync("read", kind, () => throw new IOException(Secret));
+        var (name, health) = Assert.Single(await ListUnhealthyAsync(peer));
+        Assert.Equal(("records", "degraded"), (name, health.Status));
+        Assert.DoesNotContain(Secret, health.Reason, StringComparison.Ordinal);
+
+        await Network.PassAsync(RootActor.CrashReportDuration);
+        Assert.Empty(await ListUnhealthyAsync(peer));
+    }
+
+    [Fact]
+    public async Task Outcome_whose_write_failed_is_saved_once_the_store_recovers()
+    {
+        var peer = await Network.StartAsync("alice");
+        Assert.Empty(await ListUnhealthyAsync(peer));
+        var path = Path.Combine(peer.DataDirectory, RecordStore.FileName);
+        SqliteFile.Open(path, "CREATE TRIGGER full_disk BEFORE INSERT ON records BEGIN SELECT RAISE(ABORT, 'The disk is full.'); END").Dispose();
+        var outcome = new Outcome(OutcomeKind.Tool, "peer/tool", OutcomeResult.Succeeded, Contracts.Circles.Audience.Private);
+        Assert.Equal(ErrorCodes.JournalFailed, (await Network.RunAsync(peer.Get<OutcomeLog>().SaveAsync(outcome)))?.Code);
+        var slot = Assert.Single(peer.Get<OutcomeLog>().Find(outcome.Kind, outcome.Subject)).Slot;
+
+        SqliteFile.Open(path, "DROP TRIGGER full_disk").Dispose();
+        Assert.Empty(peer.Get<RecordExchange>().FindBySlot(slot));
+        await Network.PassAsync(TimeSpan.FromMinutes(2));
+        Assert.Single(peer.Get<RecordExchange>().FindBySlot(slot));
     }
 
     private async Task<Dictionary<string, PartHealth>> ListUnhealthyAsync(TestPeer peer)

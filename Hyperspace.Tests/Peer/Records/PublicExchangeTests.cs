@@ -82,6 +82,30 @@ public sealed class PublicExchangeTests : IDisposable
     }
 
     [Fact]
+    public async Task Exception_in_a_delayed_publication_is_reported_and_does_not_escape_the_timer()
+    {
+        var isBroken = false;
+        var type = new IndexKind(Type, (record, _) => isBroken ? throw new NotSupportedException() : new(GetKey("a")) { Subject = GetSubject(record) })
+        {
+            MaxAge = TimeSpan.FromDays(30),
+            MaxRecordBytes = 256,
+            MaxRecordsPerKey = 8,
+        };
+        var kind = new RecordKind(type) { PublishDelay = Hour };
+        using var exchange = ExchangeFixture.Create(GoldenKeys.CreateIdentity(1).Keys, _index, new FakePubSub(_time, kind));
+        await exchange.Records.PublishAsync(Sign("a"));
+        isBroken = true;
+        _time.Advance(Hour);
+        Assert.NotNull(exchange.IndexProblem);
+
+        isBroken = false;
+        await exchange.Records.PublishAsync(Sign("b"));
+        _time.Advance(Hour);
+        Assert.Equal("b", GetSubject(Assert.Single(_index.Published)));
+        Assert.Null(exchange.IndexProblem);
+    }
+
+    [Fact]
     public async Task Reads_and_topics_never_name_a_member_and_a_topic_is_left_when_its_peer_joins()
     {
         _directory.AddCircle("team", "member");
