@@ -38,7 +38,7 @@ internal sealed partial class ClientLauncher(McpClientConfiguration client, stri
         client switch
         {
             { User.IsWindows: false } => HookCommand.IgnoreFailure($"/bin/sh ~/{RelativePath} {HookUrl}"),
-            AgentAdapter { UsesPowerShell: true } => $"try {{ & (Convert-Path '~/{RelativePath}' -ea Stop) {HookUrl} }} catch {{}}; exit 0",
+            AgentAdapter { UsesPowerShell: true } => $"if (Test-Path '~/{RelativePath}') {{ & (Convert-Path '~/{RelativePath}') {HookUrl} }}; exit 0",
             _ => $"~/'{RelativePath}' {HookUrl} 2>/dev/null; exit 0",
         };
 
