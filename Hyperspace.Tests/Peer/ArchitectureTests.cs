@@ -292,7 +292,7 @@ public partial class ArchitectureTests
             where parts.Sum() > MaxTypeLines
             select (parts.Key, parts.Sum())
         ).ToDictionary();
-        Assert.Empty(oversized);
+        Assert.All(oversized, type => Assert.Fail($"{type.Key} has {type.Value} lines. Extract another type from it."));
     }
 
     private static bool IsOursOrAkka(AssemblyName name) =>
