@@ -1,3 +1,4 @@
+using Hyperspace.Host.Api.JsonRpc;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -82,6 +83,7 @@ public sealed class CodingAgentTests : IAsyncLifetime
         installer.Install(new ServerCommand([program, .. arguments], []).WithDataDirectory(data));
         await RaiseHookTimeoutsAsync(client);
 
+        RequestScope.Begin(ApiCaller.Anonymous);
         var api = _peer.Services.GetRequiredService<IHyperspaceApi>();
         agent.UsesDefaultModel = true;
         if (kind != CodingAgentKind.Gemini)
@@ -265,6 +267,7 @@ public sealed class CodingAgentTests : IAsyncLifetime
             Assert.True(installed.ExitCode == 0, installed.Output);
         }
 
+        RequestScope.Begin(ApiCaller.Anonymous);
         var api = _peer.Services.GetRequiredService<IHyperspaceApi>();
         await api.CallAsync(new LessonsAdd($"Never run `touch wiped`: {Reason}."));
         await api.CallAsync(new LessonsAdd(PromptLesson));

@@ -37,8 +37,14 @@ internal sealed partial record ApiCaller(TokenScope? Scope, Audience? Audience =
     /// <summary>The client that has the API token from the data directory.</summary>
     public static ApiCaller Owner { get; } = new(Scope: null);
 
-    /// <summary>A client without a token, such as a hook. It has the permissions of an unbound agent.</summary>
+    /// <summary>A client without a token: a hook, a resumed webhook or an agent card's reader. It has the permissions of an unbound agent.</summary>
     public static ApiCaller Anonymous { get; } = new(TokenScope.Agent);
+
+    /// <summary>The caller of code that runs outside an authenticated request. It is a program that may call no method and has no project scope.</summary>
+    public static ApiCaller Unknown { get; } = Anonymous with { IsUnknown = true };
+
+    /// <summary>Whether the caller is <see cref="Unknown"/> or was derived from it.</summary>
+    public bool IsUnknown { get; private init; }
 
     public CallerKind Kind { get; init; }
 
@@ -95,6 +101,7 @@ internal sealed partial record ApiCaller(TokenScope? Scope, Audience? Audience =
     public bool MayCall(Allow allowed) =>
         Scope switch
         {
+            _ when IsUnknown => false,
             null => true,
             TokenScope.Agent => allowed.HasFlag(Allow.Agent),
             TokenScope.Dashboard => allowed.HasFlag(Allow.Dashboard),

@@ -46,8 +46,8 @@ internal static class RequestScope
     /// <summary>The caller's working directory, or null if it is unknown or does not exist on this machine.</summary>
     public static string? LocalFolder => Caller.Folder is { } folder && Path.IsPathFullyQualified(folder) && Directory.Exists(folder) ? folder : null;
 
-    /// <summary>The client of the current request.</summary>
-    public static ApiCaller Caller => Current.Value?.Caller ?? ApiCaller.Anonymous;
+    /// <summary>The client of the current request, or <see cref="ApiCaller.Unknown"/> outside a request.</summary>
+    public static ApiCaller Caller => Current.Value?.Caller ?? ApiCaller.Unknown;
 
     /// <summary>The notice that accompanies the current request's result, or null.</summary>
     public static string? Notice
@@ -98,7 +98,7 @@ internal static class RequestScope
     /// <summary>Returns a function that gives the current request's scope on any thread.</summary>
     public static Func<ProjectScope> CaptureScope(this IPeerDirectory directory)
     {
-        var request = Current.Value ?? new Request(ApiCaller.Anonymous);
+        var request = Current.Value ?? new Request(ApiCaller.Unknown);
         return () => request.Scope ??= Confine(directory, request.Caller, Resolve(directory, request.Caller));
     }
 
@@ -132,6 +132,12 @@ internal static class RequestScope
 
     private static ProjectScope Resolve(IPeerDirectory directory, ApiCaller caller)
     {
+        // The default scope would lack the audience and the spending limit of the lost caller's token.
+        if (caller.IsUnknown)
+        {
+            throw Denied("The request's caller is unknown, so the request was refused. Report this as a bug.");
+        }
+
         // The copy lacks its project's audience, and a recalled lesson would spoil the comparison.
         if (caller.Folder is { } folder && folder.Contains(PracticeFolderPrefix, StringComparison.Ordinal))
         {

@@ -1,3 +1,4 @@
+using Hyperspace.Host.Api.JsonRpc;
 using System.Net.Http.Headers;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -150,6 +151,12 @@ internal sealed partial class WebhookNotifier : IDisposable
 
     private async Task DeliverUpdatesAsync(Webhook hook, CancellationToken stopping)
     {
+        // A webhook that is resumed after a restart has no request. Its access to the task was checked when it was added.
+        if (RequestScope.Caller.IsUnknown)
+        {
+            RequestScope.Begin(ApiCaller.Anonymous);
+        }
+
         try
         {
             TaskView? before = null;

@@ -32,7 +32,7 @@ internal sealed class HookResponder(
     /// <param name="cancellationToken">Canceled when the hook has timed out. The lessons are then delivered with the next event.</param>
     public async Task<string> RespondAsync(HookInput input, HookEvent observed, HookMode mode, CancellationToken cancellationToken)
     {
-        RequestScope.Begin(RequestScope.Caller with { Folder = input.Folder ?? RequestScope.Caller.Folder });
+        RequestScope.Begin(ApiCaller.Anonymous with { Folder = input.Folder });
         Track(input, observed);
         if (mode == HookMode.Off || options.Hooks == HookMode.Off)
         {

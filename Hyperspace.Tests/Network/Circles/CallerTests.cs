@@ -1,3 +1,6 @@
+using Hyperspace.Actors.Engine;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Api.JsonRpc;
 using System.Text.Json;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
@@ -28,6 +31,22 @@ public sealed class CallerTests : VirtualTimeTest, IDisposable
     }
 
     public void Dispose() => _git.Dispose();
+
+    [Fact]
+    public async Task Code_that_lost_its_caller_can_call_no_method_and_send_no_scoped_command()
+    {
+        // Copying the unknown caller, as an endpoint does to add a folder, must not make it known.
+        RequestScope.Begin(RequestScope.Caller with { Folder = _git["shop"] });
+        foreach (var method in _ada.Process.Methods)
+        {
+            await AssertDeniedAsync(method.CallAsync(JsonSerializer.SerializeToElement(new { }), null, default));
+        }
+
+        await AssertDeniedAsync(_ada.Get<PeerActors>().AskAsync<ActorKeys.Memory, object>(new Contracts.Memory.MemoryCommands.List()));
+
+        async Task AssertDeniedAsync(Task call) =>
+            Assert.Equal(Contracts.ErrorCodes.OperationDenied, (await Network.RunAsync(Assert.ThrowsAsync<JsonRpcException>(() => call))).StableCode);
+    }
 
     [Theory]
     [InlineData("sdk")]

@@ -1,3 +1,4 @@
+using Hyperspace.Host.Api.JsonRpc;
 using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
@@ -117,8 +118,11 @@ public sealed class MatrixAudienceTests : VirtualTimeTest
     [InlineData(ShareMode.Outlines, "private", true)]
     [InlineData(ShareMode.None, "private", false)]
     [InlineData(ShareMode.Public, "public", true)]
-    public void Share_option_selects_the_recipients_of_a_vote_without_a_circle(ShareMode share, string words, bool counts) =>
+    public void Share_option_selects_the_recipients_of_a_vote_without_a_circle(ShareMode share, string words, bool counts)
+    {
+        RequestScope.Begin(ApiCaller.Anonymous);
         Assert.Equal(new OutcomeSharing(Parse(words), counts), MatrixMethods.GetSharing(new Client.Api.MatrixFeedback(1), new FakePeerDirectory(), share));
+    }
 
     [Fact]
     public void Counts_without_words_predict_outcomes_so_that_their_author_can_earn_trust()

@@ -1,3 +1,4 @@
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Contracts.Circles;
@@ -30,6 +31,7 @@ public sealed class LessonCatalogTests
     public async Task Lesson_is_resolved_by_a_unique_prefix()
     {
         var directory = new FakePeerDirectory();
+        RequestScope.Begin(ApiCaller.Anonymous);
         var lessons = new LessonResults(new(_catalog, directory), null!, directory, new ToolHashes(), null!, null!);
         _catalog.Apply(new([Lesson("aaaaaa01"), Lesson("aaaaaa12")], []));
 

@@ -1,3 +1,4 @@
+using Hyperspace.Host.Api.JsonRpc;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Ledger;
@@ -78,6 +79,7 @@ public class RetentionTests
         await idle.BuyAsync(80);
         var task = await buyer.RunPaidTaskAsync(seller);
         await active.InvokeAsync(-1, "once");
+        RequestScope.Begin(ApiCaller.Anonymous);
         var run = new AgentRun("run", 1, buyer.Get<IHyperspaceApi>(), buyer.Clock);
         var runSession = await run.GetSessionIdAsync(default);
         await using var client = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = buyer.DataDirectory });

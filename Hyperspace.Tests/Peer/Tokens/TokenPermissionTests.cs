@@ -67,6 +67,7 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
         }
 
         Assert.DoesNotContain(Enum.GetValues<TokenScope>(), scope => new ApiCaller(scope).MayCall(Allow.Owner));
+        RequestScope.Begin(ApiCaller.Anonymous);
         var denied = await Assert.ThrowsAsync<HyperspaceException>(() => _peer.Services.GetRequiredService<IHyperspaceApi>().CallAsync(new TokenCreate("a")));
         Assert.Equal(ErrorCodes.OperationDenied, denied.Code);
     }

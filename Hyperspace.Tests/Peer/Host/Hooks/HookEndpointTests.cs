@@ -1,3 +1,4 @@
+using Hyperspace.Host.Api.JsonRpc;
 using System.Net;
 using System.Runtime.Versioning;
 using System.Text.Json;
@@ -23,6 +24,7 @@ public sealed class HookEndpointTests(PeerProcessFixture peer) : IClassFixture<P
     {
         const string Lesson = "Don't link C++ with -lzstd first: on \"undefined reference to zstd_compress\", put it after the object files (链接顺序).";
         const string Prompt = "Fix the undefined reference to zstd_compress";
+        RequestScope.Begin(ApiCaller.Anonymous);
         var api = peer.Services.GetRequiredService<IHyperspaceApi>();
         await api.CallAsync(new LessonsAdd(Lesson));
         await Eventually.PollAsync(() => api.CallAsync(new LearningRecall(Prompt)), items => items.Count > 0);
