@@ -23,7 +23,7 @@ public partial class TaskExecutionDecisionTests
         """{"steps":[{"id":"outer","tries":3,"plan":{"steps":[{"id":"ok","approval":"Send?"}]}},{"id":"other","taskType":"sum"}]}""";
 
     private static readonly StepRouted NoWorker = new(null, "1");
-    private static readonly InvocationResult WhichCity = Success with
+    private static InvocationResult WhichCity => Success with
     {
         Structured = """{"state":"input-required","taskId":"t-7","contextId":"c-7","question":"Which city?","data":{"options":["Oslo"]}}""",
     };
