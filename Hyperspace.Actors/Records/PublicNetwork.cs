@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Indexing;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;

@@ -1,4 +1,3 @@
-using Hyperspace.Host.Api.JsonRpc;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -9,6 +8,7 @@ using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Mcp.Install;
 using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;

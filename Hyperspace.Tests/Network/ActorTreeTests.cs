@@ -1,15 +1,15 @@
-using Hyperspace.Contracts.Records;
-using Hyperspace.Actors.Indexing;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Akka.Actor;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Actors.Records;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Records;
 using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.Network;

@@ -1,4 +1,3 @@
-using Hyperspace.Host.Api.JsonRpc;
 using System.Net.Http.Headers;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -6,6 +5,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Contracts.Tasks;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 using Microsoft.Extensions.Hosting;

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Engine;
-using Hyperspace.Host.Api.JsonRpc.Contract;
-using Hyperspace.Host.Api.JsonRpc;
 using System.Text.Json;
+using Hyperspace.Actors.Engine;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Network;
 

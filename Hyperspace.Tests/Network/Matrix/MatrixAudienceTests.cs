@@ -1,4 +1,3 @@
-using Hyperspace.Host.Api.JsonRpc;
 using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
@@ -8,6 +7,7 @@ using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Network;

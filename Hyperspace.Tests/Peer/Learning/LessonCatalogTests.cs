@@ -1,8 +1,8 @@
-using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Api.Methods;
 using Hyperspace.Tests.Circles;

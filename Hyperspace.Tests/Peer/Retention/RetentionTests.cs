@@ -1,4 +1,3 @@
-using Hyperspace.Host.Api.JsonRpc;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Ledger;
@@ -10,6 +9,7 @@ using Hyperspace.Actors.Retention;
 using Hyperspace.Actors.State;
 using Hyperspace.Client;
 using Hyperspace.Host.Api.Health;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Clusters;

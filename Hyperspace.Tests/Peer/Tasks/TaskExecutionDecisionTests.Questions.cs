@@ -23,10 +23,11 @@ public partial class TaskExecutionDecisionTests
         """{"steps":[{"id":"outer","tries":3,"plan":{"steps":[{"id":"ok","approval":"Send?"}]}},{"id":"other","taskType":"sum"}]}""";
 
     private static readonly StepRouted NoWorker = new(null, "1");
-    private static InvocationResult WhichCity => Success with
-    {
-        Structured = """{"state":"input-required","taskId":"t-7","contextId":"c-7","question":"Which city?","data":{"options":["Oslo"]}}""",
-    };
+    private static InvocationResult WhichCity =>
+        Success with
+        {
+            Structured = """{"state":"input-required","taskId":"t-7","contextId":"c-7","question":"Which city?","data":{"options":["Oslo"]}}""",
+        };
 
     [Fact]
     public void Answer_after_a_restart_goes_to_the_worker_that_asked_and_continues_its_attempt()

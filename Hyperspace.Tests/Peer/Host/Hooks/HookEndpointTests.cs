@@ -1,10 +1,10 @@
-using Hyperspace.Host.Api.JsonRpc;
 using System.Net;
 using System.Runtime.Versioning;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Endpoints.Hooks;
 using Hyperspace.Tests.CommandLine;
 using Microsoft.Extensions.DependencyInjection;
