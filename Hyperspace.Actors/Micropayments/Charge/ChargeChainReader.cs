@@ -13,9 +13,12 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
 {
     // Public nodes limit the block range of a log query.
     private const ulong BlocksPerQuery = 1000;
+    private const int WordBytes = 32;
     private static readonly string TransferEvent = Hex.Encode(Keccak256.Hash("Transfer(address,address,uint256)"u8));
     private static readonly string UsedEvent = Hex.Encode(Keccak256.Hash("AuthorizationUsed(address,bytes32)"u8));
     private readonly (string To, string Data) _call = ChargeTransactionBuilder.CreateCall(authorization, micro);
+
+    private bool IsEip3009 => authorization.Settler is null;
 
     private string[] TransferTopics => [TransferEvent, ToTopic(authorization.From), ToTopic(authorization.To)];
 
@@ -43,11 +46,19 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
     {
         var owner = Hex.Parse(authorization.From);
         var nonce = Hex.Parse(authorization.Nonce);
-        var (contract, data, bit) = authorization.Settler is null
-            ? (Hex.Parse(authorization.Token), TokenCalls.AuthorizationState(owner, nonce), 0)
-            : (Permit2Authorization.Permit2.ToArray(), Permit2Calls.NonceBitmap(owner, nonce), nonce[^1]);
+        if (IsEip3009)
+        {
+            return await IsBitSetAsync(Hex.Parse(authorization.Token), TokenCalls.AuthorizationState(owner, nonce), bit: 0, confirmed);
+        }
+
+        // Permit2 keeps nonces in bitmaps. The last byte of a nonce selects its bit.
+        return await IsBitSetAsync(Permit2Authorization.Permit2.ToArray(), Permit2Calls.NonceBitmap(owner, nonce), bit: nonce[^1], confirmed);
+    }
+
+    private async Task<bool> IsBitSetAsync(byte[] contract, byte[] data, int bit, EvmBlock? confirmed)
+    {
         var word = await (confirmed is null ? node.CallAsync(contract, data, default) : node.Confirmed.CallAsync(confirmed, contract, data, default));
-        if (word.Length != 32)
+        if (word.Length != WordBytes)
         {
             throw new IOException("The node returned an invalid nonce state.");
         }
@@ -66,7 +77,8 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
             return reported;
         }
 
-        for (var end = confirmed.Number + 1; end > 0; )
+        var end = confirmed.Number + 1;
+        while (end > 0)
         {
             var first = end - Math.Min(end, BlocksPerQuery);
             var time = await GetTimeAsync(first);
@@ -79,7 +91,12 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
                 }
             }
 
-            end = time < since ? 0 : first;
+            if (time < since)
+            {
+                break;
+            }
+
+            end = first;
         }
 
         return null;
@@ -92,17 +109,17 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
             address = authorization.Token,
             fromBlock = RpcValue.Format(first),
             toBlock = RpcValue.Format(last),
-            topics = authorization.Settler is null ? UsedTopics : TransferTopics,
+            topics = IsEip3009 ? UsedTopics : TransferTopics,
         };
         var logs = GetItems(await node.InvokeAsync("eth_getLogs", default, filter));
-        var relevant = logs.Where(log => authorization.Settler is null || IsTransfer(log));
+        var relevant = logs.Where(log => IsEip3009 || IsTransfer(log));
         return [.. relevant.Select(log => GetHex(log, "transactionHash")).Distinct().Reverse()];
     }
 
     // Permit2 logs no nonce, so the call data identifies the payment. A facilitator may append an attribution tag.
     private async Task<bool> IsSettlementAsync(string hash)
     {
-        if (authorization.Settler is null)
+        if (IsEip3009)
         {
             return true;
         }
@@ -116,7 +133,7 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
     private async Task<bool> PaysAsync(JsonElement receipt, ulong since)
     {
         var logs = GetItems(GetMember(receipt, "logs"));
-        var candidates = authorization.Settler is null ? logs.SkipWhile(log => !IsEvent(log, UsedTopics)).Skip(1).Take(1) : logs;
+        var candidates = IsEip3009 ? logs.SkipWhile(log => !IsEvent(log, UsedTopics)).Skip(1).Take(1) : logs;
         if (!candidates.Any(IsTransfer))
         {
             return false;
@@ -134,8 +151,12 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
 
     private Task<JsonElement> GetReceiptAsync(string hash) => node.InvokeAsync("eth_getTransactionReceipt", default, hash);
 
-    private async Task<ulong> GetTimeAsync(ulong block) =>
-        RpcValue.ReadUInt64(GetMember(await node.InvokeAsync("eth_getBlockByNumber", default, RpcValue.Format(block), false), "timestamp"));
+    private async Task<ulong> GetTimeAsync(ulong number)
+    {
+        const bool IncludesTransactions = false;
+        var block = await node.InvokeAsync("eth_getBlockByNumber", default, RpcValue.Format(number), IncludesTransactions);
+        return RpcValue.ReadUInt64(GetMember(block, "timestamp"));
+    }
 
     private static string ToTopic(string address) => Hex.Encode(AbiValue.Fixed(Hex.Parse(address)).Encoded);
 

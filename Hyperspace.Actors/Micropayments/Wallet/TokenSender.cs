@@ -35,7 +35,8 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
         }
 
         var to = Hex.Parse(order.To);
-        if ((Address.Span.SequenceEqual(to) ? "is this peer's own wallet" : Recipients.Validate(chain, to)) is { } problem)
+        var problem = Address.Span.SequenceEqual(to) ? "is this peer's own wallet" : Recipients.Validate(chain, to);
+        if (problem is not null)
         {
             return new Refusal(ErrorCodes.InvalidParams, $"{order.To} {problem}. Nothing was sent. Specify the address of the recipient's wallet.");
         }
@@ -103,17 +104,18 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
         {
             var hash = await logs.FindTransactionAsync(Address, nonce, transfer.FirstBlock, block.Number, cancellationToken);
             var executed = await logs.ReadAsync(hash, nonce, Hex.Parse(order.To), cancellationToken);
-            return executed.Exists(e => Address.Span.SequenceEqual(e.From) && e.AmountMicro == order.AmountMicro)
-                ? transfer with
-                {
-                    Status = TokenTransferStatus.Confirmed,
-                    TransactionHash = Hex.Encode(hash),
-                    Error = null,
-                }
-                : transfer with
-                {
-                    Error = $"Transaction {Hex.Encode(hash)} used the authorization, but the node does not show the transfer in it.",
-                };
+            var isPaid = executed.Exists(e => Address.Span.SequenceEqual(e.From) && e.AmountMicro == order.AmountMicro);
+            if (!isPaid)
+            {
+                return transfer with { Error = $"Transaction {Hex.Encode(hash)} used the authorization, but the node does not show the transfer in it." };
+            }
+
+            return transfer with
+            {
+                Status = TokenTransferStatus.Confirmed,
+                TransactionHash = Hex.Encode(hash),
+                Error = null,
+            };
         }
 
         if (block.Time >= transfer.ValidBefore)
@@ -131,10 +133,8 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
             return transfer with { Error = null };
         }
 
-        return transfer with
-        {
-            Error = await SubmitAsync(transfer, reader, node, cancellationToken),
-        };
+        var error = await SubmitAsync(transfer, reader, node, cancellationToken);
+        return transfer with { Error = error };
     }
 
     /// <summary>Submits a transfer. Returns null if a transaction is pending, or else an error message.</summary>
@@ -177,8 +177,11 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
         return await reader.IsAuthorizationUsedAsync(Address, authorization.Nonce, cancellationToken) ? null : problem;
     }
 
-    private async Task<bool> HasGasAsync(ChainOptions chain, IEvmNode node, CancellationToken cancellationToken) =>
-        await GasFunds.CheckAsync(node, Address, chain.ChainId, TransferGas, await node.GetGasPriceAsync(cancellationToken), cancellationToken) is null;
+    private async Task<bool> HasGasAsync(ChainOptions chain, IEvmNode node, CancellationToken cancellationToken)
+    {
+        var gasPrice = await node.GetGasPriceAsync(cancellationToken);
+        return await GasFunds.CheckAsync(node, Address, chain.ChainId, TransferGas, gasPrice, cancellationToken) is null;
+    }
 
     private string DescribeNoRoute(ChainOptions chain, string facilitatorError) =>
         $"The wallet has too little ETH for gas. {facilitatorError} "
