@@ -57,6 +57,8 @@ internal sealed record AgentCardReadResult(ToolCommands.AnnounceAgent Command, s
 /// <param name="http">The HTTP clients for agents.</param>
 internal sealed class AgentCardReader(A2aHttpClients http)
 {
+    private const int MaxQuotedLength = 100;
+
     // Older agents serve their card only at the second path.
     private static readonly string[] WellKnownPaths = ["/.well-known/agent-card.json", "/.well-known/agent.json"];
     private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(15);
@@ -67,45 +69,63 @@ internal sealed class AgentCardReader(A2aHttpClients http)
     {
         if (!Uri.TryCreate(command.Card.Trim(), UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
         {
-            if (!command.Card.TrimStart().StartsWith('{'))
-            {
-                return Refused(
-                    $"Invalid agent card '{Truncation.ToLength(command.Card, 100)}': expected a JSON object or a URL that starts with http:// or https://.",
-                    ErrorCodes.InvalidParams
-                );
-            }
-
-            if (Encoding.UTF8.GetByteCount(command.Card) > ToolLimits.MaxCardBytes)
-            {
-                return Refused($"The agent card exceeds {ToolLimits.MaxCardBytes} bytes.", ErrorCodes.TooLarge) with { Json = command.Card };
-            }
-
-            var (inlineProfile, refusal) = AgentProfile.Parse(command.Card);
-            return new AgentCardReadResult(command, command.Card, inlineProfile, false, refusal);
+            return ReadInline(command);
         }
 
         using var timeout = new CancellationTokenSource(FetchTimeout, RealTime.Clock);
         var (json, isUntrusted, reason) = await FetchAsync(url, command.Headers, timeout.Token).ConfigureAwait(false);
         if (json is null)
         {
-            return Refused($"No agent card was found: {reason}. Pass the card's JSON or its exact URL.");
+            return Refuse(command, ErrorCodes.BridgeFailed, $"No agent card was found: {reason}. Pass the card's JSON or its exact URL.");
         }
 
-        return AgentProfile.Parse(json, url).Profile switch
+        var profile = AgentProfile.Parse(json, url).Profile;
+        var endpoint = profile?.Interface?.Url;
+        if (endpoint is not null && isUntrusted && IsPrivate(new Uri(endpoint)))
         {
-            { Interface: { } i } when isUntrusted && IsPrivate(new Uri(i.Url)) => Refused(
-                $"The card from {url.Host} points to {i.Url}, which is not a public address. Pass the card's JSON with the correct address."
-            ),
-            { Interface: { } i } when command.Headers.Count > 0 && !IsSameServer(url, new Uri(i.Url)) => Refused(
-                $"The agent card from {url.Authority} points to a different server, {i.Url}. "
-                    + $"The headers that you passed would be sent to that server. If that is intended, pass the card's JSON together with the headers.",
-                ErrorCodes.InvalidParams
-            ),
-            var profile => new AgentCardReadResult(command, json, profile, isUntrusted, null),
-        };
+            return Refuse(
+                command,
+                ErrorCodes.BridgeFailed,
+                $"The card from {url.Host} points to {endpoint}, which is not a public address. Pass the card's JSON with the correct address."
+            );
+        }
 
-        AgentCardReadResult Refused(string message, string code = ErrorCodes.BridgeFailed) => new(command, "", null, false, new Refusal(code, message));
+        if (endpoint is not null && command.Headers.Count > 0 && !IsSameServer(url, new Uri(endpoint)))
+        {
+            return Refuse(
+                command,
+                ErrorCodes.InvalidParams,
+                $"The agent card from {url.Authority} points to a different server, {endpoint}. "
+                    + "The headers that you passed would be sent to that server. If that is intended, pass the card's JSON together with the headers."
+            );
+        }
+
+        return new AgentCardReadResult(command, json, profile, isUntrusted, Refusal: null);
     }
+
+    private static AgentCardReadResult ReadInline(ToolCommands.AnnounceAgent command)
+    {
+        if (!command.Card.TrimStart().StartsWith('{'))
+        {
+            var quoted = Truncation.ToLength(command.Card, MaxQuotedLength);
+            return Refuse(
+                command,
+                ErrorCodes.InvalidParams,
+                $"Invalid agent card '{quoted}': expected a JSON object or a URL that starts with http:// or https://."
+            );
+        }
+
+        if (Encoding.UTF8.GetByteCount(command.Card) > ToolLimits.MaxCardBytes)
+        {
+            return Refuse(command, ErrorCodes.TooLarge, $"The agent card exceeds {ToolLimits.MaxCardBytes} bytes.") with { Json = command.Card };
+        }
+
+        var (profile, refusal) = AgentProfile.Parse(command.Card);
+        return new AgentCardReadResult(command, command.Card, profile, IsUntrusted: false, refusal);
+    }
+
+    private static AgentCardReadResult Refuse(ToolCommands.AnnounceAgent command, string code, string message) =>
+        new(command, Json: "", Profile: null, IsUntrusted: false, new Refusal(code, message));
 
     private static bool IsSameServer(Uri card, Uri agent) =>
         (card.Scheme, card.Authority) == (agent.Scheme, agent.Authority) || (PublicAddresses.IsLoopback(card.Host) && PublicAddresses.IsLoopback(agent.Host));
@@ -117,7 +137,7 @@ internal sealed class AgentCardReader(A2aHttpClients http)
     /// <summary>
     /// Fetches an agent card. A URL that ends in .json is fetched directly. For any other URL, tries A2A's well-known paths first and then the URL itself.
     /// </summary>
-    private async Task<(string? Json, bool IsForeign, string Reason)> FetchAsync(
+    private async Task<(string? Json, bool IsUntrusted, string Reason)> FetchAsync(
         Uri url,
         IReadOnlyDictionary<string, string> headers,
         CancellationToken cancellationToken
@@ -147,10 +167,10 @@ internal sealed class AgentCardReader(A2aHttpClients http)
             }
         }
 
-        return (null, false, string.Join(", and ", reasons));
+        return (Json: null, IsUntrusted: false, string.Join(", and ", reasons));
     }
 
-    private async Task<(string? Json, bool IsForeign, string Reason)> GetAsync(
+    private async Task<(string? Json, bool IsUntrusted, string Reason)> GetAsync(
         Uri url,
         IReadOnlyDictionary<string, string> headers,
         CancellationToken cancellationToken
@@ -158,7 +178,7 @@ internal sealed class AgentCardReader(A2aHttpClients http)
     {
         // Cards are usually public and may be hosted by a third party, so send credentials only if the server requires them.
         var (response, isUntrusted) = await SendAsync(url, NoHeaders, cancellationToken).ConfigureAwait(false);
-        if ((int)response.StatusCode is 401 or 403 && headers.Count > 0)
+        if (response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden && headers.Count > 0)
         {
             response.Dispose();
             (response, isUntrusted) = await SendAsync(url, headers, cancellationToken).ConfigureAwait(false);
@@ -187,7 +207,7 @@ internal sealed class AgentCardReader(A2aHttpClients http)
     /// Sends a GET request. Returns the response and whether the server has a public network address. A public server is untrusted, so any URLs in its response
     /// must also be treated as untrusted.
     /// </summary>
-    private async Task<(HttpResponseMessage Response, bool IsForeign)> SendAsync(
+    private async Task<(HttpResponseMessage Response, bool IsUntrusted)> SendAsync(
         Uri url,
         IReadOnlyDictionary<string, string> headers,
         CancellationToken cancellationToken
@@ -195,11 +215,11 @@ internal sealed class AgentCardReader(A2aHttpClients http)
     {
         try
         {
-            return (await GetAsync(http.PublicOnly).ConfigureAwait(false), true);
+            return (await GetAsync(http.PublicOnly).ConfigureAwait(false), IsUntrusted: true);
         }
         catch (HttpRequestException e) when (e.InnerException is AddressRefusedException)
         {
-            return (await GetAsync(http.Unrestricted).ConfigureAwait(false), false);
+            return (await GetAsync(http.Unrestricted).ConfigureAwait(false), IsUntrusted: false);
         }
 
         async Task<HttpResponseMessage> GetAsync(HttpClient client)

@@ -30,6 +30,8 @@ internal sealed class DiscoveryPlan
 {
     public const int MaxLimit = 200;
 
+    private const int MaxQueryLength = 1024;
+
     private readonly ToolCommands.Discover _command;
     private readonly Func<string, double> _reputationOf;
     private readonly Func<string, bool>? _hasNegativeEvidence;
@@ -54,15 +56,17 @@ internal sealed class DiscoveryPlan
     /// </summary>
     public bool IsSatisfiedBy(IReadOnlyList<DiscoveredTool> matches)
     {
+        if (MatchesAll)
+        {
+            return matches.Count >= _command.Limit;
+        }
+
         var query = (_command.Query ?? "").Trim();
         var isIdentifier = DiscoveryTerms.IsName(query) && query.AsSpan().ContainsAny("-_.");
-        return MatchesAll
-            ? matches.Count >= _command.Limit
-            : matches.Any(tool =>
-                isIdentifier
-                    ? tool.Definition.Capabilities.Append(tool.Definition.Name).Any(name => name.EndsWith(query, StringComparison.OrdinalIgnoreCase))
-                    : _ranking.Fits(tool)
-            );
+        return isIdentifier ? matches.Any(EndsWithQuery) : matches.Any(_ranking.Fits);
+
+        bool EndsWithQuery(DiscoveredTool tool) =>
+            tool.Definition.Capabilities.Append(tool.Definition.Name).Any(name => name.EndsWith(query, StringComparison.OrdinalIgnoreCase));
     }
 
     /// <summary>Validates a discovery command and returns a plan or a refusal.</summary>
@@ -76,29 +80,16 @@ internal sealed class DiscoveryPlan
         ToolCommands.Discover command,
         Func<string, double> reputationOf,
         Func<string, bool>? hasNegativeEvidence = null
-    ) =>
-        command switch
+    )
+    {
+        if (Validate(command) is { } error)
         {
-            { Limit: < 1 or > MaxLimit } => Refused($"limit must be between 1 and {MaxLimit}."),
-            { Query.Length: > 1024 } => Refused("query must not exceed 1024 characters."),
-            { MinReputation: < 0 or > 1 or double.NaN } => Refused("minReputation must be between 0 and 1."),
-            { MinScore: < 0 or > 1 or double.NaN } => Refused("minScore must be between 0 and 1."),
-            { Capabilities.Count: > ToolDefinitionValidation.MaxCapabilities } => Refused(
-                $"capabilities[] must not have more than {ToolDefinitionValidation.MaxCapabilities} tags."
-            ),
-            _ when command.Timeout <= TimeSpan.Zero || command.Timeout > TimeSpan.FromMinutes(1) => Refused("timeoutMs must be between 1 and 60000."),
-            _ => (
-                new DiscoveryPlan(
-                    command with
-                    {
-                        Capabilities = [.. command.Capabilities.Select(c => c.Trim().ToLowerInvariant()).Where(ToolDefinitionValidation.IsValidCapability)],
-                    },
-                    reputationOf,
-                    hasNegativeEvidence
-                ),
-                null
-            ),
-        };
+            return (null, new Refusal(ErrorCodes.InvalidParams, error));
+        }
+
+        var tags = command.Capabilities.Select(tag => tag.Trim().ToLowerInvariant()).Where(ToolDefinitionValidation.IsValidCapability);
+        return (new DiscoveryPlan(command with { Capabilities = [.. tags] }, reputationOf, hasNegativeEvidence), null);
+    }
 
     /// <summary>Returns the terms to look up in the index. A search for all tools has none.</summary>
     public IReadOnlyList<IndexKey> GetTerms() => DiscoveryTerms.ForQuery(_command.Query, _command.Capabilities);
@@ -109,9 +100,14 @@ internal sealed class DiscoveryPlan
     /// </summary>
     public void Add(string tier, PeerId provider, IEnumerable<ToolDefinition> tools, PeerRelation relation = PeerRelation.Stranger)
     {
+        if (relation == PeerRelation.Blocked)
+        {
+            return;
+        }
+
         var peerId = provider.ToString();
-        var reputation = _reputationOf(provider.ToString());
-        foreach (var tool in relation == PeerRelation.Blocked ? [] : tools)
+        var reputation = _reputationOf(peerId);
+        foreach (var tool in tools)
         {
             var id = ToolDefinitionValidation.CreateId(provider, tool.Name);
             _found.TryAdd(id, new DiscoveredTool(id, tool, peerId, reputation, 0, tier) { Relation = relation });
@@ -156,5 +152,16 @@ internal sealed class DiscoveryPlan
     private bool IsAffordable(Amount price) =>
         _command.MaxPrice is not { } maxPrice || price.IsZero || (price.Currency == maxPrice.Currency && price <= maxPrice);
 
-    private static (DiscoveryPlan?, Refusal?) Refused(string message) => (null, new Refusal(ErrorCodes.InvalidParams, message));
+    private static string? Validate(ToolCommands.Discover command) =>
+        command switch
+        {
+            { Limit: < 1 or > MaxLimit } => $"limit must be between 1 and {MaxLimit}.",
+            { Query.Length: > MaxQueryLength } => $"query must not exceed {MaxQueryLength} characters.",
+            { MinReputation: < 0 or > 1 or double.NaN } => "minReputation must be between 0 and 1.",
+            { MinScore: < 0 or > 1 or double.NaN } => "minScore must be between 0 and 1.",
+            { Capabilities.Count: > ToolDefinitionValidation.MaxCapabilities } =>
+                $"capabilities[] must not have more than {ToolDefinitionValidation.MaxCapabilities} tags.",
+            _ when command.Timeout <= TimeSpan.Zero || command.Timeout > TimeSpan.FromMinutes(1) => "timeoutMs must be between 1 and 60000.",
+            _ => null,
+        };
 }

@@ -97,29 +97,8 @@ internal sealed class McpConnection : IAsyncDisposable
         var connection = new McpConnection(time, process, onToolsListed);
         try
         {
-            connection._client = await McpClient
-                .CreateAsync(
-                    transport,
-                    new McpClientOptions
-                    {
-                        ClientInfo = new Implementation { Name = "hyperspace", Version = "0.1.0" },
-
-                        // Only the caller's token limits the handshake. The negotiated version must not depend on how fast the server starts.
-                        InitializationTimeout = McpServerSpec.StartupTimeout,
-                        DiscoverProbeTimeout = Timeout.InfiniteTimeSpan,
-                        Handlers = new()
-                        {
-                            NotificationHandlers =
-                            [
-                                new(NotificationMethods.ToolListChangedNotification, connection.OnListChanged),
-                                new(NotificationMethods.ProgressNotification, connection._progress.OnNotification),
-                            ],
-                        },
-                    },
-                    loggerFactory: null,
-                    cancellationToken
-                )
-                .ConfigureAwait(false);
+            var options = connection.CreateClientOptions();
+            connection._client = await McpClient.CreateAsync(transport, options, loggerFactory: null, cancellationToken).ConfigureAwait(false);
             connection.ServerName = connection.GetServerName();
             connection.HasSession = process is not null || connection._client.SessionId is not null;
             await connection.ListAsync(cancellationToken).ConfigureAwait(false);
@@ -181,7 +160,8 @@ internal sealed class McpConnection : IAsyncDisposable
         var token = onProgress is null ? null : _progress.Add(onProgress);
         if (token is not null)
         {
-            (call["_meta"] ??= new JsonObject())["progressToken"] = token;
+            call["_meta"] ??= new JsonObject();
+            call["_meta"]!["progressToken"] = token;
         }
 
         try
@@ -218,20 +198,7 @@ internal sealed class McpConnection : IAsyncDisposable
             try
             {
                 var response = await RequestAsync(RequestMethods.ResourcesRead, new() { ["uri"] = uri }, linked.Token).ConfigureAwait(false);
-                var meta = new JsonObject { [ContentBlocks.LinkKey] = uri };
-                var files = response
-                    .GetArrayOrEmpty("contents")
-                    .Select(resource =>
-                        JsonSerializer.SerializeToElement(
-                            new
-                            {
-                                type = "resource",
-                                resource,
-                                _meta = meta,
-                            }
-                        )
-                    )
-                    .ToList();
+                var files = response.GetArrayOrEmpty("contents").Select(resource => Embed(resource, uri)).ToList();
                 var bytes = files.Sum(file => JsonMarshal.GetRawUtf8Value(file).Length + ToolRunResult.MaxOmissionBytes);
                 if (bytes <= freeBytes && blocks.Count + embedded.Count + files.Count <= ToolRunResult.MaxBlocks)
                 {
@@ -246,6 +213,17 @@ internal sealed class McpConnection : IAsyncDisposable
         }
 
         return embedded;
+    }
+
+    private static JsonElement Embed(JsonElement resource, string linkUri)
+    {
+        var block = new
+        {
+            type = "resource",
+            resource,
+            _meta = new JsonObject { [ContentBlocks.LinkKey] = linkUri },
+        };
+        return JsonSerializer.SerializeToElement(block);
     }
 
     private static JsonObject CreateCallParameters(string tool, string arguments)
@@ -276,6 +254,24 @@ internal sealed class McpConnection : IAsyncDisposable
 
         _closing.Dispose();
     }
+
+    private McpClientOptions CreateClientOptions() =>
+        new()
+        {
+            ClientInfo = new Implementation { Name = "hyperspace", Version = "0.1.0" },
+
+            // Only the caller's token limits the handshake. The negotiated version must not depend on how fast the server starts.
+            InitializationTimeout = McpServerSpec.StartupTimeout,
+            DiscoverProbeTimeout = Timeout.InfiniteTimeSpan,
+            Handlers = new()
+            {
+                NotificationHandlers =
+                [
+                    new(NotificationMethods.ToolListChangedNotification, OnListChanged),
+                    new(NotificationMethods.ProgressNotification, _progress.OnNotification),
+                ],
+            },
+        };
 
     private string GetServerName()
     {
@@ -410,10 +406,12 @@ internal sealed class McpConnection : IAsyncDisposable
                 foreach (var tool in McpTool.ParseList(response))
                 {
                     length += tool.Description.Length + tool.InputSchema.Length;
-                    tools[tool.Name] =
-                        length <= MaxToolListLength
-                            ? RegisterHeaderParameters(tool)
-                            : throw new IOException($"The server's tool descriptions and schemas exceed {MaxToolListLength} characters in total.");
+                    if (length > MaxToolListLength)
+                    {
+                        throw new IOException($"The server's tool descriptions and schemas exceed {MaxToolListLength} characters in total.");
+                    }
+
+                    tools[tool.Name] = RegisterHeaderParameters(tool);
                 }
 
                 cursor = response.TryGetProperty("nextCursor", out var next) && next.ValueKind == JsonValueKind.String ? next.GetString() : null;

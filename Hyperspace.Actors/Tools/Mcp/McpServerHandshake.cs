@@ -59,7 +59,8 @@ internal sealed class McpServerHandshake(
             }
             catch (Exception e) when (McpServerPool.IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
             {
-                failures.Add(DescribeFailure(last = e, login));
+                last = e;
+                failures.Add(DescribeFailure(e, login));
                 if (!ShouldTryNextHandshake(e))
                 {
                     break;
@@ -80,13 +81,7 @@ internal sealed class McpServerHandshake(
     {
         if (spec.Command is not null)
         {
-            // A public server has new buyers often, so each start updates its package.
-            if (
-                spec.Buyer is null
-                && Path.GetFileName(spec.Command) == "npx"
-                && McpSandbox.IsUsed(spec.Sandbox)
-                && (spec.IsPublic || !sandbox.HasPackage(spec.Key))
-            )
+            if (NeedsInstaller())
             {
                 var installer = await StartAsync(handshake, spec with { IsInstaller = true }, cancellationToken).ConfigureAwait(false);
                 await installer.DisposeAsync().ConfigureAwait(false);
@@ -111,9 +106,18 @@ internal sealed class McpServerHandshake(
         return connection;
     }
 
+    private bool NeedsInstaller()
+    {
+        var isOwnersSandboxedNpx = spec.Buyer is null && Path.GetFileName(spec.Command) == "npx" && McpSandbox.IsUsed(spec.Sandbox);
+
+        // A public server has new buyers often, so each start updates its package.
+        return isOwnersSandboxedNpx && (spec.IsPublic || !sandbox.HasPackage(spec.Key));
+    }
+
     private Task<McpConnection> StartAsync(HandshakeKind handshake, McpServerSpec instance, CancellationToken cancellationToken)
     {
-        var process = _process = McpProcess.Start(instance, sandbox);
+        var process = McpProcess.Start(instance, sandbox);
+        _process = process;
         var pipe = new StreamClientTransport(process.Input, new McpMessageStream(process.Output, McpFraming.Lines));
         return OpenAsync(handshake, pipe, process, cancellationToken);
     }

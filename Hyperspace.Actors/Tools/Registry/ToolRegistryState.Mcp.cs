@@ -47,6 +47,10 @@ internal sealed record McpToolsListed(string Key, IReadOnlyCollection<McpTool> L
 /// <summary>The registry logic for MCP tools: selects the tools to offer and keeps them in sync with each server's tool list.</summary>
 internal sealed partial record ToolRegistryState
 {
+    private const int MaxNamesInError = 50;
+    private const int MaxPrefixLength = 48;
+    private const int NameHashLength = 8;
+
     /// <summary>
     /// Registers an MCP server's tools under the names <c>{serverName}.{tool}</c>. A hash of each tool's description and schema is stored, so that later
     /// changes can be detected. Previously registered tools of the server are removed if they are no longer selected. A tool that cannot be offered, for
@@ -59,7 +63,7 @@ internal sealed partial record ToolRegistryState
         {
             return ToolDecision.Refused(
                 ErrorCodes.InvalidParams,
-                $"The MCP server has no tool '{absent}'. Available tools: {string.Join(", ", command.ListedTools.Select(t => t.Name).Take(50))}."
+                $"The MCP server has no tool '{absent}'. Available tools: {string.Join(", ", command.ListedTools.Select(t => t.Name).Take(MaxNamesInError))}."
             );
         }
 
@@ -87,13 +91,16 @@ internal sealed partial record ToolRegistryState
         var names = added.ConvertAll(a => a.Tool.Definition.Name);
         var removed = Tools.Where(t => GetServerKey(t.Value) == key && !names.Contains(t.Key)).Select(t => new ToolRemoved(t.Key)).ToList();
         var total = Tools.Count - removed.Count + names.Count(n => !Tools.ContainsKey(n));
-        return total > ToolLimits.MaxTools
-            ? ToolDecision.Refused(
+        if (total > ToolLimits.MaxTools)
+        {
+            return ToolDecision.Refused(
                 ErrorCodes.TooLarge,
                 $"Registering this server would give the peer {total} tools; the maximum is {ToolLimits.MaxTools}. "
                     + $"Select fewer tools in the \"tools\" parameter."
-            )
-            : new ToolDecision([.. removed, server, .. added], names, null) { Skipped = skipped };
+            );
+        }
+
+        return new ToolDecision([.. removed, server, .. added], names, null) { Skipped = skipped };
     }
 
     /// <summary>
@@ -115,13 +122,19 @@ internal sealed partial record ToolRegistryState
             var approved = McpToolConfiguration.Parse(tool.Provider.Configuration);
             var current = listed.GetValueOrDefault(approved.Tool);
             var isOffered = Tools.ContainsKey(name);
-            if (current is null || (isOffered && current.Pin == approved.Pin && current.Hints == tool.Definition.Hints))
+            var isUnchanged = current is not null && current.Pin == approved.Pin && current.Hints == tool.Definition.Hints;
+            if (isOffered && isUnchanged)
             {
-                events.AddRange(current is null && isOffered ? [new ToolWithdrawn(name)] : []);
+                continue;
+            }
+
+            if (current is null)
+            {
+                WithdrawIfOffered(name);
             }
             else if (current.DescribeChangesSince(tool.Definition) is { } changes)
             {
-                events.AddRange(isOffered ? [new ToolWithdrawn(name)] : []);
+                WithdrawIfOffered(name);
                 blocked.Add(
                     new Refusal(ErrorCodes.BridgeFailed, $"Tool '{name}' is blocked because the MCP server changed it after registration. Changes: {changes}.")
                 );
@@ -141,6 +154,14 @@ internal sealed partial record ToolRegistryState
         var remainingCapacity = ToolLimits.MaxTools - Tools.Count - restoredCount + events.OfType<ToolWithdrawn>().Count();
         events.AddRange(added.Take(Math.Max(0, remainingCapacity)));
         return new ToolDecision(events, [.. events.OfType<ToolAdded>().Select(a => a.Tool.Definition.Name)], null) { Skipped = [.. blocked, .. skipped] };
+
+        void WithdrawIfOffered(string name)
+        {
+            if (Tools.ContainsKey(name))
+            {
+                events.Add(new ToolWithdrawn(name));
+            }
+        }
     }
 
     private bool IsNew(string name) => !Tools.ContainsKey(name) && !Withdrawn.ContainsKey(name) && !Excluded.ContainsKey(name);
@@ -186,21 +207,22 @@ internal sealed partial record ToolRegistryState
     private static string CreateMcpToolName(string prefix, string tool)
     {
         var name = $"{prefix}.{ToolDefinitionValidation.SanitizeName(tool)}";
-        var exact = name.Length <= ToolDefinitionValidation.MaxNameLength && ToolDefinitionValidation.IsValidName(tool);
-        return exact
-            ? name
-            : $"{name[..Math.Min(name.Length, ToolDefinitionValidation.MaxNameLength - 9)]}-"
-                + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(tool)))[..8];
+        if (name.Length <= ToolDefinitionValidation.MaxNameLength && ToolDefinitionValidation.IsValidName(tool))
+        {
+            return name;
+        }
+
+        var suffix = "-" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(tool)))[..NameHashLength];
+        var keptLength = Math.Min(name.Length, ToolDefinitionValidation.MaxNameLength - suffix.Length);
+        return name[..keptLength] + suffix;
     }
 
     private string FindUnusedPrefix(string serverName)
     {
-        var wanted = ToolDefinitionValidation.SanitizeName(
-            serverName.Contains('/', StringComparison.Ordinal) ? serverName[(serverName.LastIndexOf('/') + 1)..] : serverName
-        );
-        if (wanted.Length > 48)
+        var wanted = ToolDefinitionValidation.SanitizeName(serverName.Split('/')[^1]);
+        if (wanted.Length > MaxPrefixLength)
         {
-            wanted = wanted[..48];
+            wanted = wanted[..MaxPrefixLength];
         }
 
         var candidates = Enumerable.Range(1, int.MaxValue).Select(i => i == 1 ? wanted : $"{wanted}-{i}");

@@ -29,28 +29,10 @@ internal sealed partial class SchemaEvaluation
 
                 break;
             case "patternProperties":
-                foreach (var pattern in rule.EnumerateObject())
-                {
-                    foreach (var member in value.EnumerateObject().Where(m => IsMatch(pattern.Name, m.Name) == true))
-                    {
-                        Check(pattern.Value, member.Value, GetChildPath(path, member.Name), errors);
-                    }
-                }
-
+                CheckPatternProperties(rule, value, path, errors);
                 break;
             case "additionalProperties":
-                foreach (var member in value.EnumerateObject().Where(m => !IsDeclaredProperty(node, m.Name)))
-                {
-                    if (rule.ValueKind == JsonValueKind.False)
-                    {
-                        errors.Add(new SchemaError(GetChildPath(path, member.Name), "is not a known property"));
-                    }
-                    else
-                    {
-                        Check(rule, member.Value, GetChildPath(path, member.Name), errors);
-                    }
-                }
-
+                CheckAdditionalProperties(node, rule, value, path, errors);
                 break;
             case "propertyNames":
                 foreach (var member in value.EnumerateObject())
@@ -74,6 +56,32 @@ internal sealed partial class SchemaEvaluation
                 break;
             default:
                 break;
+        }
+    }
+
+    private void CheckPatternProperties(JsonElement rule, JsonElement value, string path, List<SchemaError> errors)
+    {
+        foreach (var pattern in rule.EnumerateObject())
+        {
+            foreach (var member in value.EnumerateObject().Where(m => IsMatch(pattern.Name, m.Name) == true))
+            {
+                Check(pattern.Value, member.Value, GetChildPath(path, member.Name), errors);
+            }
+        }
+    }
+
+    private void CheckAdditionalProperties(JsonElement node, JsonElement rule, JsonElement value, string path, List<SchemaError> errors)
+    {
+        foreach (var member in value.EnumerateObject().Where(m => !IsDeclaredProperty(node, m.Name)))
+        {
+            if (rule.ValueKind == JsonValueKind.False)
+            {
+                errors.Add(new SchemaError(GetChildPath(path, member.Name), "is not a known property"));
+            }
+            else
+            {
+                Check(rule, member.Value, GetChildPath(path, member.Name), errors);
+            }
         }
     }
 

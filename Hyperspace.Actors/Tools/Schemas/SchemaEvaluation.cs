@@ -10,6 +10,8 @@ namespace Hyperspace.Actors.Tools.Schemas;
 internal sealed partial class SchemaEvaluation(JsonSchema schema)
 {
     private const int MaxSteps = 100_000;
+    private const int MaxQuotedLength = 200;
+    private const double MultipleTolerance = 1e-9;
     private static readonly string[] StringKeywords = ["minLength", "maxLength", "pattern", "format"];
     private int _steps;
     private int _depth;
@@ -313,9 +315,9 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
     private static bool IsMultiple(JsonElement value, JsonElement rule) =>
         value.TryGetDecimal(out var x) && rule.TryGetDecimal(out var y) && y != 0
             ? x % y == 0
-            : Math.Abs(Math.IEEERemainder(value.GetDouble(), rule.GetDouble())) < 1e-9;
+            : Math.Abs(Math.IEEERemainder(value.GetDouble(), rule.GetDouble())) < MultipleTolerance;
 
     private static long GetLimit(JsonElement rule) => rule.ValueKind == JsonValueKind.Number && rule.TryGetDouble(out var limit) ? (long)limit : 0;
 
-    private static string Truncate(string text) => text.Length <= 200 ? text : text[..200] + "…";
+    private static string Truncate(string text) => text.Length <= MaxQuotedLength ? text : text[..MaxQuotedLength] + "…";
 }
