@@ -124,14 +124,24 @@ internal sealed class MatrixState : IDisposable
     /// </summary>
     public OutcomeSharing Restrict(string capability, OutcomeSharing requested)
     {
-        var sharing = Index.GetAudience(capability) switch
+        if (MatrixModel.IsOfferedBy(_localPeerId, capability))
         {
-            _ when MatrixModel.IsOfferedBy(_localPeerId, capability) => OutcomeSharing.None,
-            { IsPublic: true } => requested with { PublishesCounts = requested.PublishesCounts || requested.Audience.IsPublic },
-            var allowed when requested.Audience.IsPublic || requested.Audience == allowed => new OutcomeSharing(allowed, PublishesCounts: false),
-            _ => OutcomeSharing.None,
-        };
+            return OutcomeSharing.None;
+        }
+
+        var sharing = LimitToAudience(requested, Index.GetAudience(capability));
         return sharing.Audience.CircleId is null || CanWrite(sharing.Audience) ? sharing : sharing with { Audience = Audience.Private };
+    }
+
+    private static OutcomeSharing LimitToAudience(OutcomeSharing requested, Audience allowed)
+    {
+        if (allowed.IsPublic)
+        {
+            return requested with { PublishesCounts = requested.PublishesCounts || requested.Audience.IsPublic };
+        }
+
+        var coversAllowed = requested.Audience.IsPublic || requested.Audience == allowed;
+        return coversAllowed ? new OutcomeSharing(allowed, PublishesCounts: false) : OutcomeSharing.None;
     }
 
     /// <summary>
@@ -188,7 +198,13 @@ internal sealed class MatrixState : IDisposable
     {
         foreach (var id in changes.Removed)
         {
-            if (_circleRecords.Remove(id, out var old) && _model.Find(old.Source, old.Capability) is var held && held.Outcomes == old.Outcomes)
+            if (!_circleRecords.Remove(id, out var old))
+            {
+                continue;
+            }
+
+            var held = _model.Find(old.Source, old.Capability);
+            if (held.Outcomes == old.Outcomes)
             {
                 _model.Apply(new SumsChange(old.Source, old.Capability, held, OutcomeSums.Empty));
             }
@@ -202,7 +218,8 @@ internal sealed class MatrixState : IDisposable
                 continue;
             }
 
-            if (_eviction.TryAdmit(source, sums.Outcomes) && _model.Merge(source, capability, sums) && !_model.IsSelf(source))
+            var isMerged = _eviction.TryAdmit(source, sums.Outcomes) && _model.Merge(source, capability, sums);
+            if (isMerged && !_model.IsSelf(source))
             {
                 _circleRecords[record.Id] = (source, capability, sums.Outcomes);
             }
@@ -226,18 +243,22 @@ internal sealed class MatrixState : IDisposable
     public int ReplaceOffered(MatrixMessages.Offered offered)
     {
         var valid = offered.Capabilities.Where(c => c.PeerId == offered.PeerId && MatrixModel.IsOfferedBy(offered.PeerId, c.Id)).ToList();
-        foreach (
-            var removed in Index
-                .GetIdsByPeer(offered.PeerId)
-                .Where(id => !MatrixCommands.SetSkills.Owns(id))
-                .Except(valid.Select(c => c.Id), StringComparer.Ordinal)
-                .ToList()
-        )
+        var indexed = Index.GetIdsByPeer(offered.PeerId).Where(id => !MatrixCommands.SetSkills.Owns(id));
+        foreach (var removed in indexed.Except(valid.Select(c => c.Id), StringComparer.Ordinal).ToList())
         {
             Index.Remove(removed);
         }
 
-        return valid.Count(capability => !Index.Put(capability, offered.Expires.ToUnixTimeMilliseconds()));
+        var rejected = 0;
+        foreach (var capability in valid)
+        {
+            if (!Index.Put(capability, offered.Expires.ToUnixTimeMilliseconds()))
+            {
+                rejected++;
+            }
+        }
+
+        return rejected;
     }
 
     /// <summary>
@@ -300,10 +321,8 @@ internal sealed class MatrixState : IDisposable
 
         foreach (var author in _model.PublicAuthors)
         {
-            if (
-                _model.Find(author, outcome.Capability) is { Outcomes: > 0 } sums
-                && LocalOutcomes.Predict(sums, outcome.Terms.AsSpan(), _outcomes.Rarity) is { } good
-            )
+            var sums = _model.Find(author, outcome.Capability);
+            if (sums.Outcomes > 0 && LocalOutcomes.Predict(sums, outcome.Terms.AsSpan(), _outcomes.Rarity) is { } good)
             {
                 _predictions[author] = _predictions.GetValueOrDefault(author) + Tally.FromOutcome(good == outcome.Good);
             }

@@ -25,6 +25,9 @@ namespace Hyperspace.Actors.Memory;
 /// <summary>Extension methods that add the distributed memory to a peer.</summary>
 public static class MemoryExtensions
 {
+    private const int RecordIdBytes = 32;
+    private const int MaxConcurrentCalls = 64;
+
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
@@ -78,18 +81,9 @@ public static class MemoryExtensions
                 });
                 var replicaHost = system.StartChild(Primitive.Memory, ActorProps.Create(() => new ReplicaHostActor(services)), "replicas");
                 registry.Register<ActorKeys.MemoryHolder>(replicaHost);
-                registry.Register<ActorKeys.Memory>(
-                    system.StartChild(
-                        Primitive.Memory,
-                        Supervision.RestartAfterStop(
-                            system,
-                            ActorProps.Create(() => new MemoryActor(services, replicaHost)),
-                            "notes",
-                            MemoryActor.WriteFailedRefusal
-                        ),
-                        "memory"
-                    )
-                );
+                var notes = ActorProps.Create(() => new MemoryActor(services, replicaHost));
+                var supervisor = Supervision.RestartAfterStop(system, notes, "notes", MemoryActor.WriteFailedRefusal);
+                registry.Register<ActorKeys.Memory>(system.StartChild(Primitive.Memory, supervisor, "memory"));
                 Serve(rpc, services, replicaHost);
                 if (hostsReplicas)
                 {
@@ -102,17 +96,9 @@ public static class MemoryExtensions
     {
         var replicas = services.LocalReplicas;
         Handle(RpcMethods.MemoryPut, MemoryPutRequest.Parser, IsValid, (request, _, token) => PutAsync(request, replicaHost, token));
-        Handle(
-            RpcMethods.MemoryMissing,
-            MemoryMissingRequest.Parser,
-            request => request.Vnode < MemoryLimits.VnodeCount && request.Ids.Count <= MemoryLimits.MaxIdsPerRecord && request.Ids.All(id => id.Length == 32),
-            (request, _, _) => Task.FromResult(replicas.FindMissing(request))
-        );
-        Handle(
-            RpcMethods.MemoryGet,
-            MemoryGetRequest.Parser,
-            request => request.Vnode < MemoryLimits.VnodeCount && request.Id.Length == 32,
-            (request, caller, _) => Task.FromResult(replicas.Get(request, services.IsTrusted(caller)))
+        Handle(RpcMethods.MemoryMissing, MemoryMissingRequest.Parser, IsValid, (request, _, _) => Task.FromResult(replicas.FindMissing(request)));
+        Handle(RpcMethods.MemoryGet, MemoryGetRequest.Parser, IsValid, (request, caller, _) =>
+            Task.FromResult(replicas.Get(request, services.IsTrusted(caller)))
         );
         Handle(RpcMethods.MemoryRecall, MemoryRecallRequest.Parser, IsValid, (request, caller, token) =>
             Task.FromResult(replicas.Search(request, services.IsTrusted(caller), token))
@@ -150,7 +136,7 @@ public static class MemoryExtensions
             var strangers = Create();
             rpc.Handle(method, (call, token) => (services.IsTrusted(call.Caller) ? trusted : strangers).Serve(call, token));
 
-            SyncService<TRequest, TReply> Create() => new(parser, isValid, handler, maxConcurrent: 64);
+            SyncService<TRequest, TReply> Create() => new(parser, isValid, handler, MaxConcurrentCalls);
         }
     }
 
@@ -203,6 +189,11 @@ public static class MemoryExtensions
     }
 
     private static bool IsValid(MemoryPutRequest request) => request.Envelopes.Count is > 0 and <= MemoryLimits.MaxRecordsPerPut;
+
+    private static bool IsValid(MemoryMissingRequest request) =>
+        request.Vnode < MemoryLimits.VnodeCount && request.Ids.Count <= MemoryLimits.MaxIdsPerRecord && request.Ids.All(id => id.Length == RecordIdBytes);
+
+    private static bool IsValid(MemoryGetRequest request) => request.Vnode < MemoryLimits.VnodeCount && request.Id.Length == RecordIdBytes;
 
     private static bool IsValid(MemoryRecallRequest request) =>
         request.Terms.Count <= MemoryLimits.MaxTerms

@@ -53,7 +53,7 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     public NoteInfo? Find(string? id) => _notes.GetValueOrDefault(id ?? "") is { } note && !IsForgotten(note) ? note : null;
 
     /// <summary>Returns a note's position in the list, even if it was removed since the previous page. Returns null if the ID is unknown.</summary>
-    public (ulong, ulong, string)? FindCursor(string? id)
+    public (ulong WallMs, ulong Seq, string Id)? FindCursor(string? id)
     {
         if (_notes.TryGetValue(id ?? "", out var note))
         {
@@ -89,15 +89,22 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
             ?.ReplacementId;
 
     /// <summary>Returns whether a note's author has forgotten it. The note need not be in the view.</summary>
-    public bool IsForgotten(NoteInfo note) =>
-        GetAmendments(note.Id, note).Any(amendment => amendment is ForgetRecord)
-        || (GetAmendments(note.Scope.Key, note) is [_, ..] forgets && forgets.Max(forget => ((ForgetRecord)forget).ThroughSeq) >= note.Seq);
+    public bool IsForgotten(NoteInfo note)
+    {
+        if (GetAmendments(note.Id, note).Any(amendment => amendment is ForgetRecord))
+        {
+            return true;
+        }
+
+        var scopeForgets = GetAmendments(note.Scope.Key, note);
+        return scopeForgets.Length > 0 && scopeForgets.Cast<ForgetRecord>().Max(forget => forget.ThroughSeq) >= note.Seq;
+    }
 
     /// <summary>Returns this peer's notes that are still stored, although they were forgotten or expired long ago. Circle notes expire in the store.</summary>
     public List<NoteInfo> GetObsolete(DateTimeOffset now) => [.. _notes.Values.Where(note => note.Scope.Author == self && IsObsolete(note, now))];
 
     /// <summary>Returns the user's notes that match a filter, newest first.</summary>
-    public IEnumerable<NoteInfo> GetNewest(NoteFilter filter, DateTimeOffset now, (ulong, ulong, string)? before = null) =>
+    public IEnumerable<NoteInfo> GetNewest(NoteFilter filter, DateTimeOffset now, (ulong WallMs, ulong Seq, string Id)? before = null) =>
         Mine.Where(note => note.Matches(filter, (ulong)now.ToUnixTimeMilliseconds()))
             .Where(note => before is null || GetOrder(note).CompareTo(before.Value) < 0)
             .OrderByDescending(GetOrder);
@@ -140,7 +147,7 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
         }
     }
 
-    private static (ulong, ulong, string) GetOrder(NoteInfo note) => (note.WallMs, note.Seq, note.Id);
+    private static (ulong WallMs, ulong Seq, string Id) GetOrder(NoteInfo note) => (note.WallMs, note.Seq, note.Id);
 
     private static IEnumerable<string> GetTargets(MemoryRecord amendment)
     {
@@ -192,7 +199,12 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
 
         if (record.Scope.Author == self)
         {
-            var seq = (record as ItemRecord)?.Item.Seq ?? (record as ForgetRecord)?.ThroughSeq ?? 0;
+            var seq = record switch
+            {
+                ItemRecord note => note.Item.Seq,
+                ForgetRecord forget => forget.ThroughSeq,
+                _ => 0UL,
+            };
             _lastSeqs[record.Scope] = Math.Max(_lastSeqs.GetValueOrDefault(record.Scope), seq);
         }
 

@@ -108,17 +108,8 @@ internal sealed class TaskBudget(TaskServices services)
         var step = CreateStep(state, spent);
         if (CreateCommitCommand(begun, spent, step) is { } commit)
         {
-            // A task whose funding failed may have no reservation.
-            await PollUntilAsync(
-                    commit with
-                    {
-                        MayBeRefunded = settlement.MayBeRefunded,
-                    },
-                    reply => !reply.IsRefused || (spent.IsZero && reply.Refusal.Code is not (ErrorCodes.Timeout or ErrorCodes.JournalFailed)),
-                    _ => onDelayed(spent),
-                    stopping
-                )
-                .ConfigureAwait(false);
+            var command = commit with { MayBeRefunded = settlement.MayBeRefunded };
+            await PollUntilAsync(command, reply => IsFinalCommitReply(reply, spent), _ => onDelayed(spent), stopping).ConfigureAwait(false);
         }
 
         return settlement;
@@ -136,6 +127,18 @@ internal sealed class TaskBudget(TaskServices services)
     /// <summary>Notifies the paying session that the task has no more pending refunds.</summary>
     public void ReportRefund(TaskId task, SessionId payer) =>
         services.Registry.Get<ActorKeys.Sessions>().Tell(new SessionCommands.CheckRefund(payer, task.Value), ActorRefs.NoSender);
+
+    private static bool IsFinalCommitReply(Reply<SessionView> reply, Amount spent)
+    {
+        if (!reply.IsRefused)
+        {
+            return true;
+        }
+
+        // A task whose funding failed may have no reservation.
+        var isTransient = reply.Refusal.Code is ErrorCodes.Timeout or ErrorCodes.JournalFailed;
+        return spent.IsZero && !isTransient;
+    }
 
     // A worker's outside costs can exceed the task's budget, which is all that the paying session has reserved.
     private static TaskSettlement ToSettlement(SessionView session) =>

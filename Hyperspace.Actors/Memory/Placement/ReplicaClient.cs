@@ -32,11 +32,14 @@ internal sealed class ReplicaClient(IRpc rpc)
         {
             var request = new MemoryPutRequest { Envelopes = { batch.Select(record => UnsafeByteOperations.UnsafeWrap(record.Bytes)) } };
             var (reply, failure) = await CallAsync(peer, RpcMethods.MemoryPut, request, MemoryPutReply.Parser, cancellationToken).ConfigureAwait(false);
-            if (reply is null || reply.Code.Length > 0)
+            if (reply is null)
             {
-                return reply is null
-                    ? new Refusal(ErrorCodes.PeerUnreachable, failure!)
-                    : new Refusal(reply.Code, UntrustedText.ToLine(reply.Message, MaxRefusalLength));
+                return new Refusal(ErrorCodes.PeerUnreachable, failure!);
+            }
+
+            if (reply.Code.Length > 0)
+            {
+                return new Refusal(reply.Code, UntrustedText.ToLine(reply.Message, MaxRefusalLength));
             }
         }
 
@@ -95,8 +98,14 @@ internal sealed class ReplicaClient(IRpc rpc)
         var ids = new HashSet<string>(StringComparer.Ordinal);
         var request = new MemoryOwnRequest();
         var bytes = 0L;
-        while (bytes < MaxAuthoredBytes && vnodes.FindIndex(vnode => vnode >= request.Vnode) is >= 0 and var next)
+        while (bytes < MaxAuthoredBytes)
         {
+            var next = vnodes.FindIndex(vnode => vnode >= request.Vnode);
+            if (next < 0)
+            {
+                break;
+            }
+
             if (vnodes[next] != request.Vnode)
             {
                 request = new MemoryOwnRequest { Vnode = (uint)vnodes[next] };
@@ -105,7 +114,7 @@ internal sealed class ReplicaClient(IRpc rpc)
             var (reply, _) = await CallAsync(peer, RpcMethods.MemoryOwn, request, MemoryOwnReply.Parser, cancellationToken).ConfigureAwait(false);
             if (reply is null)
             {
-                return (records, true);
+                return (records, HasFailed: true);
             }
 
             var before = records.Count;
@@ -122,7 +131,7 @@ internal sealed class ReplicaClient(IRpc rpc)
             request = new MemoryOwnRequest { Vnode = reply.Vnode, After = reply.Id };
         }
 
-        return (records, false);
+        return (records, HasFailed: false);
     }
 
     /// <summary>Returns the fingerprints of the records that a peer stores for an author, by vnode. Returns null if the call fails.</summary>

@@ -17,6 +17,9 @@ internal static class SqliteFile
     /// <summary>The extension of a file that <see cref="MoveAside"/> has renamed.</summary>
     public const string AsideSuffix = ".aside";
 
+    private const int MaxInlineRowBytes = 1000;
+    private const int OverflowBytes = 4608;
+
     /// <summary>The time after which a file that was moved aside is deleted. An erasure of text deletes it earlier.</summary>
     public static readonly TimeSpan AsideLifetime = TimeSpan.FromDays(30);
 
@@ -69,7 +72,7 @@ internal static class SqliteFile
     }
 
     /// <summary>Returns whether an exception indicates that the file is corrupt or is not a database.</summary>
-    public static bool IsCorruption(SqliteException e) => e.SqliteErrorCode is 11 or 26;
+    public static bool IsCorruption(SqliteException e) => e.SqliteErrorCode is SQLitePCL.raw.SQLITE_CORRUPT or SQLitePCL.raw.SQLITE_NOTADB;
 
     /// <summary>Returns whether a file fails SQLite's integrity check. A file that is locked or cannot be opened is not known to be damaged.</summary>
     /// <param name="path">The path of an existing file.</param>
@@ -96,7 +99,8 @@ internal static class SqliteFile
     {
         var now = RealTime.Clock.GetUtcNow().UtcDateTime;
         var aside = string.Create(CultureInfo.InvariantCulture, $"{path}.{now:yyyyMMdd-HHmmss-fff}{AsideSuffix}");
-        foreach (var suffix in ((string[])["-wal", ""]).Where(suffix => File.Exists(path + suffix)))
+        string[] suffixes = ["-wal", ""];
+        foreach (var suffix in suffixes.Where(suffix => File.Exists(path + suffix)))
         {
             File.SetLastWriteTimeUtc(path + suffix, now);
             File.Move(path + suffix, aside + suffix);
@@ -128,7 +132,7 @@ internal static class SqliteFile
     }
 
     /// <summary>Estimates the disk space of a row in a <c>WITHOUT ROWID</c> table. Pages are not full, and a long row also occupies an overflow page.</summary>
-    public static long EstimateRowBytes(long payloadBytes) => payloadBytes <= 1000 ? payloadBytes * 3 / 2 : payloadBytes + 4608;
+    public static long EstimateRowBytes(long payloadBytes) => payloadBytes <= MaxInlineRowBytes ? payloadBytes * 3 / 2 : payloadBytes + OverflowBytes;
 
     /// <summary>
     /// Empties the write-ahead log if it exceeds a size. Without this, a stream of small writes would grow the log to 4 MB. Call this method outside a

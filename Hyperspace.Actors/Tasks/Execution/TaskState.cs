@@ -188,19 +188,7 @@ internal sealed record TaskState
         {
             (null, TaskEvents.Begun begun) => new TaskState { Begun = begun, Steps = CreateSteps(begun) },
             (null, _) => throw new InvalidOperationException($"Invalid task journal: unexpected first event {evt.GetType().Name}."),
-            (_, TaskEvents.StepStarted started) => state.UpdateStep(started.StepId, step =>
-                step with
-                {
-                    Status = step.Step.Kind == StepKind.Approval ? WorkStatus.InputRequired : WorkStatus.Working,
-                    History = step.Question is null ? BeginAttempt(step, started) : step.History,
-                    AnswerCalls = step.AnswerCalls + (step.Question is null ? 0 : 1),
-                    Blocks = [],
-                    Attempt = started.Attempt,
-                    Worker = started.Worker,
-                    Input = started.Input,
-                    PriceMicro = started.PriceMicro,
-                }
-            ),
+            (_, TaskEvents.StepStarted started) => state.UpdateStep(started.StepId, step => ApplyStepStarted(step, started)),
             (_, TaskEvents.StepEnded ended) => state.UpdateStep(ended.StepId, step => ApplyStepEnded(step, ended)),
             (_, TaskEvents.SubtaskAsked asked) => state.UpdateStep(asked.StepId, step => step with { SubtaskQuestions = asked }),
             (_, TaskEvents.Ended ended) => state with { Ended = ended },
@@ -230,12 +218,14 @@ internal sealed record TaskState
     /// <summary>Returns the event that ends the task now, or null if the task continues or has already ended.</summary>
     public TaskEvents.Ended? DecideEnd(DateTimeOffset now)
     {
-        if (Ended is not null || !Questions.IsEmpty || GetRunningSteps().Any(step => !step.GetQuestions().Any()) || GetReadySteps().Any())
+        var isWorking = GetRunningSteps().Any(step => !step.GetQuestions().Any());
+        if (Ended is not null || !Questions.IsEmpty || isWorking || GetReadySteps().Any())
         {
             return null;
         }
 
-        if ((Steps.Find(step => step.IsDenied) ?? Steps.Find(step => step.Status == WorkStatus.Failed)) is { } failed)
+        var failed = Steps.Find(step => step.IsDenied) ?? Steps.Find(step => step.Status == WorkStatus.Failed);
+        if (failed is not null)
         {
             return new TaskEvents.Ended(WorkStatus.Failed, GetTaskError(failed), now);
         }
@@ -310,12 +300,13 @@ internal sealed record TaskState
     private static ImmutableList<(StepAttempt Attempt, bool IsDeclined)> BeginAttempt(StepState step, TaskEvents.StepStarted started) =>
         step
             .History.RemoveAll(earlier => earlier.IsDeclined && earlier.Attempt.Worker == started.Worker)
-            .Add((new StepAttempt(started.Worker, started.At, null, Amount.Zero(step.Cost.Currency), null), false));
+            .Add((new StepAttempt(started.Worker, started.At, null, Amount.Zero(step.Cost.Currency), null), IsDeclined: false));
 
     private static ImmutableList<(StepAttempt Attempt, bool IsDeclined)> UpdateAttempt(StepState step, TaskEvents.StepEnded ended, bool isOpen)
     {
         // A step also ends if no worker is found, in which case no attempt is open.
-        if (step.History is not [.., ({ EndedAt: null } last, _)])
+        var last = step.History.IsEmpty ? null : step.History[^1].Attempt;
+        if (last is null || last.EndedAt is not null)
         {
             return step.History;
         }
@@ -323,6 +314,19 @@ internal sealed record TaskState
         var attempt = last with { Cost = last.Cost + ended.Cost, EndedAt = isOpen ? null : ended.At, Error = isOpen ? null : ended.Error?.ToErrorText() };
         return step.History.SetItem(step.History.Count - 1, (attempt, !isOpen && ended.End == StepOutcome.Declined));
     }
+
+    private static StepState ApplyStepStarted(StepState step, TaskEvents.StepStarted started) =>
+        step with
+        {
+            Status = step.Step.Kind == StepKind.Approval ? WorkStatus.InputRequired : WorkStatus.Working,
+            History = step.Question is null ? BeginAttempt(step, started) : step.History,
+            AnswerCalls = step.AnswerCalls + (step.Question is null ? 0 : 1),
+            Blocks = [],
+            Attempt = started.Attempt,
+            Worker = started.Worker,
+            Input = started.Input,
+            PriceMicro = started.PriceMicro,
+        };
 
     private static StepState ApplyStepEnded(StepState step, TaskEvents.StepEnded ended)
     {
@@ -334,7 +338,8 @@ internal sealed record TaskState
         var questionCount = step.QuestionCount + (isAsked ? 1 : 0);
         var failures = step.Failures + (ended.End == StepOutcome.Failed ? 1 : 0);
         var isExhausted = StepRetryPolicy.IsExhausted(ended.End, failures, step.Step.Tries);
-        var hasTried = ended.End is StepOutcome.Done or StepOutcome.Failed or StepOutcome.Replaced && step.Worker is not null;
+        var hasWorkerFailed = ended.End is StepOutcome.Failed or StepOutcome.Replaced;
+        var hasTried = step.Worker is not null && (hasWorkerFailed || ended.End == StepOutcome.Done);
         return step with
         {
             Status = ended.End switch
@@ -356,8 +361,7 @@ internal sealed record TaskState
             Error = ended.Error,
             Cost = step.Cost + ended.Cost,
             Replaced = ended.End == StepOutcome.Replaced ? step.Replaced.Add((ended.Attempt, step.Worker!.Value)) : step.Replaced,
-            FailedWorkers =
-                ended.End is StepOutcome.Failed or StepOutcome.Replaced && step.Worker is { } failed ? step.FailedWorkers.Add(failed) : step.FailedWorkers,
+            FailedWorkers = hasWorkerFailed && step.Worker is { } failed ? step.FailedWorkers.Add(failed) : step.FailedWorkers,
             Outcomes = hasTried ? step.Outcomes.Add((step.Worker!.Value, ended.End == StepOutcome.Done)) : step.Outcomes,
         };
     }
