@@ -20,132 +20,100 @@ internal static class LedgerMethods
 
     public static IEnumerable<ApiMethod> All(PeerActors actors, PeerId self) =>
         [
-            ApiMethod.Create(
-                async (Dto.LedgerBalances request, CancellationToken ct) =>
-                {
-                    var balances = await actors.AskAsync<ActorKeys.Ledger, LedgerBalances>(
-                        new LedgerCommands.GetBalances(request.Prefix, request.After, request.Limit),
-                        cancellationToken: ct
-                    );
-                    return new Dto.AccountBalances(
-                        ApiResults.MapAll(balances.Balances, b => new Dto.AccountBalance(
-                            b.Account,
-                            b.Balance.Currency,
-                            ToApi(b.Balance),
-                            ToApi(b.Debits),
-                            ToApi(b.Credits)
-                        )),
-                        balances.Next
-                    );
-                }
-            ),
-            ApiMethod.Create(
-                async (Dto.LedgerStatement request, CancellationToken ct) =>
-                {
-                    var query = new LedgerCommands.GetStatement(request.Account, request.Currency, ParseCursor(request.After), request.Limit);
-                    var statement = await actors.AskAsync<ActorKeys.Ledger, LedgerStatement>(query, cancellationToken: ct);
-                    return new Dto.AccountStatement(statement.Account, ApiResults.MapAll(statement.Lines, ToApi), FormatCursor(statement.Next));
-                }
-            ),
-            ApiMethod.Create(
-                async (Dto.LedgerLines request, CancellationToken ct) =>
-                {
-                    var query = new LedgerCommands.GetLines(ParseCursor(request.After), request.Limit);
-                    var page = await actors.AskAsync<ActorKeys.Ledger, LedgerLines>(query, cancellationToken: ct);
-                    return new Dto.LedgerLinePage(ApiResults.MapAll(page.Lines, ToApi), FormatCursor(page.Next), page.Compacted);
-                }
-            ),
-            ApiMethod.Create(
-                async (Dto.LedgerAudit request, CancellationToken ct) =>
-                {
-                    var audit = await actors.AskAsync<ActorKeys.Ledger, LedgerAudit>(new LedgerCommands.Audit(request.Account), AuditTimeout, ct);
-                    var skipped = ApiResults.MapAll(audit.Skipped, s => new Dto.SkippedEvents(s.Manifest, s.Count));
-                    return new Dto.Audit(audit.Ok, audit.Events, audit.Entries, audit.Channels, audit.Busy, skipped, audit.Differences);
-                }
-            ),
-            ApiMethod.Create(
-                async (Dto.LedgerIncome request, CancellationToken ct) =>
-                {
-                    var by = Enum.Parse<IncomeBy>(request.By, ignoreCase: true);
-                    var query = new LedgerCommands.GetIncome(by, request.Since, request.Limit);
-                    var income = await actors.AskAsync<ActorKeys.Ledger, LedgerIncome>(query, cancellationToken: ct);
-                    return ApiResults.MapAll(income.Sums, s => new Dto.Income(
-                        s.Name,
-                        s.Amount.Currency,
-                        ToApi(s.Amount),
-                        s.Calls,
-                        ToApi(s.Paid),
-                        ToApi(s.Owed),
-                        ToApi(s.Claimable)
-                    ));
-                }
-            ),
-            ApiMethod.Create(
-                async (Dto.LedgerToday _, CancellationToken ct) =>
-                    ToApi(await actors.AskAsync<ActorKeys.Quotas, QuotaUsage>(new QuotaCommands.Get(), cancellationToken: ct))
-            ),
-            ApiMethod.Create(
-                async (Dto.LedgerSettlements request, CancellationToken ct) =>
-                {
-                    var settlements = await actors.AskAsync<ActorKeys.Ledger, LedgerSettlements>(
-                        new LedgerCommands.GetSettlements(request.Round, request.PeerId is { } peer ? PeerIdParameter.Normalize(peer, "peerId") : null),
-                        cancellationToken: ct
-                    );
-                    return new Dto.Settlements(
-                        ApiResults.MapAll(settlements.Local, ToApi),
-                        ApiResults.MapAll(settlements.Received, ToApi),
-                        ApiResults.MapAll(settlements.Pairs, ToApi)
-                    );
-                }
-            ),
-            ApiMethod.Create(
-                async (Dto.LedgerCloseRound _, CancellationToken ct) =>
-                    ToApi(await actors.AskAsync<ActorKeys.Ledger, SettlementView>(new LedgerCommands.CloseRound(), cancellationToken: ct))
-            ),
-            ApiMethod.Create(
-                (Dto.LedgerCredit request, CancellationToken ct) => CreditAsync(actors, new CreditCommands.Get(ParseCounterparty(request.Peer, self)), ct)
-            ),
-            ApiMethod.Create(
-                (Dto.LedgerLimit request, CancellationToken ct) =>
-                    CreditAsync(
-                        actors,
-                        new CreditCommands.SetLimit(
-                            ParseCounterparty(request.Peer, self),
-                            Currency.Parse(request.Currency),
-                            request.Limit?.ToAmount(request.Currency)
-                        ),
-                        ct
-                    )
-            ),
-            ApiMethod.Create(
-                (Dto.LedgerReceived request, CancellationToken ct) =>
-                    CreditAsync(
-                        actors,
-                        new CreditCommands.RecordPayment(
-                            ParseCounterparty(request.Peer, self),
-                            request.Amount.ToAmount(request.Currency),
-                            IsReceived: true,
-                            request.Reference,
-                            request.Memo
-                        ),
-                        ct
-                    )
-            ),
-            ApiMethod.Create(
-                (Dto.LedgerPaid request, CancellationToken ct) =>
-                    CreditAsync(
-                        actors,
-                        new CreditCommands.RecordPayment(
-                            ParseCounterparty(request.Peer, self),
-                            request.Amount.ToAmount(request.Currency),
-                            IsReceived: false,
-                            request.Reference,
-                            request.Memo
-                        ),
-                        ct
-                    )
-            ),
+            ApiMethod.Create((Dto.LedgerBalances request, CancellationToken ct) => GetBalancesAsync(actors, request, ct)),
+            ApiMethod.Create((Dto.LedgerStatement request, CancellationToken ct) => GetStatementAsync(actors, request, ct)),
+            ApiMethod.Create((Dto.LedgerLines request, CancellationToken ct) => GetLinesAsync(actors, request, ct)),
+            ApiMethod.Create((Dto.LedgerAudit request, CancellationToken ct) => AuditAsync(actors, request, ct)),
+            ApiMethod.Create((Dto.LedgerIncome request, CancellationToken ct) => GetIncomeAsync(actors, request, ct)),
+            ApiMethod.Create((Dto.LedgerToday _, CancellationToken ct) => GetTodayAsync(actors, ct)),
+            ApiMethod.Create((Dto.LedgerSettlements request, CancellationToken ct) => GetSettlementsAsync(actors, request, ct)),
+            ApiMethod.Create((Dto.LedgerCloseRound _, CancellationToken ct) => CloseRoundAsync(actors, ct)),
+            ApiMethod.Create((Dto.LedgerCredit request, CancellationToken ct) => CreditAsync(actors, ToCommand(request, self), ct)),
+            ApiMethod.Create((Dto.LedgerLimit request, CancellationToken ct) => CreditAsync(actors, ToCommand(request, self), ct)),
+            ApiMethod.Create((Dto.LedgerReceived request, CancellationToken ct) => CreditAsync(actors, ToCommand(request, self), ct)),
+            ApiMethod.Create((Dto.LedgerPaid request, CancellationToken ct) => CreditAsync(actors, ToCommand(request, self), ct)),
         ];
+
+    private static async Task<Dto.AccountBalances> GetBalancesAsync(PeerActors actors, Dto.LedgerBalances request, CancellationToken ct)
+    {
+        var query = new LedgerCommands.GetBalances(request.Prefix, request.After, request.Limit);
+        var page = await actors.AskAsync<ActorKeys.Ledger, LedgerBalances>(query, cancellationToken: ct);
+        var balances = ApiResults.MapAll(page.Balances, b => new Dto.AccountBalance(
+            b.Account,
+            b.Balance.Currency,
+            ToApi(b.Balance),
+            ToApi(b.Debits),
+            ToApi(b.Credits)
+        ));
+        return new Dto.AccountBalances(balances, page.Next);
+    }
+
+    private static async Task<Dto.AccountStatement> GetStatementAsync(PeerActors actors, Dto.LedgerStatement request, CancellationToken ct)
+    {
+        var query = new LedgerCommands.GetStatement(request.Account, request.Currency, ParseCursor(request.After), request.Limit);
+        var statement = await actors.AskAsync<ActorKeys.Ledger, LedgerStatement>(query, cancellationToken: ct);
+        return new Dto.AccountStatement(statement.Account, ApiResults.MapAll(statement.Lines, ToApi), FormatCursor(statement.Next));
+    }
+
+    private static async Task<Dto.LedgerLinePage> GetLinesAsync(PeerActors actors, Dto.LedgerLines request, CancellationToken ct)
+    {
+        var query = new LedgerCommands.GetLines(ParseCursor(request.After), request.Limit);
+        var page = await actors.AskAsync<ActorKeys.Ledger, LedgerLines>(query, cancellationToken: ct);
+        return new Dto.LedgerLinePage(ApiResults.MapAll(page.Lines, ToApi), FormatCursor(page.Next), page.Compacted);
+    }
+
+    private static async Task<Dto.Audit> AuditAsync(PeerActors actors, Dto.LedgerAudit request, CancellationToken ct)
+    {
+        var audit = await actors.AskAsync<ActorKeys.Ledger, LedgerAudit>(new LedgerCommands.Audit(request.Account), AuditTimeout, ct);
+        var skipped = ApiResults.MapAll(audit.Skipped, s => new Dto.SkippedEvents(s.Manifest, s.Count));
+        return new Dto.Audit(audit.Ok, audit.Events, audit.Entries, audit.Channels, audit.Busy, skipped, audit.Differences);
+    }
+
+    private static async Task<IReadOnlyList<Dto.Income>> GetIncomeAsync(PeerActors actors, Dto.LedgerIncome request, CancellationToken ct)
+    {
+        var by = Enum.Parse<IncomeBy>(request.By, ignoreCase: true);
+        var query = new LedgerCommands.GetIncome(by, request.Since, request.Limit);
+        var income = await actors.AskAsync<ActorKeys.Ledger, LedgerIncome>(query, cancellationToken: ct);
+        return ApiResults.MapAll(income.Sums, s => new Dto.Income(
+            s.Name,
+            s.Amount.Currency,
+            ToApi(s.Amount),
+            s.Calls,
+            ToApi(s.Paid),
+            ToApi(s.Owed),
+            ToApi(s.Claimable)
+        ));
+    }
+
+    private static async Task<Dto.DailyUsage> GetTodayAsync(PeerActors actors, CancellationToken ct) =>
+        ToApi(await actors.AskAsync<ActorKeys.Quotas, QuotaUsage>(new QuotaCommands.Get(), cancellationToken: ct));
+
+    private static async Task<Dto.Settlements> GetSettlementsAsync(PeerActors actors, Dto.LedgerSettlements request, CancellationToken ct)
+    {
+        var settlements = await actors.AskAsync<ActorKeys.Ledger, LedgerSettlements>(
+            new LedgerCommands.GetSettlements(request.Round, request.PeerId is { } peer ? PeerIdParameter.Normalize(peer, "peerId") : null),
+            cancellationToken: ct
+        );
+        return new Dto.Settlements(
+            ApiResults.MapAll(settlements.Local, ToApi),
+            ApiResults.MapAll(settlements.Received, ToApi),
+            ApiResults.MapAll(settlements.Pairs, ToApi)
+        );
+    }
+
+    private static async Task<Dto.Settlement> CloseRoundAsync(PeerActors actors, CancellationToken ct) =>
+        ToApi(await actors.AskAsync<ActorKeys.Ledger, SettlementView>(new LedgerCommands.CloseRound(), cancellationToken: ct));
+
+    private static CreditCommands.Get ToCommand(Dto.LedgerCredit request, PeerId self) => new(ParseCounterparty(request.Peer, self));
+
+    private static CreditCommands.SetLimit ToCommand(Dto.LedgerLimit request, PeerId self) =>
+        new(ParseCounterparty(request.Peer, self), Currency.Parse(request.Currency), request.Limit?.ToAmount(request.Currency));
+
+    private static CreditCommands.RecordPayment ToCommand(Dto.LedgerReceived request, PeerId self) =>
+        new(ParseCounterparty(request.Peer, self), request.Amount.ToAmount(request.Currency), IsReceived: true, request.Reference, request.Memo);
+
+    private static CreditCommands.RecordPayment ToCommand(Dto.LedgerPaid request, PeerId self) =>
+        new(ParseCounterparty(request.Peer, self), request.Amount.ToAmount(request.Currency), IsReceived: false, request.Reference, request.Memo);
 
     private static async Task<IReadOnlyList<Dto.Credit>> CreditAsync(PeerActors actors, object command, CancellationToken cancellationToken) =>
         ApiResults.MapAll((await actors.AskAsync<ActorKeys.Channels, PeerCredits>(command, cancellationToken: cancellationToken)).Credits, ToApi);
@@ -153,7 +121,8 @@ internal static class LedgerMethods
     /// <summary>Parses a counterparty's peer id. Rejects this peer's own id, because a peer cannot owe itself.</summary>
     private static string ParseCounterparty(string text, PeerId self)
     {
-        if (PeerIdParameter.Normalize(text, "peer") is var peer && peer != self.ToString())
+        var peer = PeerIdParameter.Normalize(text, "peer");
+        if (peer != self.ToString())
         {
             return peer;
         }

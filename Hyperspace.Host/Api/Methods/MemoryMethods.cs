@@ -20,75 +20,13 @@ internal static class MemoryMethods
     public static IEnumerable<ApiMethod> All(PeerActors actors, IPeerDirectory directory) =>
         [
             ApiMethod.Create((Dto.MemoryStore request, CancellationToken ct) => StoreAsync(actors, directory, request, ct)),
-            ApiMethod.Create(
-                async (Dto.MemoryRecall request, CancellationToken ct) =>
-                {
-                    var command = new MemoryCommands.Recall(
-                        request.Query,
-                        Enum.Parse<MemoryScopes>(request.Scope, ignoreCase: true),
-                        request.SessionId,
-                        request.Tags,
-                        request.Since,
-                        request.Until,
-                        request.Limit
-                    );
-                    var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(command, Timeout, ct);
-                    return ApiResults.MapAll(found.Notes, ToRecalledMemory);
-                }
-            ),
-            ApiMethod.Create(
-                async (Dto.MemoryGet request, CancellationToken ct) =>
-                    ToApi(await actors.AskAsync<ActorKeys.Memory, MemoryNote>(new MemoryCommands.Get(request.Id), Timeout, ct))
-            ),
-            ApiMethod.Create(
-                async (Dto.MemoryList request, CancellationToken ct) =>
-                    ApiResults.MapAll(
-                        (
-                            await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(
-                                new MemoryCommands.List(request.SessionId, request.Before, request.Limit),
-                                cancellationToken: ct
-                            )
-                        ).Notes,
-                        ToApi
-                    )
-            ),
-            ApiMethod.Create(
-                async (Dto.MemoryForget request, CancellationToken ct) =>
-                    new Dto.ForgottenMemories(
-                        (
-                            await actors.AskAsync<ActorKeys.Memory, MemoriesForgotten>(
-                                new MemoryCommands.Forget(request.Id, request.SessionId, request.All),
-                                Timeout,
-                                ct
-                            )
-                        ).Count
-                    )
-            ),
-            ApiMethod.Create(
-                async (Dto.MemoryExport request, CancellationToken ct) =>
-                {
-                    var list = new MemoryCommands.List(Before: request.Before, Limit: request.Limit);
-                    var notes = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(list, Timeout, ct);
-                    var key = request.WithKey ? await actors.AskAsync<ActorKeys.Memory, MemoryKey>(new MemoryCommands.GetKey(), cancellationToken: ct) : null;
-                    return new Dto.ExportedMemories(
-                        ApiResults.MapAll(notes.Notes, note => ToApi(note) with { Owner = actors.Scope.IsUnrestricted ? note.Audience.Owner : null }),
-                        key?.Key
-                    );
-                }
-            ),
-            ApiMethod.Create(
-                async (Dto.MemoryRestore request, CancellationToken ct) =>
-                    new Dto.RestoredMemories(
-                        (await actors.AskAsync<ActorKeys.Memory, MemoriesRestored>(new MemoryCommands.Restore(request.Key), Timeout, ct)).Count
-                    )
-            ),
-            ApiMethod.Create(
-                async (Dto.MemoryGetStatus _, CancellationToken ct) =>
-                {
-                    var status = await actors.AskAsync<ActorKeys.Memory, MemoryStatus>(new MemoryCommands.GetStatus(), cancellationToken: ct);
-                    return new Dto.MemoryState(status.LocalNotes, status.StoredRecords, status.Vnodes, status.ReplicaPeers);
-                }
-            ),
+            ApiMethod.Create((Dto.MemoryRecall request, CancellationToken ct) => RecallAsync(actors, request, ct)),
+            ApiMethod.Create((Dto.MemoryGet request, CancellationToken ct) => GetAsync(actors, request, ct)),
+            ApiMethod.Create((Dto.MemoryList request, CancellationToken ct) => ListAsync(actors, request, ct)),
+            ApiMethod.Create((Dto.MemoryForget request, CancellationToken ct) => ForgetAsync(actors, request, ct)),
+            ApiMethod.Create((Dto.MemoryExport request, CancellationToken ct) => ExportAsync(actors, request, ct)),
+            ApiMethod.Create((Dto.MemoryRestore request, CancellationToken ct) => RestoreAsync(actors, request, ct)),
+            ApiMethod.Create((Dto.MemoryGetStatus _, CancellationToken ct) => GetStatusAsync(actors, ct)),
         ];
 
     /// <summary>Converts a note to a <c>memory.recall</c> result.</summary>
@@ -106,6 +44,61 @@ internal static class MemoryMethods
             note.AuthorName,
             OutsideText.GetName(note.Origin)
         );
+
+    private static async Task<IReadOnlyList<Dto.RecalledMemory>> RecallAsync(PeerActors actors, Dto.MemoryRecall request, CancellationToken ct)
+    {
+        var command = new MemoryCommands.Recall(
+            request.Query,
+            Enum.Parse<MemoryScopes>(request.Scope, ignoreCase: true),
+            request.SessionId,
+            request.Tags,
+            request.Since,
+            request.Until,
+            request.Limit
+        );
+        var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(command, Timeout, ct);
+        return ApiResults.MapAll(found.Notes, ToRecalledMemory);
+    }
+
+    private static async Task<Dto.KeptMemory> GetAsync(PeerActors actors, Dto.MemoryGet request, CancellationToken ct) =>
+        ToApi(await actors.AskAsync<ActorKeys.Memory, MemoryNote>(new MemoryCommands.Get(request.Id), Timeout, ct));
+
+    private static async Task<IReadOnlyList<Dto.KeptMemory>> ListAsync(PeerActors actors, Dto.MemoryList request, CancellationToken ct)
+    {
+        var list = new MemoryCommands.List(request.SessionId, request.Before, request.Limit);
+        var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(list, cancellationToken: ct);
+        return ApiResults.MapAll(found.Notes, ToApi);
+    }
+
+    private static async Task<Dto.ForgottenMemories> ForgetAsync(PeerActors actors, Dto.MemoryForget request, CancellationToken ct)
+    {
+        var forget = new MemoryCommands.Forget(request.Id, request.SessionId, request.All);
+        var forgotten = await actors.AskAsync<ActorKeys.Memory, MemoriesForgotten>(forget, Timeout, ct);
+        return new Dto.ForgottenMemories(forgotten.Count);
+    }
+
+    private static async Task<Dto.ExportedMemories> ExportAsync(PeerActors actors, Dto.MemoryExport request, CancellationToken ct)
+    {
+        var list = new MemoryCommands.List(Before: request.Before, Limit: request.Limit);
+        var notes = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(list, Timeout, ct);
+        var key = request.WithKey ? await actors.AskAsync<ActorKeys.Memory, MemoryKey>(new MemoryCommands.GetKey(), cancellationToken: ct) : null;
+        return new Dto.ExportedMemories(
+            ApiResults.MapAll(notes.Notes, note => ToApi(note) with { Owner = actors.Scope.IsUnrestricted ? note.Audience.Owner : null }),
+            key?.Key
+        );
+    }
+
+    private static async Task<Dto.RestoredMemories> RestoreAsync(PeerActors actors, Dto.MemoryRestore request, CancellationToken ct)
+    {
+        var restored = await actors.AskAsync<ActorKeys.Memory, MemoriesRestored>(new MemoryCommands.Restore(request.Key), Timeout, ct);
+        return new Dto.RestoredMemories(restored.Count);
+    }
+
+    private static async Task<Dto.MemoryState> GetStatusAsync(PeerActors actors, CancellationToken ct)
+    {
+        var status = await actors.AskAsync<ActorKeys.Memory, MemoryStatus>(new MemoryCommands.GetStatus(), cancellationToken: ct);
+        return new Dto.MemoryState(status.LocalNotes, status.StoredRecords, status.Vnodes, status.ReplicaPeers);
+    }
 
     private static async Task<Dto.StoredMemory> StoreAsync(PeerActors actors, IPeerDirectory directory, Dto.MemoryStore request, CancellationToken ct)
     {

@@ -36,22 +36,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             ApiMethod.Create((Dto.RecursiveGet request, INotificationSink? client, CancellationToken ct) => GetAsync(request, client, ct)),
             ApiMethod.Create((Dto.RecursiveAnswer request, INotificationSink? client, CancellationToken ct) => AnswerAsync(request, client, ct)),
             ApiMethod.Create((Dto.RecursiveResume request, INotificationSink? client, CancellationToken ct) => ResumeAsync(request, client, ct)),
-            ApiMethod.Create(
-                async (Dto.RecursiveList request, CancellationToken ct) =>
-                {
-                    TaskId? before = request.Before is { } id ? new TaskId(id) : null;
-                    var list = new TaskCommands.List(ToSessionId(request.SessionId), before, request.Limit);
-                    var listed = await actors.AskAsync<ActorKeys.Tasks, TaskList>(list, cancellationToken: ct);
-                    return ApiResults.MapAll(listed.Tasks, t => new Dto.ListedTask(
-                        t.Id.Value,
-                        FormatStatus(t.Status),
-                        t.TaskType,
-                        t.SessionId?.Value,
-                        t.StartedAt,
-                        t.EndedAt
-                    ));
-                }
-            ),
+            ApiMethod.Create((Dto.RecursiveList request, CancellationToken ct) => ListAsync(request, ct)),
             ApiMethod.Create(
                 async (Dto.RecursiveRate r, CancellationToken ct) =>
                     ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Rate(new(r.TaskId), r.Reward, r.StepId), cancellationToken: ct))
@@ -68,16 +53,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
                 async (Dto.RecursiveProgress request, CancellationToken ct) =>
                     await ReportAsync(new WorkerCommands.ReportProgress(request.TaskId, request.Progress), ct)
             ),
-            ApiMethod.Create(
-                async (Dto.RecursiveComplete request, CancellationToken ct) =>
-                    await ReportAsync(
-                        new WorkerCommands.Complete(request.TaskId, request.Output.GetRawText(), null)
-                        {
-                            Blocks = [.. (request.Blocks ?? []).Select(block => block.GetRawText())],
-                        },
-                        ct
-                    )
-            ),
+            ApiMethod.Create((Dto.RecursiveComplete request, CancellationToken ct) => CompleteAsync(request, ct)),
             ApiMethod.Create(
                 async (Dto.RecursiveFail request, CancellationToken ct) =>
                     await ReportAsync(new WorkerCommands.Complete(request.TaskId, null, request.Error), ct)
@@ -152,6 +128,30 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         };
         var includesResults = audience is not null && (audience.IsPrivate || directory.FindCircle(audience) is { SharesResults: true });
         return new TaskSharing(audience, includesResults, request.Reward);
+    }
+
+    private async Task<IReadOnlyList<Dto.ListedTask>> ListAsync(Dto.RecursiveList request, CancellationToken ct)
+    {
+        TaskId? before = request.Before is { } id ? new TaskId(id) : null;
+        var list = new TaskCommands.List(ToSessionId(request.SessionId), before, request.Limit);
+        var listed = await actors.AskAsync<ActorKeys.Tasks, TaskList>(list, cancellationToken: ct);
+        return ApiResults.MapAll(listed.Tasks, t => new Dto.ListedTask(
+            t.Id.Value,
+            FormatStatus(t.Status),
+            t.TaskType,
+            t.SessionId?.Value,
+            t.StartedAt,
+            t.EndedAt
+        ));
+    }
+
+    private async Task<Dto.NotedTask> CompleteAsync(Dto.RecursiveComplete request, CancellationToken ct)
+    {
+        var complete = new WorkerCommands.Complete(request.TaskId, request.Output.GetRawText(), null)
+        {
+            Blocks = [.. (request.Blocks ?? []).Select(block => block.GetRawText())],
+        };
+        return await ReportAsync(complete, ct);
     }
 
     private async Task<Dto.TaskPlan> PlanAsync(Dto.RecursivePlan request, CancellationToken cancellationToken)

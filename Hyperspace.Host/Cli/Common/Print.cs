@@ -46,7 +46,10 @@ internal static class Print
     {
         rows = rows.FindAll(row => row.Value is not null);
         var width = rows.Max(row => row.Name.Length);
-        rows.ForEach(row => Wrapped(writer ?? Terminal.Out, $"{EscapeLine(row.Name).PadRight(width)}  {PeerNames.Annotate(Format(row.Value))}"));
+        foreach (var row in rows)
+        {
+            Wrapped(writer ?? Terminal.Out, $"{EscapeLine(row.Name).PadRight(width)}  {PeerNames.Annotate(Format(row.Value))}");
+        }
     }
 
     /// <summary>Returns the members of a record and of its nested records.</summary>
@@ -108,32 +111,37 @@ internal static class Print
         var line = new StringBuilder(text.Length);
         foreach (var rune in text.EnumerateRunes())
         {
-            _ = rune.Value switch
-            {
-                '\n' => line.Append(@"\n"),
-                '\r' => line.Append(@"\r"),
-                '\t' => line.Append(@"\t"),
-                ZeroWidthNonJoiner or ZeroWidthJoiner => line.Append(rune),
-                _ when Rune.GetUnicodeCategory(rune)
-                        is UnicodeCategory.Control
-                            or UnicodeCategory.Format
-                            or UnicodeCategory.LineSeparator
-                            or UnicodeCategory.ParagraphSeparator => rune.IsBmp
-                    ? line.Append(CultureInfo.InvariantCulture, $@"\u{rune.Value:x4}")
-                    : line.Append(CultureInfo.InvariantCulture, $@"\U{rune.Value:x8}"),
-                _ => line.Append(rune),
-            };
+            line.Append(Escape(rune));
         }
 
         return line.ToString();
     }
+
+    private static string Escape(Rune rune) =>
+        rune.Value switch
+        {
+            '\n' => @"\n",
+            '\r' => @"\r",
+            '\t' => @"\t",
+            ZeroWidthNonJoiner or ZeroWidthJoiner => rune.ToString(),
+            _ when IsInvisible(rune) => rune.IsBmp ? $@"\u{rune.Value:x4}" : $@"\U{rune.Value:x8}",
+            _ => rune.ToString(),
+        };
+
+    private static bool IsInvisible(Rune rune) =>
+        Rune.GetUnicodeCategory(rune)
+            is UnicodeCategory.Control
+                or UnicodeCategory.Format
+                or UnicodeCategory.LineSeparator
+                or UnicodeCategory.ParagraphSeparator;
 
     /// <summary>Shortens text to an excerpt.</summary>
     internal static string Shorten(string text) => text.Length <= MaxExcerptLength ? text : text[..(MaxExcerptLength - 1)] + "…";
 
     private static int GetWidth(TextWriter writer)
     {
-        if (writer == Terminal.Error ? Terminal.IsErrorRedirected : Terminal.IsOutputRedirected)
+        var isRedirected = writer == Terminal.Error ? Terminal.IsErrorRedirected : Terminal.IsOutputRedirected;
+        if (isRedirected)
         {
             return UnlimitedWidth;
         }

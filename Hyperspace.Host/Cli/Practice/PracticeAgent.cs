@@ -27,19 +27,16 @@ internal sealed record PracticeAgent(string Agent, string Check, string Folder, 
     private const long MaxCopyBytes = 2L << 30;
     private const int MaxAnswerLength = 32_768;
     private const int MaxFeedbackLength = 2_000;
+    private const int MaxErrorLength = 400;
 
     // The exit code with which 'git bisect run' skips a commit.
     private const int CannotJudge = 125;
 
-    // The folder that is copied. Through a link to another package of the repository, the agent would edit the original.
-    private string Root =>
-        field ??=
-            GitRepository.Find(Folder)?.Root is { } root
-            && FilePaths.IsInside(root, Folder)
-            && !FilePaths.IsInside(root, Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify))
-            && GetLinkTargets(new DirectoryInfo(Folder)).Any(target => FilePaths.IsInside(root, target) && !FilePaths.IsInside(Folder, target))
-                ? root
-                : Folder;
+    // The shells' codes for "not executable", "not found" (sh and cmd.exe) and Ctrl-C.
+    private static readonly int[] ShellFailures = [126, 127, 9009, 130];
+
+    // The folder that is copied.
+    private string Root => field ??= ChooseRoot();
 
     /// <summary>Runs the agent with a prompt. If a task is given, the check judges the result.</summary>
     /// <exception cref="CommandException">A command failed in a way that says nothing about the task, or the folder is too large.</exception>
@@ -65,37 +62,53 @@ internal sealed record PracticeAgent(string Agent, string Check, string Folder, 
             var feedback = string.Concat((check?.Text ?? "").EnumerateRunes().TakeLast(MaxFeedbackLength));
             if (timeout.IsCancellationRequested)
             {
-                return new AgentResult("", false, $"The run exceeded its time limit of {Timeout.TotalSeconds} seconds.");
+                return new AgentResult("", Passed: false, $"The run exceeded its time limit of {Timeout.TotalSeconds} seconds.");
             }
 
             if (agent.ExitCode != 0)
             {
-                throw new CommandException($"The --agent command exited with code {agent.ExitCode}. {Truncation.ToLength(agent.Text, 400)}");
+                throw new CommandException($"The --agent command exited with code {agent.ExitCode}. {Truncation.ToLength(agent.Text, MaxErrorLength)}");
             }
 
-            // The shell's codes for "not executable", "not found" and Ctrl-C.
-            if (check?.ExitCode is 126 or 127 or 130 or 9009)
+            if (check is not null && ShellFailures.Contains(check.ExitCode))
             {
                 throw new CommandException($"The --check command could not run. {feedback}");
             }
 
-            return new AgentResult(
-                Truncation.ToLength(agent.Text, MaxAnswerLength),
-                check is null or { ExitCode: CannotJudge } ? null : check.ExitCode == 0,
-                feedback
-            );
+            bool? passed = check is null or { ExitCode: CannotJudge } ? null : check.ExitCode == 0;
+            return new AgentResult(Truncation.ToLength(agent.Text, MaxAnswerLength), passed, feedback);
         }
         finally
         {
-            try
-            {
-                Directory.Delete(copy, recursive: true);
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                Print.Notices($"Cannot delete the working copy {copy}: {e.Message}");
-            }
+            DeleteCopy(copy);
         }
+    }
+
+    private static void DeleteCopy(string copy)
+    {
+        try
+        {
+            Directory.Delete(copy, recursive: true);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            Print.Notices($"Cannot delete the working copy {copy}: {e.Message}");
+        }
+    }
+
+    private string ChooseRoot()
+    {
+        var root = GitRepository.Find(Folder)?.Root;
+        var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify);
+        if (root is null || !FilePaths.IsInside(root, Folder) || FilePaths.IsInside(root, home))
+        {
+            return Folder;
+        }
+
+        // Through a link to another package of the repository, the agent would edit the original.
+        var targets = GetLinkTargets(new DirectoryInfo(Folder));
+        var linksToOtherPackage = targets.Any(target => FilePaths.IsInside(root, target) && !FilePaths.IsInside(Folder, target));
+        return linksToOtherPackage ? root : Folder;
     }
 
     private static IEnumerable<string> GetLinkTargets(FileSystemInfo entry) =>

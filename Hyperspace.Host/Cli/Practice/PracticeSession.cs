@@ -25,6 +25,8 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
 {
     private const string Private = "private";
     private const int WorkerSlots = 100;
+    private const int HashBytes = 12;
+    private const int MaxErrorLength = 1_000;
     private static readonly TimeSpan MaxIdleTime = TimeSpan.FromDays(7);
     private static readonly TimeSpan CopyTimeout = TimeSpan.FromMinutes(10);
 
@@ -68,7 +70,8 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
             Runs = (int)RandomAccess.GetLength(file) - started.Length;
             _taskType = "practice-" + Hash(path, StartedAt);
             _saveCount = () => RandomAccess.SetLength(file, started.Length + Runs);
-            Print.Notices($"{(Runs > 0 ? $"Resuming after {Runs} runs" : "Starting")}. The limit is {maxRuns} runs of the agent.");
+            var status = Runs > 0 ? $"Resuming after {Runs} runs" : "Starting";
+            Print.Notices($"{status}. The limit is {maxRuns} runs of the agent.");
             using var stop = new CancellationTokenSource();
             var worker = new TaskWorker(data, new RecursiveServe(_taskType, AtOnce: WorkerSlots, Audience: Private), ExecuteAsync, TextWriter.Null);
             var serving = worker.RunAsync(stop.Token);
@@ -108,7 +111,7 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
         return results;
     }
 
-    private static string Hash(params object[] values) => Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(values)), 0, 12);
+    private static string Hash(params object[] values) => Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(values)), 0, HashBytes);
 
     private async Task<AgentResult> GetResultAsync(AgentRequest request, CancellationToken cancellationToken)
     {
@@ -137,7 +140,12 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
     {
         lock (_gate)
         {
-            Runs = Runs < maxRuns ? Runs + 1 : throw new CommandException($"The limit of {maxRuns} runs was reached. To continue, pass a higher --max-runs.");
+            if (Runs >= maxRuns)
+            {
+                throw new CommandException($"The limit of {maxRuns} runs was reached. To continue, pass a higher --max-runs.");
+            }
+
+            Runs++;
             _saveCount();
         }
 
@@ -158,13 +166,17 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
     {
         try
         {
-            return _pending.TryRemove(task.Task, out var request)
-                ? (JsonSerializer.SerializeToNode(await agent.RunAsync(request.Prompt, request.Task, cancellationToken)), null)
-                : (null, "This worker serves only its own practice session.");
+            if (!_pending.TryRemove(task.Task, out var request))
+            {
+                return (null, "This worker serves only its own practice session.");
+            }
+
+            var result = await agent.RunAsync(request.Prompt, request.Task, cancellationToken);
+            return (JsonSerializer.SerializeToNode(result), null);
         }
         catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException or Win32Exception)
         {
-            return (null, Truncation.ToLength(e.Message, 1_000));
+            return (null, Truncation.ToLength(e.Message, MaxErrorLength));
         }
     }
 }

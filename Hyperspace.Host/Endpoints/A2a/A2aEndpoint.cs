@@ -28,6 +28,7 @@ internal static class A2aEndpoint
     private const string BasePath = "/a2a";
     private const string CardPath = "/.well-known/agent-card.json";
     private const string MediaType = "application/a2a+json";
+    private const int EntityTagBytes = 16;
 
     public static IServiceCollection AddA2aEndpoint(this IServiceCollection services) =>
         services.AddSingleton<TaskStateWatcher>().AddSingleton<WebhookNotifier>().AddSingleton<A2aTaskService>().AddSingleton<A2aMethodHandler>();
@@ -60,12 +61,10 @@ internal static class A2aEndpoint
         {
             if (IsCardRequest(context.Request))
             {
-                await WriteCardAsync(
-                    context,
-                    route.Agent is { } agent
-                        ? AgentCards.ForAgent(await GetCardAsync(actors, agent, context.RequestAborted), GetUrl(context, agent))
-                        : AgentCards.ForPeer(GetUrl(context, null), options.AgentVersion)
-                );
+                var card = route.Agent is { } agent
+                    ? AgentCards.ForAgent(await GetCardAsync(actors, agent, context.RequestAborted), GetUrl(context, agent))
+                    : AgentCards.ForPeer(GetUrl(context, null), options.AgentVersion);
+                await WriteCardAsync(context, card);
                 return;
             }
 
@@ -179,12 +178,9 @@ internal static class A2aEndpoint
     private static void ValidateVersion(HttpRequest request, bool isJsonRpc)
     {
         var version = request.Headers["A2A-Version"].ToString() is { Length: > 0 } header ? header : request.Query["A2A-Version"].ToString();
-        if (
-            version.Length > 0
-            && version != "1"
-            && !version.StartsWith("1.", StringComparison.Ordinal)
-            && !(isJsonRpc && version.StartsWith("0.3", StringComparison.Ordinal))
-        )
+        var isV1 = version is "" or "1" || version.StartsWith("1.", StringComparison.Ordinal);
+        var isV03 = isJsonRpc && version.StartsWith("0.3", StringComparison.Ordinal);
+        if (!isV1 && !isV03)
         {
             throw new A2aException(A2aError.VersionNotSupported, $"A2A version {version} is not supported. Use version 1.0, or 0.3 over JSON-RPC.");
         }
@@ -225,7 +221,7 @@ internal static class A2aEndpoint
     private static Task WriteCardAsync(HttpContext context, JsonObject card)
     {
         var bytes = JsonSerializer.SerializeToUtf8Bytes(card, JsonText.Plain);
-        var tag = new EntityTagHeaderValue($"\"{Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, 16))}\"");
+        var tag = new EntityTagHeaderValue($"\"{Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, EntityTagBytes))}\"");
         context.Response.Headers.CacheControl = "private, max-age=60";
         return Results.Bytes(bytes, "application/json", entityTag: tag).ExecuteAsync(context);
     }

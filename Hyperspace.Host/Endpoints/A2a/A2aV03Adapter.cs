@@ -12,6 +12,8 @@ internal static class A2aV03Adapter
 {
     private const string StatePrefix = "TASK_STATE_";
 
+    private static readonly (string V1, string V03)[] FileFields = [("raw", "bytes"), ("url", "uri"), ("mediaType", "mimeType"), ("filename", "name")];
+
     /// <summary>Returns whether a method name belongs to A2A 0.3.</summary>
     public static bool IsV03Method(string method) => method.Contains('/', StringComparison.Ordinal);
 
@@ -94,7 +96,7 @@ internal static class A2aV03Adapter
         if (v1["file"] is JsonObject file)
         {
             v1.Remove("file");
-            foreach (var (name, v03) in new[] { ("raw", "bytes"), ("url", "uri"), ("mediaType", "mimeType"), ("filename", "name") })
+            foreach (var (name, v03) in FileFields)
             {
                 if (file[v03] is { } value)
                 {
@@ -187,16 +189,20 @@ internal static class A2aV03Adapter
             v03["metadata"] = metadata.DeepClone();
         }
 
-        if (v03["kind"]!.ToString() is not "file" and var content)
+        v03[kind] = kind switch
         {
+            "file" => ToV03File(part),
             // A2A 0.3 accepts only objects as data.
-            v03[content] =
-                content == "data" && part[content] is not JsonObject ? new JsonObject { ["data"] = part[content]?.DeepClone() } : part[content]?.DeepClone();
-            return v03;
-        }
+            "data" when part["data"] is not JsonObject => new JsonObject { ["data"] = part["data"]?.DeepClone() },
+            _ => part[kind]?.DeepClone(),
+        };
+        return v03;
+    }
 
+    private static JsonObject ToV03File(JsonObject part)
+    {
         var file = new JsonObject();
-        foreach (var (name, v1) in new[] { ("bytes", "raw"), ("uri", "url"), ("mimeType", "mediaType"), ("name", "filename") })
+        foreach (var (v1, name) in FileFields)
         {
             if (part[v1] is { } value)
             {
@@ -204,7 +210,6 @@ internal static class A2aV03Adapter
             }
         }
 
-        v03["file"] = file;
-        return v03;
+        return file;
     }
 }

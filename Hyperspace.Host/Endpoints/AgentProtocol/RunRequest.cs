@@ -55,19 +55,24 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
         var (messages, data) = ReadInput(body, input);
         var resume = JsonSerializer.SerializeToNode(command?.FindMember("resume"));
         var hasInput = messages.Any(m => m.Text.Length > 0) || data is not null;
-        var error = (command, resume, hasInput) switch
+        if (command is null && !hasInput)
         {
-            (null, _, false) => "The run has no input. Describe the task, for example {\"input\":{\"messages\":[{\"role\":\"user\",\"content\":\"…\"}]}}.",
-            (not null, null, _) => "'command.resume' is required. Set it to the answer to the thread's interrupt.",
-            (not null, _, true) => "A run cannot have both 'command' and 'input'. Put the answer in 'command.resume'.",
-            _ => null,
-        };
-        var agent = (body.FindString("agent_id") ?? body.FindString("assistant_id")) is { Length: > 0 } id ? id : DefaultAgentId;
-        if (error is not null)
-        {
-            throw AgentProtocolException.Invalid(error);
+            throw AgentProtocolException.Invalid(
+                "The run has no input. Describe the task, for example {\"input\":{\"messages\":[{\"role\":\"user\",\"content\":\"…\"}]}}."
+            );
         }
 
+        if (command is not null && resume is null)
+        {
+            throw AgentProtocolException.Invalid("'command.resume' is required. Set it to the answer to the thread's interrupt.");
+        }
+
+        if (command is not null && hasInput)
+        {
+            throw AgentProtocolException.Invalid("A run cannot have both 'command' and 'input'. Put the answer in 'command.resume'.");
+        }
+
+        var agent = (body.FindString("agent_id") ?? body.FindString("assistant_id")) is { Length: > 0 } id ? id : DefaultAgentId;
         return new RunRequest(agent, messages, data, ReadMetadata(body), resume);
     }
 
@@ -127,13 +132,22 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
     /// Converts the run's input to an answer to a question. The answer is the text, the data, or an object with both. Returns null if the input has no new
     /// text or data.
     /// </summary>
-    public JsonNode? ToAnswer(ThreadState state) =>
-        (JoinTexts(GetNewMessages(state)), Data?.DeepClone()) switch
+    public JsonNode? ToAnswer(ThreadState state)
+    {
+        var text = JoinTexts(GetNewMessages(state));
+        var data = Data?.DeepClone();
+        if (text.Length == 0)
         {
-            ("", var data) => data,
-            (var text, null) => text,
-            var (text, data) => new JsonObject { ["text"] = text, ["data"] = data },
-        };
+            return data;
+        }
+
+        if (data is null)
+        {
+            return text;
+        }
+
+        return new JsonObject { ["text"] = text, ["data"] = data };
+    }
 
     /// <summary>Converts the run request to a task submission.</summary>
     /// <param name="threadId">The thread id, which is used as the A2A context id.</param>
@@ -142,32 +156,7 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
     {
         // An input without new messages repeats the last request.
         var added = GetNewMessages(state) is { Count: > 0 } fresh ? fresh : Messages.TakeLast(1).ToList();
-        var text = Agent is null ? string.Join('\n', added.Select(m => m.Text)) : JoinTexts(added);
-        var parts = new JsonArray(new JsonObject { ["text"] = text.Length == 0 && Data is null ? Messages.Last(m => m.Text.Length > 0).Text : text });
-        if (Data is not null)
-        {
-            parts.Add((JsonNode)new JsonObject { ["data"] = Data.DeepClone() });
-        }
-
-        var metadata = new JsonObject();
-        if (Metadata["budget"] is { } budget)
-        {
-            metadata["budget"] = budget.DeepClone();
-        }
-
-        if (Agent is null && AgentId != DefaultAgentId)
-        {
-            metadata["taskType"] = AgentId;
-        }
-
-        var message = new JsonObject
-        {
-            ["messageId"] = Guid.NewGuid().ToString(),
-            ["contextId"] = threadId,
-            ["role"] = "ROLE_USER",
-            ["parts"] = parts,
-            ["metadata"] = metadata,
-        };
+        var message = CreateMessage(threadId, added);
         var sent = A2aTaskSubmission.Parse(JsonSerializer.SerializeToElement(new JsonObject { ["message"] = message }), Agent);
 
         // The thread already has its replies, which may contain large files. Only a new text replaces a reply.
@@ -190,6 +179,41 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
                 Input = needsMessages ? WithHistory(conversation, added) : sent.Request.Input,
                 Context = context.ToJsonString(JsonText.Plain),
             },
+        };
+    }
+
+    private JsonObject CreateMessage(string threadId, IReadOnlyList<ChatMessage> added)
+    {
+        var text = Agent is null ? string.Join('\n', added.Select(m => m.Text)) : JoinTexts(added);
+        if (text.Length == 0 && Data is null)
+        {
+            text = Messages.Last(m => m.Text.Length > 0).Text;
+        }
+
+        var parts = new JsonArray(new JsonObject { ["text"] = text });
+        if (Data is not null)
+        {
+            parts.Add((JsonNode)new JsonObject { ["data"] = Data.DeepClone() });
+        }
+
+        var metadata = new JsonObject();
+        if (Metadata["budget"] is { } budget)
+        {
+            metadata["budget"] = budget.DeepClone();
+        }
+
+        if (Agent is null && AgentId != DefaultAgentId)
+        {
+            metadata["taskType"] = AgentId;
+        }
+
+        return new JsonObject
+        {
+            ["messageId"] = Guid.NewGuid().ToString(),
+            ["contextId"] = threadId,
+            ["role"] = "ROLE_USER",
+            ["parts"] = parts,
+            ["metadata"] = metadata,
         };
     }
 
@@ -255,7 +279,7 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
             }
         }
 
-        var input = Data as JsonObject is { } data ? (JsonObject)data.DeepClone() : [];
+        var input = Data is JsonObject data ? (JsonObject)data.DeepClone() : [];
         if (Data is not null and not JsonObject)
         {
             input["data"] = Data.DeepClone();

@@ -33,11 +33,9 @@ internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns
                 return CreateResponse("success", new() { ["result"] = result });
             }
 
-            return CreateError(
-                GetUnsupportedReason(method) is { } reason
-                    ? ("not_supported", reason)
-                    : ("unknown_command", $"Unknown command '{method}'. Use run.start to start a run.")
-            );
+            return GetUnsupportedReason(method) is { } reason
+                ? CreateError("not_supported", reason)
+                : CreateError("unknown_command", $"Unknown command '{method}'. Use run.start to start a run.");
         }
         catch (Exception e) when (AgentProtocolException.From(e) is { } refused)
         {
@@ -47,15 +45,15 @@ internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns
                 ErrorCodes.InvalidParams or ErrorCodes.TooLarge or ErrorCodes.Conflict => "invalid_argument",
                 _ => "unknown_error",
             };
-            return CreateError((code, refused.Message));
+            return CreateError(code, refused.Message);
         }
 
-        JsonObject CreateError((string Code, string Message) error) => CreateResponse("error", new() { ["error"] = error.Code, ["message"] = error.Message });
+        JsonObject CreateError(string code, string message) => CreateResponse("error", new() { ["error"] = code, ["message"] = message });
 
         JsonObject CreateResponse(string type, JsonObject body)
         {
             body["type"] = type;
-            body["id"] = id is { } given ? JsonSerializer.SerializeToNode(given) : null;
+            body["id"] = Copy(id);
             return body;
         }
     }
@@ -73,20 +71,15 @@ internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns
     private async Task<JsonObject> StartAsync(string threadId, JsonElement parameters, CancellationToken cancellationToken)
     {
         ProtocolFields.StartCommand.Validate(parameters, "params");
-        var run = new JsonObject { ["if_not_exists"] = "create" };
-        foreach (
-            var (name, other) in new[]
-            {
-                ("assistant_id", "assistantId"),
-                ("multitask_strategy", "multitaskStrategy"),
-                ("input", "input"),
-                ("metadata", "metadata"),
-                ("config", "config"),
-            }
-        )
+        var run = new JsonObject
         {
-            run[name] = Copy(parameters.FindMember(name) ?? parameters.FindMember(other));
-        }
+            ["if_not_exists"] = "create",
+            ["assistant_id"] = Copy(parameters.FindMember("assistant_id") ?? parameters.FindMember("assistantId")),
+            ["multitask_strategy"] = Copy(parameters.FindMember("multitask_strategy") ?? parameters.FindMember("multitaskStrategy")),
+            ["input"] = Copy(parameters.FindMember("input")),
+            ["metadata"] = Copy(parameters.FindMember("metadata")),
+            ["config"] = Copy(parameters.FindMember("config")),
+        };
 
         return await StartRunAsync(threadId, run, cancellationToken);
     }
@@ -101,7 +94,8 @@ internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns
         foreach (var response in responses.DefaultIfEmpty(parameters))
         {
             var id = response.FindString("interrupt_id") ?? response.FindString("interruptId");
-            answers[open.FirstOrDefault(i => i.Id == id)?.Id ?? throw RunInterrupt.CreateNotFoundError(id)] = Copy(response.FindMember("response"));
+            var interrupt = open.FirstOrDefault(candidate => candidate.Id == id) ?? throw RunInterrupt.CreateNotFoundError(id);
+            answers[interrupt.Id] = Copy(response.FindMember("response"));
         }
 
         var run = new JsonObject
@@ -115,7 +109,8 @@ internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns
 
     private async Task<JsonObject> StartRunAsync(string threadId, JsonObject run, CancellationToken cancellationToken)
     {
-        var id = ProtocolRunMapper.ToRunId((await starter.StartAsync(threadId, JsonSerializer.SerializeToElement(run), cancellationToken)).Id);
+        var started = await starter.StartAsync(threadId, JsonSerializer.SerializeToElement(run), cancellationToken);
+        var id = ProtocolRunMapper.ToRunId(started.Id);
         return new JsonObject { ["runId"] = id, ["run_id"] = id };
     }
 
@@ -143,17 +138,14 @@ internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns
     private async Task<JsonObject> ListCheckpointsAsync(string threadId, JsonElement parameters, CancellationToken cancellationToken)
     {
         ProtocolFields.CheckpointsCommand.Validate(parameters, "params");
-        return new()
+        var history = (JsonArray)(await threads.GetHistoryAsync(threadId, parameters, cancellationToken))!;
+        var checkpoints = history.Select(state => new JsonObject
         {
-            ["checkpoints"] = new JsonArray([
-                .. ((JsonArray)(await threads.GetHistoryAsync(threadId, parameters, cancellationToken))!).Select(state => new JsonObject
-                {
-                    ["id"] = state!["checkpoint"]!["checkpoint_id"]!.DeepClone(),
-                    ["timestamp"] = state["created_at"]!.DeepClone(),
-                    ["step"] = state["metadata"]!["step"]!.DeepClone(),
-                }),
-            ]),
-        };
+            ["id"] = state!["checkpoint"]!["checkpoint_id"]!.DeepClone(),
+            ["timestamp"] = state["created_at"]!.DeepClone(),
+            ["step"] = state["metadata"]!["step"]!.DeepClone(),
+        });
+        return new JsonObject { ["checkpoints"] = new JsonArray([.. checkpoints]) };
     }
 
     private async Task<JsonObject> GetTreeAsync(string threadId, JsonElement parameters, CancellationToken cancellationToken)

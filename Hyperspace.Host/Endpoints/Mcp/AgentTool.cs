@@ -62,25 +62,14 @@ internal abstract class AgentTool : McpServerTool
         bool tracksCancellation = false
     )
     {
-        using var trace = TraceContext.Continue(
-            request.Params?.Meta?[TraceContext.Field] is JsonValue sent && sent.TryGetValue(out string? text) ? text : null,
-            $"tools/call {ProtocolTool.Name}"
-        );
+        using var trace = TraceContext.Continue(ReadTraceparent(request.Params), $"tools/call {ProtocolTool.Name}");
         var arguments = new Dictionary<string, JsonElement>(request.Params?.Arguments ?? new Dictionary<string, JsonElement>(), StringComparer.Ordinal);
-        var runId =
-            Caller.RunId is null && arguments.Remove(_runArgument, out var runArgument) && runArgument.ValueKind == JsonValueKind.String
-                ? runArgument.GetString()
-                : Caller.RunId;
+        var runId = Caller.RunId ?? TakeRunId(arguments);
         var parameters = JsonSerializer.SerializeToElement(arguments, JsonText.Plain);
         var requests = request.Services!.GetRequiredService<CanceledRequests>();
         var signature = $"{Caller.Scope.Partition}{runId} {ProtocolTool.Name} {parameters.GetRawText()}";
         var canceled = tracksCancellation ? requests.Take(Caller.Client, signature) : null;
-        var run = canceled?.Run
-            ?? Caller.Runs.GetOrCreate(
-                runId is { Length: > 0 and <= AgentRunCache.MaxIdCharacters } ? runId : AgentRunCache.NewId(),
-                Caller.Budget,
-                Caller.Scope.Partition
-            );
+        var run = canceled?.Run ?? GetOrCreateRun(runId);
         CallToolResult result;
         try
         {
@@ -126,6 +115,19 @@ internal abstract class AgentTool : McpServerTool
         }
 
         return result;
+    }
+
+    private static string? ReadTraceparent(CallToolRequestParams? parameters) =>
+        parameters?.Meta?[TraceContext.Field] is JsonValue sent && sent.TryGetValue(out string? text) ? text : null;
+
+    /// <summary>Removes the run argument, and returns its value if it is a string.</summary>
+    private string? TakeRunId(Dictionary<string, JsonElement> arguments) =>
+        arguments.Remove(_runArgument, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
+
+    private AgentRun GetOrCreateRun(string? runId)
+    {
+        var id = runId is { Length: > 0 and <= AgentRunCache.MaxIdCharacters } ? runId : AgentRunCache.NewId();
+        return Caller.Runs.GetOrCreate(id, Caller.Budget, Caller.Scope.Partition);
     }
 
     /// <summary>Executes the tool call.</summary>

@@ -84,15 +84,21 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         return TextResult(summary.Format(Caller.Scope));
     }
 
-    private static string? Validate(Arguments outcome, bool hasCalls) =>
-        outcome switch
+    private static string? Validate(Arguments outcome, bool hasCalls)
+    {
+        var hasFeedback = GetLessons(outcome).Count > 0 || Clean(outcome.Helped).Count > 0 || Clean(outcome.Wrong).Count > 0;
+        if (hasFeedback)
         {
-            _ when GetLessons(outcome).Count + Clean(outcome.Helped).Count + Clean(outcome.Wrong).Count > 0 => null,
-            _ when !hasCalls =>
-                "Nothing to record: no tool was called for this task. Pass 'lessons' with advice for the next run, or lesson IDs in 'helped' or 'wrong'.",
-            { Score: null } => "Nothing to record: 'score' is missing. Pass a number from 0 (failure) to 1 (success).",
-            _ => null,
-        };
+            return null;
+        }
+
+        if (!hasCalls)
+        {
+            return "Nothing to record: no tool was called for this task. Pass 'lessons' with advice for the next run, or lesson IDs in 'helped' or 'wrong'.";
+        }
+
+        return outcome.Score is null ? "Nothing to record: 'score' is missing. Pass a number from 0 (failure) to 1 (success)." : null;
+    }
 
     private static List<NewLesson> GetLessons(Arguments outcome) =>
         [.. (outcome.Lessons ?? []).Where(lesson => !string.IsNullOrWhiteSpace(lesson.Text)).Distinct()];

@@ -39,6 +39,8 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api, Lazy<IPeerDirector
                 TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
             }.GetTypeInfo(typeof(McpTask));
 
+    private IPeerDirectory ScopedDirectory => directory.Value.In(directory.Value.GetRequestScope());
+
     /// <summary>Adds the extension to an MCP server.</summary>
     public void AddTo(McpServerOptions options)
     {
@@ -119,10 +121,10 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api, Lazy<IPeerDirector
     private McpTask ToMcpTask(TaskResult task, bool supportsElicitation) =>
         task.Status switch
         {
-            "working" => new McpTask(task, "working") { StatusMessage = TaskReport.GetProgress(task, directory.Value.In(directory.Value.GetRequestScope())) },
+            "working" => new McpTask(task, "working") { StatusMessage = TaskReport.GetProgress(task, ScopedDirectory) },
             "input-required" when supportsElicitation => new McpTask(task, "input_required")
             {
-                InputRequests = TaskElicitation.CreateRequests(task, directory.Value.In(directory.Value.GetRequestScope())),
+                InputRequests = TaskElicitation.CreateRequests(task, ScopedDirectory),
             },
             "canceled" => new McpTask(task, "cancelled"),
             _ => new McpTask(task, "completed") { Result = SerializeResult(task) },
@@ -131,7 +133,7 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api, Lazy<IPeerDirector
     // A failed task is also reported as "completed", with an error result. The status "failed" is reserved for JSON-RPC errors.
     private JsonElement SerializeResult(TaskResult task)
     {
-        var result = TaskReport.ToToolResult(task, directory.Value.In(directory.Value.GetRequestScope()));
+        var result = TaskReport.ToToolResult(task, ScopedDirectory);
         result.ResultType = "complete";
         return JsonSerializer.SerializeToElement(result, McpJsonUtilities.DefaultOptions);
     }
