@@ -15,6 +15,14 @@ namespace Hyperspace.Libp2p;
 public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
 {
     private const int EncodedKeyLength = 36;
+    private const int MinTextLength = 40;
+    private const int MaxTextLength = 128;
+
+    // Codes from the multicodec table.
+    private const byte IdentityCode = 0x00;
+    private const byte Sha256Code = 0x12;
+    private const byte CidVersion1 = 0x01;
+    private const byte Libp2pKeyCodec = 0x72;
 
     // Random per process, so that an attacker cannot choose ids that collide in a hash table.
     private static readonly ulong HashFactor = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)) | 1;
@@ -46,7 +54,7 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
     public uint DhtPosition => (uint)(DhtPoint.A >> 32);
 
     /// <summary>Returns the peer id of <paramref name="key"/>.</summary>
-    public static PeerId FromPublicKey(PublicKey key) => new([0x00, EncodedKeyLength, .. key.ToProtobuf()], key);
+    public static PeerId FromPublicKey(PublicKey key) => new([IdentityCode, EncodedKeyLength, .. key.ToProtobuf()], key);
 
     /// <summary>Creates a peer id from its multihash bytes.</summary>
     /// <exception cref="FormatException">The bytes are neither the identity multihash of an Ed25519 key nor a SHA-256 multihash.</exception>
@@ -57,7 +65,7 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
             return new PeerId(multihash.ToArray());
         }
 
-        if (multihash.Length != EncodedKeyLength + 2 || multihash[0] != 0 || multihash[1] != EncodedKeyLength)
+        if (multihash.Length != EncodedKeyLength + 2 || multihash[0] != IdentityCode || multihash[1] != EncodedKeyLength)
         {
             throw new FormatException("Unsupported peer id: expected the identity multihash of an Ed25519 key (38 bytes) or a SHA-256 multihash (34 bytes).");
         }
@@ -77,9 +85,10 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
             return known;
         }
 
-        if (text.Length is < 40 or > 128)
+        if (text.Length is < MinTextLength or > MaxTextLength)
         {
-            throw new FormatException($"Invalid peer id '{(text.Length > 40 ? text[..40] + "…" : text)}': expected the form 12D3KooW….");
+            var shown = text.Length > MinTextLength ? text[..MinTextLength] + "…" : text;
+            throw new FormatException($"Invalid peer id '{shown}': expected the form 12D3KooW….");
         }
 
         // The lookup tables of both decoders cover only the characters below DEL.
@@ -93,7 +102,7 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
             if (text.StartsWith("bafz", StringComparison.Ordinal))
             {
                 var cid = Base32.Rfc4648.Decode(text.AsSpan(1).ToString().ToUpperInvariant());
-                if (cid.Length > 2 && cid[0] == 1 && cid[1] == 0x72)
+                if (cid.Length > 2 && cid[0] == CidVersion1 && cid[1] == Libp2pKeyCodec)
                 {
                     return FromBytes(cid.AsSpan(2));
                 }
@@ -149,10 +158,10 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
     public static bool operator !=(PeerId? a, PeerId? b) => !Equals(a, b);
 
     /// <summary>Returns the id of a protobuf-encoded public key that is too long to be embedded.</summary>
-    internal static PeerId FromHashedKey(ReadOnlySpan<byte> key) => new([0x12, SHA256.HashSizeInBytes, .. SHA256.HashData(key)]);
+    internal static PeerId FromHashedKey(ReadOnlySpan<byte> key) => new([Sha256Code, SHA256.HashSizeInBytes, .. SHA256.HashData(key)]);
 
     /// <summary>Returns whether this is the id of a protobuf-encoded public key.</summary>
     internal bool MatchesKey(ReadOnlySpan<byte> key) => _bytes.AsSpan(2).SequenceEqual(IsHashed(_bytes) ? SHA256.HashData(key) : key);
 
-    private static bool IsHashed(ReadOnlySpan<byte> multihash) => multihash is [0x12, SHA256.HashSizeInBytes, .. { Length: SHA256.HashSizeInBytes }];
+    private static bool IsHashed(ReadOnlySpan<byte> multihash) => multihash is [Sha256Code, SHA256.HashSizeInBytes, .. { Length: SHA256.HashSizeInBytes }];
 }

@@ -46,23 +46,24 @@ internal static class UpnpMessages
         );
 
     /// <summary>Returns the description URL in a search response, or null if the packet has no URL on the router.</summary>
-    public static Uri? ParseSearchResponse(ReadOnlySpan<byte> packet, IPAddress router) =>
-        packet.StartsWith("HTTP/1.1 200"u8)
-        && Array.Find(Encoding.ASCII.GetString(packet).Split('\n'), l => l.StartsWith(Location, StringComparison.OrdinalIgnoreCase)) is { } line
-        && Uri.TryCreate(line[Location.Length..].Trim(), UriKind.Absolute, out var url)
-        && IsOnRouter(url, router)
-            ? url
-            : null;
+    public static Uri? ParseSearchResponse(ReadOnlySpan<byte> packet, IPAddress router)
+    {
+        if (!packet.StartsWith("HTTP/1.1 200"u8))
+        {
+            return null;
+        }
+
+        var lines = Encoding.ASCII.GetString(packet).Split('\n');
+        var header = Array.Find(lines, line => line.StartsWith(Location, StringComparison.OrdinalIgnoreCase));
+        return header is null ? null : ParseRouterUrl(header[Location.Length..].Trim(), router);
+    }
 
     /// <summary>Returns the port mapping services in a device description.</summary>
     /// <exception cref="PortMappingException">The description is not valid XML or has a DTD.</exception>
     public static IReadOnlyList<UpnpService> ParseDescription(ReadOnlySpan<byte> xml, Uri location, IPAddress router)
     {
         var elements = ReadElements(xml);
-        var baseUrl =
-            Uri.TryCreate(elements.Find(e => e.Name == "URLBase").Text, UriKind.Absolute, out var declared) && IsOnRouter(declared, router)
-                ? declared
-                : location;
+        var baseUrl = ParseRouterUrl(elements.Find(e => e.Name == "URLBase").Text, router) ?? location;
         var services = new List<UpnpService>();
         (string? Type, string? Control) current = default;
         foreach (var (name, text) in elements)
@@ -127,6 +128,9 @@ internal static class UpnpMessages
 
         return new SoapResponse(null, IPAddress.TryParse(text, out var ip) && ip.AddressFamily == AddressFamily.InterNetwork ? ip : null);
     }
+
+    private static Uri? ParseRouterUrl(string? text, IPAddress router) =>
+        Uri.TryCreate(text, UriKind.Absolute, out var url) && IsOnRouter(url, router) ? url : null;
 
     private static bool IsOnRouter(Uri url, IPAddress router) => url is { Scheme: "http", UserInfo: "" } && url.Host == router.ToString();
 

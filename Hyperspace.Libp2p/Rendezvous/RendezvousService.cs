@@ -223,20 +223,27 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
             var connections = _switch.GetConnections(peer);
             var isServer = protocols.Contains(RendezvousOptions.DhtProtocol);
             var isRelay = protocols.Contains(RelayMessages.HopProtocol);
-            var dialed = connections.Any(connection => !connection.Inbound) ? 1 : 0;
-            dialedServers += isServer ? dialed : 0;
+            var isDialed = connections.Any(connection => !connection.Inbound);
+            if (isServer && isDialed)
+            {
+                dialedServers++;
+            }
+
             if (protocols.Contains(_options.NeighborProtocol))
             {
                 neighbors.Add(peer);
 
                 // The peers of a large LAN would otherwise satisfy each other and never look for the rest of the network.
-                dialedNeighbors += _switch.GetDistance(peer) == AddressScope.Private ? 0 : dialed;
+                if (isDialed && _switch.GetDistance(peer) != AddressScope.Private)
+                {
+                    dialedNeighbors++;
+                }
             }
             else if ((isServer || isRelay) && connections.Count > 0)
             {
                 var isIdle = connections.All(c => c.StreamCount == 0 && _time.GetElapsedTime(c.LastUsedAt) >= RendezvousLimits.IdleTimeout);
                 var age = _time.GetElapsedTime(connections.Min(connection => connection.StartedAt));
-                servers.Add(new ConnectedServer(peer, _switch.IsProtected(peer), isRelay && dialed > 0, isIdle, age));
+                servers.Add(new ConnectedServer(peer, _switch.IsProtected(peer), isRelay && isDialed, isIdle, age));
             }
         }
 
@@ -249,15 +256,14 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
         var result = 0;
         try
         {
-            result = await (
-                job switch
-                {
-                    RendezvousJob.Bootstrap bootstrap => BootstrapAsync(bootstrap),
-                    RendezvousJob.Announce announce => AnnounceAsync(announce),
-                    RendezvousJob.Lookup lookup => LookUpAsync(lookup.Topic),
-                    _ => _dht.ExploreAsync(),
-                }
-            ).ConfigureAwait(false);
+            var work = job switch
+            {
+                RendezvousJob.Bootstrap bootstrap => BootstrapAsync(bootstrap),
+                RendezvousJob.Announce announce => AnnounceAsync(announce),
+                RendezvousJob.Lookup lookup => LookUpAsync(lookup.Topic),
+                _ => _dht.ExploreAsync(),
+            };
+            result = await work.ConfigureAwait(false);
         }
         finally
         {
@@ -271,7 +277,8 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
         var responded = errors.Count(error => error is null);
         if (responded == 0 && Inspect().View.Servers == 0)
         {
-            var detail = $"no DHT server responded ({errors.Length} tried){(errors.Length > 0 ? $": {errors[0]}" : "")}";
+            var firstError = errors.Length > 0 ? $": {errors[0]}" : "";
+            var detail = $"no DHT server responded ({errors.Length} tried){firstError}";
             LogOffline(IsOffline ? LogLevel.Debug : LogLevel.Information, detail);
             _switch.Connectivity.Record(ConnectivityStep.Bootstrap, false, detail);
         }
@@ -317,9 +324,9 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
             {
                 outcome = CandidateOutcome.Neighbor;
             }
-            else
+            else if (IsIdentified() && _switch.GetConnections(provider).Count > 0)
             {
-                outcome = IsIdentified() && _switch.GetConnections(provider).Count > 0 ? CandidateOutcome.Impostor : CandidateOutcome.Unreachable;
+                outcome = CandidateOutcome.Impostor;
             }
         }
         catch (Exception e) when (e is IOException || (e is OperationCanceledException && timeout.TimedOut))
