@@ -205,7 +205,7 @@ internal sealed class LedgerAuditor(PeerOptions options)
         }
     }
 
-    private void CheckRounds(LedgerFile rebuilt, LedgerQueries queries, Dictionary<(string, string), long> positions)
+    private void CheckRounds(LedgerFile rebuilt, LedgerQueries queries, Dictionary<(string Counterparty, string Currency), long> positions)
     {
         var checkpoint = rebuilt.GetCheckpoint();
         var through = checkpoint;
@@ -238,12 +238,8 @@ internal sealed class LedgerAuditor(PeerOptions options)
     {
         var after = queries.GetChannelBooks();
         var views = ChannelFigures.From(statements.Totals);
-        foreach (
-            var id in after
-                .Keys.Union(statements.Before.Keys)
-                .Union(views.Keys)
-                .Where(id => account is null || account == "channel:" + id[(id.IndexOf(':', StringComparison.Ordinal) + 1)..])
-        )
+        var ids = after.Keys.Union(statements.Before.Keys).Union(views.Keys);
+        foreach (var id in ids.Where(id => account is null || account == GetAccountName(id)))
         {
             var ledgerFigures = ChannelFigures.From(after.GetValueOrDefault(id));
             var channelFigures = views.GetValueOrDefault(id);
@@ -269,8 +265,16 @@ internal sealed class LedgerAuditor(PeerOptions options)
             }
         }
 
-        var expected = after
-            .Values.GroupBy(ChannelFigures.GetAccount)
+        CheckClearingAccounts(queries, after.Values, account);
+    }
+
+    // A book's ID has the form SIDE:CHANNEL.
+    private static string GetAccountName(string bookId) => "channel:" + bookId[(bookId.IndexOf(':', StringComparison.Ordinal) + 1)..];
+
+    private void CheckClearingAccounts(LedgerQueries queries, IEnumerable<Book> books, string? account)
+    {
+        var expected = books
+            .GroupBy(ChannelFigures.GetAccount)
             .ToDictionary(g => g.Key, g => g.Aggregate((Int128)0, (sum, book) => sum + ChannelFigures.GetExpectedBalance(book)));
         foreach (var (name, sum) in expected.Where(e => account is null || e.Key.Name == account))
         {
@@ -307,8 +311,8 @@ internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulo
     public static ChannelFigures? From(Book? book) =>
         book switch
         {
-            PayeeBook b => new(b.AcceptedMicro, b.SpentMicro, b.SettledMicro, 0, false, b.Vouchers),
-            PayerBook b => new(b.AcceptedMicro, 0, b.SettledMicro, b.SignedMicro, !b.Flying.IsEmpty, b.Vouchers),
+            PayeeBook b => new(b.AcceptedMicro, b.SpentMicro, b.SettledMicro, SignedMicro: 0, InFlight: false, b.Vouchers),
+            PayerBook b => new(b.AcceptedMicro, SpentMicro: 0, b.SettledMicro, b.SignedMicro, !b.Flying.IsEmpty, b.Vouchers),
             _ => null,
         };
 
@@ -320,7 +324,7 @@ internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulo
         {
             figures["payer:" + view.ChannelId] = new(
                 view.Accepted.MicroUnits,
-                0,
+                SpentMicro: 0,
                 view.Settled.MicroUnits,
                 view.Signed.MicroUnits,
                 view.InFlight,
@@ -330,7 +334,14 @@ internal sealed record ChannelFigures(ulong AcceptedMicro, ulong SpentMicro, ulo
 
         foreach (var view in totals.Receiving)
         {
-            figures["payee:" + view.ChannelId] = new(view.Accepted.MicroUnits, view.Spent.MicroUnits, view.Settled.MicroUnits, 0, false, view.Vouchers);
+            figures["payee:" + view.ChannelId] = new(
+                view.Accepted.MicroUnits,
+                view.Spent.MicroUnits,
+                view.Settled.MicroUnits,
+                SignedMicro: 0,
+                InFlight: false,
+                view.Vouchers
+            );
         }
 
         return figures;
