@@ -70,7 +70,8 @@ internal sealed partial class CircleRecords(
     public async Task<int> SendAsync(string circleId, IReadOnlyList<SignedEnvelope> records)
     {
         var members = GetConnectedMembers(circleId);
-        return (await Task.WhenAll(members.Select(peer => PushAsync(circleId, peer, records))).ConfigureAwait(false)).Count(isStored => isStored);
+        var confirmations = await Task.WhenAll(members.Select(peer => PushAsync(circleId, peer, records))).ConfigureAwait(false);
+        return confirmations.Count(isStored => isStored);
     }
 
     /// <summary>Fetches the records that a member has and this peer lacks. Returns null on success, or the reason for the failure.</summary>
@@ -98,7 +99,8 @@ internal sealed partial class CircleRecords(
                     .ConfigureAwait(false);
 
                 // A round ends at a limit of size or time, and a former author's records are accepted only once their list has arrived.
-                var mayHaveMore = skipped != state.Skipped || stored > (error is null ? limit / 2 : SetReconciliation.MaxIdsPerRequest);
+                var largeRound = error is null ? limit / 2 : SetReconciliation.MaxIdsPerRequest;
+                var mayHaveMore = skipped != state.Skipped || stored > largeRound;
                 if (!mayHaveMore || round == MaxPullRounds)
                 {
                     if (error is null)
@@ -148,18 +150,19 @@ internal sealed partial class CircleRecords(
             state.HasRejected |= commit.Rejected.Exists(row => row.CircleId == circleId);
 
             // A new policy can accept what was rejected, and can exclude a version that had replaced an accepted one.
-            if (
-                commit.Revised.Contains(circleId)
-                && (state.HasRejected || !Served(commit.Added).IsSupersetOf(Served(commit.Deleted)) || commit.Deleted.Exists(row => !row.IsServed))
-            )
+            if (commit.Revised.Contains(circleId) && (state.HasRejected || HasLostRecords(commit)))
             {
                 state.Skipped = new SkippedIds();
                 state.HasRejected = false;
                 GetConnectedMembers(circleId).ForEach(member => PushFailed?.Invoke(circleId, member));
             }
         }
+    }
 
-        static HashSet<string> Served(List<RecordHeader> rows) => [.. rows.Where(row => row.IsServed).Select(row => row.Id)];
+    private static bool HasLostRecords(RecordCommit commit)
+    {
+        var stillServed = commit.Added.Where(row => row.IsServed).Select(row => row.Id).ToHashSet();
+        return commit.Deleted.Exists(row => !row.IsServed || !stillServed.Contains(row.Id));
     }
 
     private async Task<bool> PushAsync(string circleId, PeerId member, IReadOnlyList<SignedEnvelope> records)
@@ -212,7 +215,8 @@ internal sealed partial class CircleRecords(
 
         // Verification and disk access must not block the connection's reader.
         await Task.Yield();
-        yield return cipher.Encrypt(call.Method + " reply", handle(circle, cipher.Decrypt(call.Method, request) ?? throw Denied()));
+        var plaintext = cipher.Decrypt(call.Method, request) ?? throw Denied();
+        yield return cipher.Encrypt(call.Method + " reply", handle(circle, plaintext));
     }
 
     private byte[] CreateSyncReply(LocalCircle circle, byte[] payload, PeerId caller)
@@ -226,7 +230,7 @@ internal sealed partial class CircleRecords(
         var maxBytes = network.LimitedPeers.Contains(caller) ? MaxRelayedReplyBytes : SetReconciliation.MaxReplyBytes;
         return SetReconciliation.CreateReply(request, GetIds(circle.Id), Find, maxBytes).ToByteArray();
 
-        (IReadOnlyList<SignedEnvelope>, int) Find(IReadOnlyList<byte[]> ids, int maxTotalBytes)
+        (IReadOnlyList<SignedEnvelope> Found, int LookedFor) Find(IReadOnlyList<byte[]> ids, int maxTotalBytes)
         {
             var found = new List<SignedEnvelope>();
             var total = 0;
