@@ -113,7 +113,8 @@ public sealed partial record ToolAttempt(string Text, bool IsShell)
         var usage = lines.Take(isError ? lines.Count : 1).FirstOrDefault(UsageError().IsMatch);
         if (!isError)
         {
-            return commands is [_, _, ..] && !commands.TrueForAll(command => command.IsFileTool) ? usage : null;
+            var isMixed = commands.Count > 1 && !commands.TrueForAll(command => command.IsFileTool);
+            return isMixed ? usage : null;
         }
 
         return usage ?? lines.FindLast(IsComplaint) ?? "";
@@ -154,7 +155,9 @@ public sealed partial record ToolAttempt(string Text, bool IsShell)
 
     private static bool IsReader(ShellCommand command)
     {
-        if (command is not { Operator: not ("|" or "|&"), Program: "cat" or "head" or "tail" or "sed" or "grep" or "rg" or "git", IsRoutine: true })
+        var readsPipe = command.Operator is "|" or "|&";
+        var printsFiles = command.Program is "cat" or "head" or "tail" or "sed" or "grep" or "rg" or "git";
+        if (readsPipe || !printsFiles || !command.IsRoutine)
         {
             return false;
         }
