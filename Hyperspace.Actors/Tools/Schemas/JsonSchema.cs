@@ -114,7 +114,8 @@ public sealed class JsonSchema
 
         if (node.ValueKind != JsonValueKind.Object)
         {
-            throw new FormatException($"{(at.Length == 0 ? "The root" : $"'{at}'")} must be an object or a boolean.");
+            var subject = at.Length == 0 ? "The root" : $"'{at}'";
+            throw new FormatException($"{subject} must be an object or a boolean.");
         }
 
         foreach (var keyword in node.EnumerateObject())
@@ -144,18 +145,7 @@ public sealed class JsonSchema
 
                     break;
                 case "dependencies":
-                    foreach (var property in RequireObject(keyword.Value, path))
-                    {
-                        if (property.Value.ValueKind == JsonValueKind.Array)
-                        {
-                            SchemaKeywordValidator.ValidateNames(property.Value, $"{path}/{property.Name}");
-                        }
-                        else
-                        {
-                            Compile(property.Value, $"{path}/{property.Name}");
-                        }
-                    }
-
+                    CompileDependencies(keyword, path);
                     break;
                 case "allOf" or "anyOf" or "oneOf" or "prefixItems":
                     CompileAll(keyword.Value, path);
@@ -169,6 +159,21 @@ public sealed class JsonSchema
                 default:
                     SchemaKeywordValidator.Validate(keyword, path);
                     break;
+            }
+        }
+    }
+
+    private void CompileDependencies(JsonProperty keyword, string path)
+    {
+        foreach (var property in RequireObject(keyword.Value, path))
+        {
+            if (property.Value.ValueKind == JsonValueKind.Array)
+            {
+                SchemaKeywordValidator.ValidateNames(property.Value, $"{path}/{property.Name}");
+            }
+            else
+            {
+                Compile(property.Value, $"{path}/{property.Name}");
             }
         }
     }

@@ -23,6 +23,7 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
     private const string FallbackHome = "/home/sandbox";
     private const string OwnersCaches = "/.caches";
     private const string NpxPackages = ".npm/_npx";
+    private const int BuyerHashBytes = 16;
 
     // Takes pairs of a source and a target, then "--" and the server's command. The copy runs in the sandbox, where links are harmless and size limits apply.
     private const string CopyCachesScript = """
@@ -116,7 +117,7 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
         var privateHome = buyer switch
         {
             null => CreateFolder(key),
-            { IsTrusted: true } => CreateFolder($"{key}.{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(buyer.Id)), 0, 16)}"),
+            { IsTrusted: true } => CreateFolder($"{key}.{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(buyer.Id)), 0, BuyerHashBytes)}"),
             _ => null,
         };
         var home = Resolve(Home);
@@ -254,21 +255,23 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
         var program = ProgramFiles
             .Find(start.FileName, start.ArgumentList, writable, start.WorkingDirectory)
             .Concat(certificates)
-            .Where(path => Resolve(path) is var real && !FilePaths.IsInside(data, real) && !tooBroad.Any(folder => FilePaths.IsInside(real, folder)));
+            .Where(path => IsMountable(Resolve(path)));
 
         // A path that leads through a writable folder is not mounted, because the server could have replaced a part of it with a link to a secret.
         var readable = SystemPaths.Where(Path.Exists).Concat(program).Concat(settings.AllowRead);
         var granted = readable.Select(path => CreateMount(path, Access.Read)).Concat(settings.AllowWrite.Select(path => CreateMount(path, Access.Write)));
         var wanted = granted
-            .Where(mount =>
-                !FilePaths.GetResolutionSteps(mount.Path).Exists(step => writable.Exists(folder => folder != step && FilePaths.IsInside(folder, step)))
-            )
+            .Where(mount => !FilePaths.GetResolutionSteps(mount.Path).Exists(IsBelowWritable))
             .Append(new Mount(Home, home, Access.Private))
             .SelectMany(mount => new[] { mount with { Path = mount.Source }, mount with { Access = Access.Link } })
             .Where(mount => mount.Access != Access.Link || mount.Path != mount.Source)
             .Concat(SystemSecrets.Where(Path.Exists).Select(Resolve).Append(data).Select(path => new Mount(path, path, Access.Hidden)));
 
         return SelectEffectiveMounts(wanted, privateHome);
+
+        bool IsMountable(string real) => !FilePaths.IsInside(data, real) && !tooBroad.Any(folder => FilePaths.IsInside(real, folder));
+
+        bool IsBelowWritable(string path) => writable.Exists(folder => folder != path && FilePaths.IsInside(folder, path));
     }
 
     private static Mount CreateMount(string path, Access access) => new(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)), Resolve(path), access);
