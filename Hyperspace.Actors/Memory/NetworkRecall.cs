@@ -97,12 +97,14 @@ internal sealed class NetworkRecall(MemoryServices services)
         var fromRings =
             terms.Count == 0 ? Task.FromResult<IEnumerable<PeerResult>>([]) : QueryRingsAsync(neighbors, fromSelf, fromNeighbors, request, cancellationToken);
         var local = searchLocal();
-        List<PeerResult> peerResults =
-        [
-            .. await fromSelf.ConfigureAwait(false) is { } own ? [own] : Array.Empty<PeerResult>(),
-            .. await fromNeighbors.ConfigureAwait(false),
-            .. await fromRings.ConfigureAwait(false),
-        ];
+        List<PeerResult> peerResults = [];
+        if (await fromSelf.ConfigureAwait(false) is { } own)
+        {
+            peerResults.Add(own);
+        }
+
+        peerResults.AddRange(await fromNeighbors.ConfigureAwait(false));
+        peerResults.AddRange(await fromRings.ConfigureAwait(false));
         return await RankAsync(peerResults, local.Private, local.Shared, terms.Count, wanted, cancellationToken).ConfigureAwait(false);
     }
 
@@ -120,12 +122,15 @@ internal sealed class NetworkRecall(MemoryServices services)
         await reads.RunAsync(source.Count == 0 ? peers.Count : 1, 1, waitUntilLate: false, cancellationToken).ConfigureAwait(false);
         return reads.Results.Select(read => read.Result).FirstOrDefault(note => note is not null);
 
-        async Task<ItemRecord?> FetchAsync(PeerId peer) =>
-            await services.Replicas.FindAsync(peer, vnode, id, cancellationToken).ConfigureAwait(false) is { } bytes
-            && MemoryRecord.Open(bytes, out _) is ItemRecord found
-            && found.Id == id
-                ? found
-                : null;
+        async Task<ItemRecord?> FetchAsync(PeerId peer)
+        {
+            if (await services.Replicas.FindAsync(peer, vnode, id, cancellationToken).ConfigureAwait(false) is not { } bytes)
+            {
+                return null;
+            }
+
+            return MemoryRecord.Open(bytes, out _) is ItemRecord found && found.Id == id ? found : null;
+        }
     }
 
     /// <summary>
@@ -197,12 +202,17 @@ internal sealed class NetworkRecall(MemoryServices services)
     {
         var reads = new HedgedRequests<PeerResult?>(services, peers, peer => QueryPeerAsync(peer, request, token), result => result is not null)
         {
-            GetDelay = peer =>
-                services.Network.EstimateRoundTrip(peer) * LastNeighborRoundTrips is var delay && delay > MinNeighborWait ? delay : MinNeighborWait,
+            GetDelay = GetNeighborWait,
         };
         var required = Math.Max(ReplicationLimits.WriteQuorum, peers.Count - (ReplicationLimits.WriteQuorum - 1));
         await reads.RunAsync(peers.Count, required, waitUntilLate: true, token).ConfigureAwait(false);
         return [.. reads.Results.Select(read => read.Result).OfType<PeerResult>()];
+    }
+
+    private TimeSpan GetNeighborWait(PeerId peer)
+    {
+        var wait = services.Network.EstimateRoundTrip(peer) * LastNeighborRoundTrips;
+        return wait > MinNeighborWait ? wait : MinNeighborWait;
     }
 
     /// <summary>
@@ -306,12 +316,13 @@ internal sealed class NetworkRecall(MemoryServices services)
     {
         var request = peerResult.Request.Clone();
         request.Enclosed = 0;
-        return await SendAsync(peerResult.Peer, request, cancellationToken).ConfigureAwait(false) is { } reply
-            ? Read(peerResult.Peer, request, reply)
-            : peerResult with
-            {
-                Hits = peerResult.Hits with { Candidates = [.. peerResult.Hits.Candidates.Where(candidate => peerResult.Records.ContainsKey(candidate.Id))] },
-            };
+        if (await SendAsync(peerResult.Peer, request, cancellationToken).ConfigureAwait(false) is { } reply)
+        {
+            return Read(peerResult.Peer, request, reply);
+        }
+
+        var enclosed = peerResult.Hits.Candidates.Where(candidate => peerResult.Records.ContainsKey(candidate.Id));
+        return peerResult with { Hits = peerResult.Hits with { Candidates = [.. enclosed] } };
     }
 
     private async Task<PeerResult?> QueryPeerAsync(PeerId peer, MemoryRecallRequest request, CancellationToken cancellationToken) =>

@@ -122,6 +122,11 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
             return new MemoryDecision([note], Redacted: redactor.Report);
         }
 
+        return new MemoryDecision([note, MarkReplaced(old, note)], Redacted: redactor.Report);
+    }
+
+    private MemoryRecord MarkReplaced(NoteInfo old, ItemRecord note)
+    {
         var mark = new MemoryReplace
         {
             Scope = ToBytes(old.Scope.Key),
@@ -129,7 +134,7 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
             By = note.NoteId,
             Published = old.Route == RecordRoute.Ring,
         };
-        return new MemoryDecision([note, Amend(old, EnvelopeTypes.MemoryReplace, mark)], Redacted: redactor.Report);
+        return Amend(old, EnvelopeTypes.MemoryReplace, mark);
     }
 
     // An agent's edit of an unapproved note stays unapproved.

@@ -45,13 +45,11 @@ internal sealed class ReplicaRepair(MemoryServices services)
         CancellationToken cancellationToken
     )
     {
-        var replies = await Task.WhenAll(
-                peers
-                    .Distinct()
-                    .Where(services.Ring.IsUsable)
-                    .Select(async peer => (Peer: peer, Digests: await services.Replicas.GetDigestsAsync(peer, author, cancellationToken).ConfigureAwait(false)))
-            )
-            .ConfigureAwait(false);
+        var requests = peers
+            .Distinct()
+            .Where(services.Ring.IsUsable)
+            .Select(async peer => (Peer: peer, Digests: await services.Replicas.GetDigestsAsync(peer, author, cancellationToken).ConfigureAwait(false)));
+        var replies = await Task.WhenAll(requests).ConfigureAwait(false);
         var digests = replies.Where(reply => reply.Digests is not null).ToDictionary(reply => reply.Peer, reply => reply.Digests!);
         var failed = new ConcurrentDictionary<PeerId, bool>();
         var isComplete = true;
@@ -105,22 +103,17 @@ internal sealed class ReplicaRepair(MemoryServices services)
     /// Sends this peer's new tombstones to the peers that still store its records in the affected vnodes, such as fallback peers and former replicas.
     /// </summary>
     public Task DeleteLeftoversAsync(IReadOnlyList<MemoryRecord> tombstones, IEnumerable<PeerId> peers, CancellationToken cancellationToken) =>
-        Task.WhenAll(
-            peers
-                .Distinct()
-                .Where(services.Ring.IsUsable)
-                .Select(async peer =>
-                {
-                    var digests = await services.Replicas.GetDigestsAsync(peer, services.LocalPeerId, cancellationToken).ConfigureAwait(false);
-                    var relevant = tombstones.Where(record =>
-                        GetFingerprint(digests?.GetValueOrDefault(record.Scope.Vnode), record.Route == RecordRoute.Ring) != 0
-                    );
-                    foreach (var vnode in relevant.GroupBy(record => record.Scope.Vnode, record => record.Envelope))
-                    {
-                        await services.Replicas.PutAsync(peer, [.. vnode], cancellationToken).ConfigureAwait(false);
-                    }
-                })
-        );
+        Task.WhenAll(peers.Distinct().Where(services.Ring.IsUsable).Select(peer => SendTombstonesAsync(peer, tombstones, cancellationToken)));
+
+    private async Task SendTombstonesAsync(PeerId peer, IReadOnlyList<MemoryRecord> tombstones, CancellationToken cancellationToken)
+    {
+        var digests = await services.Replicas.GetDigestsAsync(peer, services.LocalPeerId, cancellationToken).ConfigureAwait(false);
+        var relevant = tombstones.Where(record => GetFingerprint(digests?.GetValueOrDefault(record.Scope.Vnode), record.Route == RecordRoute.Ring) != 0);
+        foreach (var vnode in relevant.GroupBy(record => record.Scope.Vnode, record => record.Envelope))
+        {
+            await services.Replicas.PutAsync(peer, [.. vnode], cancellationToken).ConfigureAwait(false);
+        }
+    }
 
     private static ulong GetFingerprint(VnodeDigest? digest, bool isPublished) => (isPublished ? digest?.Published : digest?.Unpublished) ?? 0;
 
@@ -151,7 +144,8 @@ internal sealed class ReplicaRepair(MemoryServices services)
                 _verified.Clear();
             }
 
-            return _verified[key] = true;
+            _verified[key] = true;
+            return true;
         }
 
         var envelopes = author == services.LocalPeerId ? services.Find(ids).ConvertAll(record => record.Envelope) : services.Store.Find(vnode, ids);
