@@ -41,7 +41,7 @@ internal sealed class PeerDiagnosis(
     public const string Sync = "sync";
 
     private static readonly TimeSpan SlowStartThreshold = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan McpCheckTimeout = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(8);
 
     // These sources have dedicated checks below, so their faults are skipped. The tool registry reports the MCP servers.
     private static readonly string[] SeparatelyChecked = ["disk", "registry", "neighbors"];
@@ -196,17 +196,10 @@ internal sealed class PeerDiagnosis(
     {
         try
         {
-            var totals = await actors.AskAsync<ActorKeys.Channels, ChannelTotals>(new GetChannelTotals(), McpCheckTimeout, cancellationToken);
+            var totals = await actors.AskAsync<ActorKeys.Channels, ChannelTotals>(new GetChannelTotals(), CheckTimeout, cancellationToken);
+            var queries = totals.Receiving.Where(channel => channel.OnChain).Select(channel => new EarningsCommands.Get(channel.ChannelId));
             var earnings = await Task.WhenAll(
-                totals
-                    .Receiving.Where(channel => channel.OnChain)
-                    .Select(channel =>
-                        actors.AskAsync<ActorKeys.PayeeChannels, ChannelEarnings>(
-                            new EarningsCommands.Get(channel.ChannelId),
-                            McpCheckTimeout,
-                            cancellationToken
-                        )
-                    )
+                queries.Select(query => actors.AskAsync<ActorKeys.PayeeChannels, ChannelEarnings>(query, CheckTimeout, cancellationToken))
             );
             return
             [
@@ -228,7 +221,7 @@ internal sealed class PeerDiagnosis(
     {
         try
         {
-            var status = await actors.AskAsync<ActorKeys.Memory, MemoryStatus>(new MemoryCommands.GetStatus(), McpCheckTimeout, cancellationToken);
+            var status = await actors.AskAsync<ActorKeys.Memory, MemoryStatus>(new MemoryCommands.GetStatus(), CheckTimeout, cancellationToken);
             return DirectoryFindings.CheckUnreadableNotes(status.UnreadableNotes);
         }
         catch (JsonRpcException)
@@ -245,7 +238,7 @@ internal sealed class PeerDiagnosis(
             await members.RunAsync().WaitAsync(cancellationToken);
             var list = await actors.AskAsync<ActorKeys.Circles, Contracts.Circles.CircleList>(
                 new Contracts.Circles.CircleCommands.List(),
-                McpCheckTimeout,
+                CheckTimeout,
                 cancellationToken
             );
             return from found in list.Circles.SelectMany(circle => circle.Problems).Concat(list.PendingJoins)
@@ -262,7 +255,7 @@ internal sealed class PeerDiagnosis(
     {
         try
         {
-            var list = await actors.AskAsync<ActorKeys.Tools, BackendList>(new ToolCommands.CheckBackends(), McpCheckTimeout, cancellationToken);
+            var list = await actors.AskAsync<ActorKeys.Tools, BackendList>(new ToolCommands.CheckBackends(), CheckTimeout, cancellationToken);
             return list.Servers.Select(ToFinding).OfType<Finding>().Concat(list.FailingTools.Select(DescribeFailingTool));
         }
         catch (JsonRpcException e)

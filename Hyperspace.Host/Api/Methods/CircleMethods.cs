@@ -17,28 +17,8 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
 
     public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create(
-                async (Dto.CircleCreate r, CancellationToken ct) =>
-                {
-                    var created = await AskAsync<CircleCreated>(new CircleCommands.Create(r.Name), ct);
-                    return WithRecoveryKey(ToApi(created.Circle), created.RecoveryKey);
-                }
-            ),
-            ApiMethod.Create(
-                async (Dto.CircleInvite r, CancellationToken ct) =>
-                {
-                    var canWrite = r.Role is null ? r.GuestSeconds is null : r.Role == "member";
-                    var stay = r.GuestSeconds * TimeSpan.FromSeconds(1);
-                    var invite = new CircleCommands.Invite(r.Name, TimeSpan.FromSeconds(r.ExpiresInSeconds), r.Reusable, canWrite, stay, r.DeviceOf);
-                    var issued = await AskAsync<TicketIssued>(invite, ct);
-                    if (issued.Outdated.Count > 0)
-                    {
-                        RequestScope.Notice = $"These members must sync before they can honor the ticket: {string.Join(", ", issued.Outdated)}.";
-                    }
-
-                    return new Dto.CircleInvitation(issued.Ticket, issued.ExpiresAt, issued.Id);
-                }
-            ),
+            ApiMethod.Create((Dto.CircleCreate r, CancellationToken ct) => CreateAsync(r, ct)),
+            ApiMethod.Create((Dto.CircleInvite r, CancellationToken ct) => InviteAsync(r, ct)),
             ApiMethod.Create((Dto.CircleJoin r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Join(r.Ticket, r.ReplaceUnused), ct)),
             ApiMethod.Create((Dto.CircleList _, CancellationToken ct) => AskForCirclesAsync(new CircleCommands.List(), ct)),
             ApiMethod.Create(
@@ -62,24 +42,44 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
             ApiMethod.Create(
                 (Dto.CircleConfigure r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Configure(r.Name, r.ShareResults, r.ReviewLessons), ct)
             ),
-            ApiMethod.Create(
-                (Dto.CircleGetDefault _, CancellationToken _) =>
-                {
-                    var audience = actors.Scope.Audience;
-                    return Task.FromResult(
-                        new Dto.DefaultAudience(directory.GetAudienceName(audience), directory.FindCircle(audience)?.SharesResults ?? false)
-                    );
-                }
-            ),
-            ApiMethod.Create(
-                async (Dto.TrustSet r, CancellationToken ct) =>
-                    await AskForTrustAsync(
-                        new CircleCommands.SetRelation(await FindPeerAsync(r.PeerId, ct), Enum.Parse<PeerRelation>(r.Relation, ignoreCase: true)),
-                        ct
-                    )
-            ),
+            ApiMethod.Create((Dto.CircleGetDefault _, CancellationToken _) => Task.FromResult(GetDefault())),
+            ApiMethod.Create((Dto.TrustSet r, CancellationToken ct) => SetTrustAsync(r, ct)),
             ApiMethod.Create((Dto.TrustList _, CancellationToken ct) => AskForTrustAsync(new CircleCommands.List(), ct)),
         ];
+
+    private async Task<Dto.Circle> CreateAsync(Dto.CircleCreate request, CancellationToken cancellationToken)
+    {
+        var created = await AskAsync<CircleCreated>(new CircleCommands.Create(request.Name), cancellationToken);
+        return WithRecoveryKey(ToApi(created.Circle), created.RecoveryKey);
+    }
+
+    private async Task<Dto.CircleInvitation> InviteAsync(Dto.CircleInvite request, CancellationToken cancellationToken)
+    {
+        var canWrite = request.Role is null ? request.GuestSeconds is null : request.Role == "member";
+        var stay = request.GuestSeconds * TimeSpan.FromSeconds(1);
+        var lifetime = TimeSpan.FromSeconds(request.ExpiresInSeconds);
+        var invite = new CircleCommands.Invite(request.Name, lifetime, request.Reusable, canWrite, stay, request.DeviceOf);
+        var issued = await AskAsync<TicketIssued>(invite, cancellationToken);
+        if (issued.Outdated.Count > 0)
+        {
+            RequestScope.Notice = $"These members must sync before they can honor the ticket: {string.Join(", ", issued.Outdated)}.";
+        }
+
+        return new Dto.CircleInvitation(issued.Ticket, issued.ExpiresAt, issued.Id);
+    }
+
+    private Dto.DefaultAudience GetDefault()
+    {
+        var audience = actors.Scope.Audience;
+        return new Dto.DefaultAudience(directory.GetAudienceName(audience), directory.FindCircle(audience)?.SharesResults ?? false);
+    }
+
+    private async Task<IReadOnlyList<Dto.TrustSetting>> SetTrustAsync(Dto.TrustSet request, CancellationToken cancellationToken)
+    {
+        var peer = await FindPeerAsync(request.PeerId, cancellationToken);
+        var relation = Enum.Parse<PeerRelation>(request.Relation, ignoreCase: true);
+        return await AskForTrustAsync(new CircleCommands.SetRelation(peer, relation), cancellationToken);
+    }
 
     private Task<T> AskAsync<T>(object command, CancellationToken cancellationToken) =>
         actors.AskAsync<ActorKeys.Circles, T>(command, command is CircleCommands.Join ? JoinTimeout : Timeout, cancellationToken);
@@ -114,17 +114,11 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
         return [.. list.Trusted.Select(peer => new Dto.TrustSetting(peer, "trusted")), .. list.Blocked.Select(peer => new Dto.TrustSetting(peer, "blocked"))];
     }
 
-    private async Task<IReadOnlyList<Dto.OpenTicket>> AskForTicketsAsync(object command, CancellationToken cancellationToken) =>
-        [
-            .. (await AskAsync<TicketList>(command, cancellationToken)).Tickets.Select(t => new Dto.OpenTicket(
-                t.Id,
-                t.IssuedBy,
-                GetName(t.Role),
-                t.ExpiresAt,
-                t.IsReusable,
-                t.IsForGuests
-            )),
-        ];
+    private async Task<IReadOnlyList<Dto.OpenTicket>> AskForTicketsAsync(object command, CancellationToken cancellationToken)
+    {
+        var list = await AskAsync<TicketList>(command, cancellationToken);
+        return [.. list.Tickets.Select(t => new Dto.OpenTicket(t.Id, t.IssuedBy, GetName(t.Role), t.ExpiresAt, t.IsReusable, t.IsForGuests))];
+    }
 
     private static bool? IncludesDevices(Dto.CircleRemove request) =>
         request switch

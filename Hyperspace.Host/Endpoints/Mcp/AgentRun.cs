@@ -61,8 +61,11 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     public void OnRecall(string query)
     {
         BeginTask();
-        Task = _isTaskKnown ? Task : query;
-        _isTaskKnown = true;
+        if (!_isTaskKnown)
+        {
+            Task = query;
+            _isTaskKnown = true;
+        }
     }
 
     /// <summary>Records a tool search and its results. The query becomes the task description if there is none yet.</summary>
@@ -216,14 +219,17 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
         }
 
         var terms = new BudgetTerms(last?.Budget.Remaining ?? budget);
-        return (await api.CallAsync(new StateBegin(terms, "mcp", IdempotencyKey: GetIdempotencyKey(++_sessionNumber)), cancellationToken)).Id;
+        _sessionNumber++;
+        var session = await api.CallAsync(new StateBegin(terms, "mcp", IdempotencyKey: GetIdempotencyKey(_sessionNumber)), cancellationToken);
+        return session.Id;
     }
 
     /// <summary>Finds the run's newest session. Uses exponential search, because a run may have many sessions.</summary>
     private async Task<Session?> FindLastSessionAsync(CancellationToken cancellationToken)
     {
         Session? last = null;
-        for (var step = 1; step > 0; )
+        var step = 1;
+        while (step > 0)
         {
             if (await FindSessionAsync(_sessionNumber + step, cancellationToken) is { } found)
             {
