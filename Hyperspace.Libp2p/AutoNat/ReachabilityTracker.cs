@@ -12,6 +12,9 @@ internal sealed class ReachabilityTracker(AutoNatOptions options)
 {
     private const int MaxAskedPerRound = 32;
     private const int MaxConfirmed = 4;
+    private const int Ipv4NetworkBytes = 2;
+    private const int Ipv6NetworkBytes = 4;
+    private const int Ipv6SiteBytes = 6;
 
     private readonly KeyedRateLimiter<int> _requests = new(AutoNatLimits.SentRequestsPerMinute, 1);
     private readonly HashSet<string> _asked = [];
@@ -36,7 +39,7 @@ internal sealed class ReachabilityTracker(AutoNatOptions options)
     public IReadOnlyList<Multiaddr> Confirmed => State.Verdict == Reachability.Public ? _confirmed : [];
 
     /// <summary>Returns the IPv4 /16 or IPv6 /32 of an address. Hosts in one such network share one vote, so that one operator cannot cast many.</summary>
-    public static string GetNetwork(IPAddress ip) => GetPrefix(ip, 4);
+    public static string GetNetwork(IPAddress ip) => GetPrefix(ip, Ipv6NetworkBytes);
 
     /// <summary>Replaces the candidate addresses. If they changed, the reachability is tested again.</summary>
     public void SetCandidates(IReadOnlyList<Multiaddr> candidates, DateTimeOffset now)
@@ -64,7 +67,7 @@ internal sealed class ReachabilityTracker(AutoNatOptions options)
             return true;
         }
 
-        return PublicAddress.IsPublic(ip) && Candidates.All(own => GetPrefix(IpGroup.GetIpAddress(own)!, 6) != GetPrefix(ip, 6));
+        return PublicAddress.IsPublic(ip) && Candidates.All(own => GetPrefix(IpGroup.GetIpAddress(own)!, Ipv6SiteBytes) != GetPrefix(ip, Ipv6SiteBytes));
     }
 
     /// <summary>Returns whether to ask a server now. If so, call <see cref="EndRequest"/> afterwards.</summary>
@@ -155,7 +158,7 @@ internal sealed class ReachabilityTracker(AutoNatOptions options)
         address.Components.Select(component => component.Protocol == "tcp" ? component with { Value = null } : component);
 
     private static string GetPrefix(IPAddress ip, int ipv6Bytes) =>
-        Convert.ToHexString(ip.GetAddressBytes().AsSpan(0, ip.AddressFamily == AddressFamily.InterNetwork ? 2 : ipv6Bytes));
+        Convert.ToHexString(ip.GetAddressBytes().AsSpan(0, ip.AddressFamily == AddressFamily.InterNetwork ? Ipv4NetworkBytes : ipv6Bytes));
 
     private bool MatchesCandidate(Multiaddr address) => Candidates.Any(own => WithoutPort(own).SequenceEqual(WithoutPort(address)));
 

@@ -32,6 +32,9 @@ internal sealed class KademliaServer(
     Func<PeerId, Func<Multiaddr, bool>>? getFilter = null
 )
 {
+    private const byte Sha256Code = 0x12;
+    private const byte Sha256Length = 32;
+
     private readonly HashSet<DhtKey> _provided = [];
     private readonly KeyedRateLimiter<PeerId> _requestLimiter = new(options.RequestsPerMinutePerPeer, KademliaLimits.MaxRateLimitedPeers);
     private readonly KeyedRateLimiter<PeerId> _writeLimiter = new(options.WritesPerMinutePerPeer, KademliaLimits.MaxRateLimitedPeers);
@@ -133,13 +136,16 @@ internal sealed class KademliaServer(
             return (stored.Value, null);
         }
 
-        return Records.Put(key.Span, value.Span, source, now)
-            ? (value, null)
-            : (
-                default,
-                "The record store is full, and no record was evicted. "
-                    + "The store prefers keys that are close to this peer's id, and all stored keys are closer than the new key."
-            );
+        if (Records.Put(key.Span, value.Span, source, now))
+        {
+            return (value, null);
+        }
+
+        return (
+            default,
+            "The record store is full, and no record was evicted. "
+                + "The store prefers keys that are close to this peer's id, and all stored keys are closer than the new key."
+        );
     }
 
     /// <summary>
@@ -239,7 +245,8 @@ internal sealed class KademliaServer(
 
     private ServerReply AddProvider(Message message, PeerId from, DateTimeOffset now)
     {
-        if (message.Key.Length != 34 || message.Key[0] != 0x12 || message.Key[1] != 0x20)
+        var isSha256Multihash = message.Key.Length == Sha256Length + 2 && message.Key[0] == Sha256Code && message.Key[1] == Sha256Length;
+        if (!isSha256Multihash)
         {
             return ServerReply.Refused("Invalid provider key: expected a SHA-256 multihash (34 bytes).");
         }
@@ -306,10 +313,12 @@ internal sealed class KademliaServer(
     {
         var filter = GetFilter(from);
         var closest = GetCloserPeers(DhtKey.From(reply.Key.Span), from);
-        var known = (target is null || target == from || target == self ? closest : closest.Prepend(target).Distinct())
-            .Select(p => new PeerAddresses(p, SelectAddresses(getAddresses(p), filter)))
-            .Where(p => p.Addresses.Count > 0)
-            .Take(options.K);
+        if (target is not null && target != from && target != self)
+        {
+            closest = closest.Prepend(target).Distinct();
+        }
+
+        var known = closest.Select(p => new PeerAddresses(p, SelectAddresses(getAddresses(p), filter))).Where(p => p.Addresses.Count > 0).Take(options.K);
         reply.CloserPeers.AddRange(known.Select(KademliaMessages.ToWire));
     }
 

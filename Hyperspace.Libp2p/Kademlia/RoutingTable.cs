@@ -89,7 +89,7 @@ internal sealed class RoutingTable
         var (at, index) = Find(peer);
         if (at == DhtKey.Bits)
         {
-            return new SeenResult(this, false, null);
+            return new SeenResult(this, IsPresent: false, Questionable: null);
         }
 
         var (live, replacements) = BucketAt(at);
@@ -97,40 +97,41 @@ internal sealed class RoutingTable
         {
             if (live[index].Group == group)
             {
-                return new SeenResult(
-                    WithBucket(at, new Bucket(live.SetItem(index, live[index] with { LastSeen = now, Failures = 0 }), replacements), 0),
-                    true,
-                    null
-                );
+                var refreshed = live.SetItem(index, live[index] with { LastSeen = now, Failures = 0 });
+                return new SeenResult(WithBucket(at, new Bucket(refreshed, replacements)), IsPresent: true, Questionable: null);
             }
 
             // The peer's address block changed, so apply the IP group limits again.
             return Remove(peer).MarkSeen(peer, group, now);
         }
 
-        var entry = new RoutingEntry(peer, group, now, default, 0);
+        var entry = new RoutingEntry(peer, group, LastSeen: now, LastUseful: default, Failures: 0);
         var others = replacements.RemoveAll(e => e.Peer == peer);
         if (!IsWithinIpGroupLimits(group, new Bucket(live, others), at))
         {
-            return new SeenResult(WithBucket(at, new Bucket(live, others), 0), false, null);
+            return new SeenResult(WithBucket(at, new Bucket(live, others)), IsPresent: false, Questionable: null);
         }
 
         if (live.Length < _limits.BucketSize)
         {
-            return new SeenResult(WithBucket(at, new Bucket(live.Add(entry), others), 1), true, null);
+            return new SeenResult(WithBucket(at, new Bucket(live.Add(entry), others)), IsPresent: true, Questionable: null);
         }
 
         others = others.Length < _limits.BucketSize ? others : others.RemoveAt(0);
-        return new SeenResult(WithBucket(at, new Bucket(live, others.Add(entry)), 0), false, live.MinBy(e => e.LastSeen));
+        return new SeenResult(WithBucket(at, new Bucket(live, others.Add(entry))), IsPresent: false, Questionable: live.MinBy(e => e.LastSeen));
     }
 
     /// <summary>Records that a peer gave a useful response, meaning one that listed peers closer to the target.</summary>
     public RoutingTable MarkUseful(PeerId peer, DateTimeOffset now)
     {
         var (at, index) = Find(peer);
-        return index < 0
-            ? this
-            : WithBucket(at, _buckets[at] with { Live = _buckets[at].Live.SetItem(index, _buckets[at].Live[index] with { LastUseful = now }) }, 0);
+        if (index < 0)
+        {
+            return this;
+        }
+
+        var (live, replacements) = _buckets[at];
+        return WithBucket(at, new Bucket(live.SetItem(index, live[index] with { LastUseful = now }), replacements));
     }
 
     /// <summary>
@@ -147,25 +148,28 @@ internal sealed class RoutingTable
 
         var (live, replacements) = _buckets[at];
         var entry = live[index] with { Failures = live[index].Failures + 1 };
-        return entry.Failures < _limits.MaxFailures ? WithBucket(at, new Bucket(live.SetItem(index, entry), replacements), 0) : Remove(peer);
+        return entry.Failures < _limits.MaxFailures ? WithBucket(at, new Bucket(live.SetItem(index, entry), replacements)) : Remove(peer);
     }
 
     /// <summary>Returns a table without the peer. The newest peer in the bucket's replacement cache takes its place.</summary>
     public RoutingTable Remove(PeerId peer)
     {
         var (at, index) = Find(peer);
-        if (index < 0)
+        if (at >= _buckets.Length)
         {
-            return at >= _buckets.Length
-                ? this
-                : WithBucket(at, _buckets[at] with { Replacements = _buckets[at].Replacements.RemoveAll(e => e.Peer == peer) }, 0);
+            return this;
         }
 
         var (live, replacements) = _buckets[at];
+        if (index < 0)
+        {
+            return WithBucket(at, new Bucket(live, replacements.RemoveAll(e => e.Peer == peer)));
+        }
+
         live = live.RemoveAt(index);
         return replacements.IsEmpty
-            ? WithBucket(at, new Bucket(live, replacements), -1)
-            : WithBucket(at, new Bucket(live.Add(replacements[^1]), replacements.RemoveAt(replacements.Length - 1)), 0);
+            ? WithBucket(at, new Bucket(live, replacements))
+            : WithBucket(at, new Bucket(live.Add(replacements[^1]), replacements.RemoveAt(replacements.Length - 1)));
     }
 
     /// <summary>Returns the peers closest to <paramref name="target"/>, closest first.</summary>
@@ -222,8 +226,9 @@ internal sealed class RoutingTable
         return (at, at < _buckets.Length ? _buckets[at].Live.FindIndex(e => e.Peer == peer) : -1);
     }
 
-    private RoutingTable WithBucket(int at, Bucket bucket, int added)
+    private RoutingTable WithBucket(int at, Bucket bucket)
     {
+        var added = bucket.Live.Length - BucketAt(at).Live.Length;
         var buckets = at < _buckets.Length ? _buckets : _buckets.AddRange(Enumerable.Repeat(Empty, at + 1 - _buckets.Length));
         return new(_self, _limits, buckets.SetItem(at, bucket), Count + added);
     }
