@@ -9,9 +9,11 @@ public sealed class DoctorCommandTests(PeerProcessFixture peer) : IClassFixture<
     [Fact]
     public async Task Loopback_peer_without_peers_is_healthy_and_status_explains_its_reach()
     {
-        var cliResult = await Cli.RunAsync(null, "doctor", "--data", peer.DataDirectory);
-        Assert.True(cliResult.ExitCode == 0, cliResult.Output + cliResult.Errors);
-        Assert.StartsWith("healthy  parts, disk, permission, mcp", cliResult.Output, StringComparison.Ordinal);
+        // On a busy machine, an actor can miss a probe. ActorTreeTests checks single probes on virtual time.
+        await Eventually.PollAsync(
+            () => Cli.RunAsync(null, "doctor", "--data", peer.DataDirectory),
+            doctor => doctor.ExitCode == 0 && doctor.Output.StartsWith("healthy  parts, disk, permission, mcp", StringComparison.Ordinal)
+        );
 
         var status = await Cli.RunAsync(null, "status", "--data", peer.DataDirectory);
         Assert.Matches(@"network +off \(not joined: the peer listens only on loopback\)", status.Output);

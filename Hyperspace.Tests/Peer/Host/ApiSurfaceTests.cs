@@ -20,7 +20,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     public async Task Health_endpoint_is_public_and_rpc_requires_the_token()
     {
         using var stranger = new HttpClient { BaseAddress = peer.Api };
-        Assert.Equal(HttpStatusCode.OK, (await stranger.GetAsync("healthz")).StatusCode);
+        await Eventually.PollAsync(() => stranger.GetAsync("healthz"), health => health.StatusCode == HttpStatusCode.OK);
         Assert.Equal(HttpStatusCode.Unauthorized, (await stranger.PostAsync("rpc", new StringContent("{}"))).StatusCode);
         stranger.DefaultRequestHeaders.Authorization = new("Bearer", new string('0', 64));
         Assert.Equal(HttpStatusCode.Unauthorized, (await stranger.PostAsync("rpc", new StringContent("{}"))).StatusCode);

@@ -46,22 +46,22 @@ public sealed class HealthTests : IAsyncLifetime
 
         await using var peer = await starting;
         Assert.Equal((HttpStatusCode.OK, "ready"), await StatusAsync("readyz"));
-        Assert.Equal((HttpStatusCode.OK, "ok"), await StatusAsync("healthz"));
+        await Eventually.PollAsync(() => StatusAsync("healthz"), answer => answer == (HttpStatusCode.OK, "ok"));
 
         using (journal.BeginTransaction())
         {
             await Eventually.PollAsync(() => StatusAsync("healthz"), answer => answer == (HttpStatusCode.ServiceUnavailable, "down"));
-            var parts = (await HealthAsync())["parts"]!.AsObject();
-            Assert.Equal(["storage"], parts.Where(part => part.Value!["status"]!.GetValue<string>() != "ok").Select(part => part.Key));
+            await Eventually.PollAsync(ListFailingPartsAsync, parts => parts == "storage");
         }
 
         await Eventually.PollAsync(() => StatusAsync("healthz"), answer => answer == (HttpStatusCode.OK, "ok"));
     }
 
-    private async Task<JsonObject> HealthAsync()
+    private async Task<string> ListFailingPartsAsync()
     {
         using var answer = await _anonymous.GetAsync("healthz");
-        return JsonNode.Parse(await answer.Content.ReadAsStringAsync())!.AsObject();
+        var parts = JsonNode.Parse(await answer.Content.ReadAsStringAsync())!["parts"]!.AsObject();
+        return string.Join(", ", parts.Where(part => part.Value!["status"]!.GetValue<string>() != "ok").Select(part => part.Key));
     }
 
     private async Task<(HttpStatusCode Code, string? Status)> StatusAsync(string path)

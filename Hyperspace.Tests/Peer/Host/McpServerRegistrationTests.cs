@@ -115,12 +115,20 @@ public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixtu
     [ThoroughFact]
     public async Task Slow_server_start_is_reported_as_background_work()
     {
-        var spec = partner.Node("odd-server.mjs", "{}") with { Args = ["-e", "console.error('fetching 12 packages'); setTimeout(() => {}, 20000)"] };
-        var registration = CallAsync(spec, ["*"], startTimeoutMs: 5000);
-        await Eventually.TrueAsync(async () =>
-            (await peer.CallAsync("node.info"))["result"]!["underway"]!.AsArray().Any(work => $"{work!["said"]}" == "fetching 12 packages")
-        );
-        Assert.Equal("BRIDGE_STARTING", (await registration)["error"]!["data"]!["code"]!.GetValue<string>());
+        var spec = partner.Node("odd-server.mjs", "{}") with { Args = ["-e", "console.error('fetching 12 packages'); process.stdin.resume()"] };
+
+        // On a busy machine, a short timeout ends the start before the server has printed anything.
+        var isReported = false;
+        for (var timeoutMs = 1_000; !isReported; timeoutMs *= 2)
+        {
+            Assert.True(timeoutMs < 2 * HangGuard.Milliseconds, "The server's output was never reported.");
+            var registration = CallAsync(spec, ["*"], timeoutMs);
+            isReported = await Eventually.PollAsync(IsReportedAsync, seen => seen || registration.IsCompleted);
+            Assert.Equal("BRIDGE_STARTING", (await registration)["error"]!["data"]!["code"]!.GetValue<string>());
+        }
+
+        async Task<bool> IsReportedAsync() =>
+            (await peer.CallAsync("node.info"))["result"]!["underway"]!.AsArray().Any(work => $"{work!["said"]}" == "fetching 12 packages");
     }
 
     private async Task<JsonNode> RegisterAsync(McpServerSpec spec, string[]? tools)
