@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
@@ -13,6 +14,9 @@ namespace Hyperspace.Tests.Transcripts;
 /// </summary>
 public class TranscriptReaderTests
 {
+    // Each redactor compiles a pattern, and most corrupted copies of a transcript have the same locations.
+    private static readonly ConcurrentDictionary<string, PersonalDataRedactor> Redactors = new();
+
     private const string Traces = """
         {"resourceSpans":[{"scopeSpans":[{"spans":[
           {"traceId":"5b8e","spanId":"01","name":"invoke_agent weather","startTimeUnixNano":"1797970685000000000","endTimeUnixNano":"1797970689000000000",
@@ -145,7 +149,7 @@ public class TranscriptReaderTests
     [Property(MaxTest = 300)]
     public void Arbitrary_bytes_are_read_without_throwing(byte[] bytes) => Read(bytes);
 
-    [Property(MaxTest = 300)]
+    [ThoroughProperty(300)]
     public void Corrupted_transcript_is_read_without_throwing(ushort at, ushort from, byte length, byte with)
     {
         foreach (var file in new[] { ClaudeCode, Codex, Encoding.UTF8.GetBytes(Traces) })
@@ -169,7 +173,8 @@ public class TranscriptReaderTests
     {
         foreach (var run in Parse(file).Runs)
         {
-            Assert.NotEmpty(TranscriptRunConverter.ToRecordParameters(run, null, new PersonalDataRedactor(run.Locations)).Steps);
+            var redactor = Redactors.GetOrAdd(string.Join('\n', run.Locations), _ => new PersonalDataRedactor(run.Locations));
+            Assert.NotEmpty(TranscriptRunConverter.ToRecordParameters(run, null, redactor).Steps);
         }
     }
 
