@@ -98,7 +98,7 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
         Assert.Equal("""["helm-deploy","kubernetes-deployment-patterns","monitoring-setup"]""", value.ToJsonString());
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Matrix_sample_runs_on_a_new_peer()
     {
         var peer = new Host.PeerProcessFixture();
@@ -113,7 +113,7 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
         }
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task MCP_sample_registers_the_tools_of_an_MCP_server()
     {
         Skip.If(OperatingSystem.IsWindows(), "The server at the sample's path is a script with a shebang line.");

@@ -26,7 +26,7 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
         TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(folder, network.Data, "npm", "test"));
     }
 
-    [SkippableFact]
+    [ThoroughFact]
     public async Task Stream_is_read_incrementally_and_paid_per_token()
     {
         await using var tool = await StreamingTool.StartAsync();

@@ -7,6 +7,7 @@ using Microsoft.Extensions.AI;
 namespace Hyperspace.Tests.Network;
 
 /// <summary>Tests the peer's side of the middlewares, and the C# middleware's timing.</summary>
+[ThoroughClass]
 public sealed class AgentStepTests : VirtualTimeTest
 {
     [Fact]

@@ -2,6 +2,7 @@ using Hyperspace.Client.Api;
 
 namespace Hyperspace.Tests.Network;
 
+[ThoroughClass]
 public sealed class ClockSkewTests : VirtualTimeTest
 {
     [Fact]

@@ -12,6 +12,7 @@ using Hyperspace.Host.Process;
 namespace Hyperspace.Tests.Network;
 
 /// <summary>Tests that a lost or damaged database is rebuilt, or named at startup and by <c>doctor</c>.</summary>
+[ThoroughClass]
 public sealed class DamagedFileTests : VirtualTimeTest
 {
     private const string Type = "test.record";

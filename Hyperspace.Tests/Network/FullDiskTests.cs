@@ -10,6 +10,7 @@ using Hyperspace.Tests.Tasks;
 namespace Hyperspace.Tests.Network;
 
 /// <summary>Fills the disk in the middle of an operation. The randomized workload found these cases.</summary>
+[ThoroughClass]
 public sealed class FullDiskTests : VirtualTimeTest
 {
     private TestPeer _alice = null!;

@@ -3,6 +3,7 @@ using Hyperspace.Client.Api;
 
 namespace Hyperspace.Tests.Network;
 
+[ThoroughClass]
 public sealed class IdlePeerTests : VirtualTimeTest
 {
     [Fact]

@@ -2,6 +2,7 @@ using Hyperspace.Client.Api;
 
 namespace Hyperspace.Tests.Network;
 
+[ThoroughClass]
 public sealed class PartitionTests
 {
     private const string Left = "Run the migrations before the tests.";

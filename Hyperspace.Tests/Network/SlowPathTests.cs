@@ -4,6 +4,7 @@ using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Network;
 
+[ThoroughClass]
 public sealed class SlowPathTests : VirtualTimeTest
 {
     // The mean, including the link's jitter.

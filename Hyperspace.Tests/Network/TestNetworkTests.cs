@@ -7,6 +7,7 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Tests.Network;
 
 /// <summary>Tests the test network itself: its detection of idleness, and that each fault takes effect.</summary>
+[ThoroughClass]
 public sealed class TestNetworkTests : VirtualTimeTest
 {
     [Fact]

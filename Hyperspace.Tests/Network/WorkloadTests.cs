@@ -3,6 +3,7 @@ using Hyperspace.Tests.Network.Workloads;
 namespace Hyperspace.Tests.Network;
 
 /// <summary>Runs a few seeds of the randomized workload. <c>bench workload</c> runs 500.</summary>
+[ThoroughClass]
 public sealed class WorkloadTests
 {
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Thorough.Of(8, 1))];

@@ -22,6 +22,11 @@ internal static class Thorough
     public static T Of<T>(T all, T otherwise) => IsEnabled ? all : otherwise;
 }
 
+/// <summary>Leaves a class out of a plain <c>dotnet test</c>. It runs with <c>HYPERSPACE_TESTS=all</c>, or when <c>--filter</c> selects it.</summary>
+[AttributeUsage(AttributeTargets.Class)]
+[TraitDiscoverer("Hyperspace.Tests.ThoroughCategory", "Hyperspace.Tests.Support")]
+public sealed class ThoroughClassAttribute : Attribute, ITraitAttribute;
+
 /// <summary>A skippable fact that runs only with <c>HYPERSPACE_TESTS=all</c>.</summary>
 [TraitDiscoverer("Hyperspace.Tests.ThoroughCategory", "Hyperspace.Tests.Support")]
 public sealed class ThoroughFactAttribute : SkippableFactAttribute, ITraitAttribute

@@ -9,6 +9,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Circles;
 
 /// <summary>Tests whose text is held or refused after one of Ada's callers has read Eve's public note.</summary>
+[ThoroughClass]
 public sealed class CallerTests : VirtualTimeTest, IDisposable
 {
     private readonly GitFolders _git = new();

@@ -7,6 +7,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Circles;
 
 /// <summary>Tests which work of Bob's coding agent reaches Ada, and in which of his checkouts her project's lesson applies.</summary>
+[ThoroughClass]
 public sealed class RepositoryTests : VirtualTimeTest, IDisposable
 {
     private const string Shop = "git@example.com:acme/shop.git";

@@ -10,6 +10,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Circles;
 
 /// <summary>Tests an admin's control over the text that reaches a third member's agents.</summary>
+[ThoroughClass]
 public sealed class ReviewTests : VirtualTimeTest
 {
     private const string Text = "Deploy the quillfeather service on Mondays.";

@@ -11,6 +11,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Circles;
 
 /// <summary>Tests the ordinary events of a team's life on whole peers. Ada is the founder, and Bob is a member.</summary>
+[ThoroughClass]
 public sealed class RoutineMembershipTests : VirtualTimeTest
 {
     private const string Team = TestNetwork.CircleName;

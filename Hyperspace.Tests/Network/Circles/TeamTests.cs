@@ -7,6 +7,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Circles;
 
 /// <summary>Tests removals, tickets, roles, guests and devices on whole peers. Ada and Lee are admins, and Carol is a member.</summary>
+[ThoroughClass]
 public sealed class TeamTests : VirtualTimeTest
 {
     private const string Team = TestNetwork.CircleName;

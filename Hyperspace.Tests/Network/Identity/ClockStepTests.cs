@@ -9,6 +9,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace Hyperspace.Tests.Identity;
 
 /// <summary>Tests a system clock that is wrong for a while.</summary>
+[ThoroughClass]
 public sealed class ClockStepTests : VirtualTimeTest
 {
     private static readonly TimeSpan Year = TimeSpan.FromDays(365);

@@ -10,6 +10,7 @@ using ModelContextProtocol.Protocol;
 namespace Hyperspace.Tests.Learning;
 
 /// <summary>Tests runs and lessons between whole peers, through the local API and MCP.</summary>
+[ThoroughClass]
 public class CircleLearningTests : VirtualTimeTest
 {
     private const string TaskType = "acme-billing";

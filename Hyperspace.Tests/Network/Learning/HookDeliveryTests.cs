@@ -52,7 +52,7 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         Assert.Equal(5, (await McpAsync("run", "recall", new { query = "Print the brochure" })).Split("- lesson ").Length - 1);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Prompt_that_the_peer_missed_is_answered_with_the_next_result()
     {
         await _ada.CallAsync(new LessonsAdd("Regenerate the invoice fixtures with the POSIX locale."));
@@ -94,7 +94,7 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         Assert.NotEmpty(await RequestAsync("git log"));
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Overridden_trigger_becomes_advice_until_a_person_confirms_it()
     {
         var lesson = await _ada.CallAsync(new LessonsAdd(Warning));
@@ -130,7 +130,7 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         Assert.Empty(await RequestAsync("psql shop", "other"));
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Agent_that_read_a_web_page_cannot_add_a_trigger_to_a_trusted_lesson()
     {
         await _ada.CallAsync(new LessonsAdd("Amounts are cents."));
@@ -152,7 +152,7 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         Assert.True((await _ada.CallAsync(new LessonsList())).Lessons is [{ Location: "api", Audience: "private" }]);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Subagents_that_start_together_get_the_lessons_of_their_tasks()
     {
         await _ada.CallAsync(new LessonsAdd("Regenerate the invoice fixtures with the POSIX locale."));
@@ -204,7 +204,7 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         );
     }
 
-    [Theory]
+    [ThoroughTheory]
     [InlineData("call_tool")]
     [InlineData("find_tools")]
     public async Task Text_after_a_strangers_text_stays_private_on_every_path_until_a_person_approves_it(string source)

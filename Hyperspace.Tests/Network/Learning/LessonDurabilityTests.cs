@@ -5,6 +5,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Learning;
 
 /// <summary>Tests that an acknowledged lesson is not lost, and that its delivery is reported truthfully.</summary>
+[ThoroughClass]
 public sealed class LessonDurabilityTests : VirtualTimeTest
 {
     private TestPeer _ada = null!;

@@ -8,6 +8,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Learning;
 
 /// <summary>Tests how observed outcomes rank and withhold lessons, between whole peers. No test rates a lesson.</summary>
+[ThoroughClass]
 public sealed class LessonEvidenceTests : VirtualTimeTest
 {
     private const string Useful = "error: undefined reference to zstd_compress in libarchive";

@@ -5,6 +5,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Loop;
 
 /// <summary>Crashes the payer, the payee or both during paid calls. One payment must yield exactly one outcome.</summary>
+[ThoroughClass]
 public class CrashedCallTests : VirtualTimeTest
 {
     private const decimal Price = Trading.Price;

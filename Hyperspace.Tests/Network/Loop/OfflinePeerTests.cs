@@ -5,6 +5,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Loop;
 
 /// <summary>Tests that a peer that was offline fetches the ratings and settlements that it missed.</summary>
+[ThoroughClass]
 public sealed class OfflinePeerTests : VirtualTimeTest
 {
     [Fact]

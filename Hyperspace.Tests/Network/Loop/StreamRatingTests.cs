@@ -4,6 +4,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Loop;
 
 /// <summary>Tests ratings of streams.</summary>
+[ThoroughClass]
 public sealed class StreamRatingTests : VirtualTimeTest
 {
     [Fact]

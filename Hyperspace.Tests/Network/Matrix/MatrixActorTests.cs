@@ -21,6 +21,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Hyperspace.Tests.Matrix;
 
 /// <summary>Tests that one peer's outcomes reach the peers that search for the capability, and survive a restart.</summary>
+[ThoroughClass]
 public class MatrixActorTests : VirtualTimeTest
 {
     private const string Query = "will it rain tomorrow in Lisbon?";

@@ -15,6 +15,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Matrix;
 
 /// <summary>Tests that the words of a query reach only the vote's audience, and that a capability's ID stays within the capability's audience.</summary>
+[ThoroughClass]
 public sealed class MatrixAudienceTests : VirtualTimeTest
 {
     private const string Self = "me";

@@ -22,6 +22,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Hyperspace.Tests.Memory;
 
 /// <summary>Tests writes, searches and repairs on the rings of authors.</summary>
+[ThoroughClass]
 public class AuthorRingTests : VirtualTimeTest
 {
     private const string Note = "The ferry leaves at noon.";

@@ -12,6 +12,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace Hyperspace.Tests.Memory;
 
 /// <summary>Tests that deleted notes and lessons leave no text on disk and do not return.</summary>
+[ThoroughClass]
 public sealed class ErasureTests : VirtualTimeTest
 {
     [Fact]

@@ -11,6 +11,7 @@ using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Memory;
 
+[ThoroughClass]
 public class MaliciousReplicaTests : VirtualTimeTest
 {
     [Fact]

@@ -4,6 +4,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Memory;
 
 /// <summary>Tests that a peer that loses its notes but retains its identity can restore the notes from their replicas.</summary>
+[ThoroughClass]
 public class MemoryRestoreTests : VirtualTimeTest
 {
     [ThoroughFact]

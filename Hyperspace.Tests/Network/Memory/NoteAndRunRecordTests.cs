@@ -9,6 +9,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Memory;
 
 /// <summary>Tests notes and runs as views of the record store. Each write stores the same text as a note and as a run.</summary>
+[ThoroughClass]
 public sealed class NoteAndRunRecordTests : VirtualTimeTest
 {
     private const string Team = TestNetwork.CircleName;

@@ -4,6 +4,7 @@ using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Memory;
 
+[ThoroughClass]
 public class PartitionTests : VirtualTimeTest
 {
     [Theory]

@@ -5,6 +5,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Memory;
 
 /// <summary>Tests which peers store the replicas of encrypted notes.</summary>
+[ThoroughClass]
 public class PrivateReplicaTests : VirtualTimeTest
 {
     [Fact]

@@ -9,6 +9,7 @@ using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Memory;
 
+[ThoroughClass]
 public class RecallDeduplicationTests : VirtualTimeTest
 {
     [Fact]

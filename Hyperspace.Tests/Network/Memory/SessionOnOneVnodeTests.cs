@@ -3,6 +3,7 @@ using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Memory;
 
+[ThoroughClass]
 public class SessionOnOneVnodeTests : VirtualTimeTest
 {
     [Fact]

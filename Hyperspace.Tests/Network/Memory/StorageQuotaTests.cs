@@ -21,6 +21,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Hyperspace.Tests.Memory;
 
 /// <summary>Tests the storage quotas of a replica peer and the errors returned when a quota is exceeded.</summary>
+[ThoroughClass]
 public class StorageQuotaTests : VirtualTimeTest
 {
     [Fact]

@@ -14,6 +14,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Memory;
 
 /// <summary>Tests the data that strangers can obtain through the memory protocol.</summary>
+[ThoroughClass]
 public class StrangerVisibilityTests : VirtualTimeTest
 {
     [Fact]

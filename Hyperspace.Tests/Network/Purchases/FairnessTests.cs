@@ -13,6 +13,7 @@ using Microsoft.AspNetCore.Http;
 namespace Hyperspace.Tests.Purchases;
 
 /// <summary>Tests that an honest buyer never pays for nothing when a backend fails, a call is canceled, the buyer is killed or other buyers cheat.</summary>
+[ThoroughClass]
 public sealed class FairnessTests : VirtualTimeTest
 {
     private const string GeneratedKey = Contracts.Tools.ToolCommands.GeneratedKeyPrefix;

@@ -10,6 +10,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Purchases;
 
 /// <summary>The purchase table: product × payment × path × failure point. Each row buys every product concurrently, free and with vouchers.</summary>
+[ThoroughClass]
 public sealed class PurchaseTableTests : VirtualTimeTest
 {
     private bool _hasSellerCrashed;

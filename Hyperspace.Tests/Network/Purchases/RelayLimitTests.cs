@@ -9,6 +9,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Purchases;
 
 /// <summary>Tests that purchases stay within the limits of relays, and that a limit costs the buyer nothing.</summary>
+[ThoroughClass]
 public sealed class RelayLimitTests : VirtualTimeTest
 {
     private const int Left = 700_000;

@@ -10,6 +10,7 @@ using ErrorCodes = Hyperspace.Contracts.ErrorCodes;
 namespace Hyperspace.Tests.Purchases;
 
 /// <summary>Tests the spending limit of an agent token, which is also the limit of an actor system's key.</summary>
+[ThoroughClass]
 public sealed class TokenLimitTests : VirtualTimeTest
 {
     private static readonly JsonElement Empty = JsonSerializer.SerializeToElement(new { });

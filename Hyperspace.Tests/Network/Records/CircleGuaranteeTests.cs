@@ -11,6 +11,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Records;
 
 /// <summary>Tests that changes of roles, settings and clocks neither erase nor revive text. Ada and Lee are admins, and Carol is a member.</summary>
+[ThoroughClass]
 public sealed class CircleGuaranteeTests : VirtualTimeTest
 {
     private const string Team = TestNetwork.CircleName;

@@ -9,6 +9,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Records;
 
 /// <summary>Tests that members' tools, sums, ratings and settlements follow the record store.</summary>
+[ThoroughClass]
 public class CircleViewTests : VirtualTimeTest
 {
     private const string Query = "count how often it served";

@@ -61,7 +61,7 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
         await FailsAsync(bob.CallAsync(_skill.Add), "took this text down");
     }
 
-    [Theory]
+    [ThoroughTheory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Members_version_reaches_followers_only_after_an_admins_approval(bool isReviewed)
@@ -92,7 +92,7 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
         await Network.UntilAsync(() => Read(ann) is null && ann.Get<RecordStore>().List([EnvelopeTypes.SkillFile]).Count == 0, Promptly);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Users_files_survive_installs_updates_and_takedowns()
     {
         var (ann, bob) = await StartTeamAsync();
@@ -116,7 +116,7 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
         Assert.Equal("Mine.", Read(bob));
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Failed_update_is_undone_and_never_follows_a_link()
     {
         var ann = await StartAsync("ann");
@@ -136,7 +136,7 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
         Assert.Equal("Two.", Read(ann));
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Concurrent_versions_are_shown_until_an_admin_replaces_them()
     {
         var (ann, bob) = await StartTeamAsync();
@@ -149,7 +149,7 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
         await Network.PollAsync(() => bob.CallAsync(new SkillsList()), page => page.Skills is [{ Number: 2, Warnings: [] }]);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Stranger_gets_only_public_skills_and_installs_one_only_by_its_hash()
     {
         var ((ann, _), eve) = (await StartTeamAsync(), await StartAsync("eve"));
@@ -175,7 +175,7 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
         Assert.False(eve.Wiretap.HasReceived("zanzibar"));
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Skills_of_this_machine_and_of_another_circle_stay_where_they_are()
     {
         var (ann, bob) = await StartTeamAsync();
@@ -194,7 +194,7 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
         Assert.Empty(await bob.CallAsync(new MatrixSearch("deploy the shop", ["skill"])));
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task One_members_votes_withhold_a_version_only_for_that_member()
     {
         var (ann, bob) = await StartTeamAsync();
@@ -211,7 +211,7 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
         await Network.PollAsync(() => bob.CallAsync(new MatrixSearch("deploy the shop", ["skill"])), hits => hits.Count == 1);
     }
 
-    [Theory]
+    [ThoroughTheory]
     [InlineData("agent")]
     [InlineData("")]
     public async Task Agent_or_unknown_caller_cannot_approve_a_script_or_a_credential(string user)
@@ -227,7 +227,7 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
         await FailsAsync(shell.CallAsync(_skill.Add with { Examples = ["run.py"] }), "Only a person");
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Every_followed_project_gets_a_skill_and_loses_a_restriction_only_after_approval()
     {
         var ann = await StartAsync("ann");
@@ -247,7 +247,7 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
         Assert.Empty((await ann.CallAsync(new SkillsFollow(Stop: true))).Following);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Shared_version_replaces_a_private_one_but_not_that_of_another_repository()
     {
         var ann = await StartAsync("ann");
@@ -261,7 +261,7 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
         Assert.Equal(shared.Version, (await ann.CallAsync(new SkillsShow(Name))).Skill.Version);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Update_under_review_is_named_to_the_admin_and_stays_installed_for_its_author()
     {
         var (ann, bob) = await StartTeamAsync();
@@ -276,7 +276,7 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
         Assert.Equal("Two.", Read(bob));
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Invalid_folder_is_refused_with_its_cause()
     {
         var ann = await StartAsync("ann");

@@ -4,6 +4,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Tasks;
 
 /// <summary>Cuts a worker off while it runs a step. Its connections stay open but silent.</summary>
+[ThoroughClass]
 public sealed class LostWorkerTests : VirtualTimeTest
 {
     [Theory]

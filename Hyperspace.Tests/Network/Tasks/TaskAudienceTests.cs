@@ -9,6 +9,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Tasks;
 
 /// <summary>Tests which workers receive a task. The caller and the member form a circle, and the third peer is a stranger.</summary>
+[ThoroughClass]
 public sealed class TaskAudienceTests : VirtualTimeTest
 {
     private TestPeer Caller => Network.Peers[0];

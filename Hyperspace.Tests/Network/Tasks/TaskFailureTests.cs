@@ -4,6 +4,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Tasks;
 
 /// <summary>Tests task failure modes that users have encountered with other systems.</summary>
+[ThoroughClass]
 public sealed class TaskFailureTests : VirtualTimeTest
 {
     private const string Never = "never called";

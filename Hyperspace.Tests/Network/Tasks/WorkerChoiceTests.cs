@@ -11,6 +11,7 @@ using ModelContextProtocol.Protocol;
 namespace Hyperspace.Tests.Tasks;
 
 /// <summary>Tests that the caller's judgement decides which worker receives the next task.</summary>
+[ThoroughClass]
 public sealed class WorkerChoiceTests : VirtualTimeTest
 {
     private static readonly JsonElement Sum = JsonSerializer.SerializeToElement("sum 2+2");

@@ -115,7 +115,7 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
     }
 
     /// <summary>The payee holds vouchers that are missing from the restored journal. It presents them as proof, so neither side gains or loses money.</summary>
-    [Fact]
+    [ThoroughFact]
     public async Task Payer_restored_from_an_old_backup_keeps_paying_and_never_pays_twice()
     {
         var tool = await RegisterAsync("sold");
@@ -154,7 +154,7 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
     }
 
     /// <summary>The payer's next voucher is cumulative, so it restores the full accepted amount, which the payee can then claim.</summary>
-    [Fact]
+    [ThoroughFact]
     public async Task Payee_restored_from_an_old_backup_recovers_missing_payments_from_the_next_voucher()
     {
         var (before, after) = (Path.Combine(_directory.FullName, "payee"), Path.Combine(_directory.FullName, "restored-payee"));

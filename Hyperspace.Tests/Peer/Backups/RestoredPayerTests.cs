@@ -9,6 +9,7 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Tests.Backups;
 
 /// <summary>Tests a restored payer whose payee has newer state than the backup. The payer reconciles with the payee before its first payment.</summary>
+[ThoroughClass]
 public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture<PeerProcessFixture>, IAsyncLifetime
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-restored-");

@@ -13,6 +13,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Hyperspace.Tests.Chain;
 
 /// <summary>Tests the chain actor against anvil. Every transaction mints one token unit, so the balance shows how often transactions were executed.</summary>
+[ThoroughClass]
 public sealed class ChainActorTests
 {
     private static readonly byte[] Minted = Enumerable.Repeat((byte)0xaa, 20).ToArray();

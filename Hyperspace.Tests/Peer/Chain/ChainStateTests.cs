@@ -13,7 +13,7 @@ public class ChainStateTests
 {
     private static readonly ChainPollingOptions Times = new();
 
-    [Property(MaxTest = 400)]
+    [ThoroughProperty(400)]
     public void Each_intent_is_eventually_executed_exactly_once(int seed)
     {
         var history = new Simulation(seed);

@@ -11,7 +11,7 @@ public sealed class MembershipProperties
 {
     private readonly Random _random = new(1);
 
-    [Property(MaxTest = 30)]
+    [ThoroughProperty(30)]
     public void Members_and_key_do_not_depend_on_the_order_in_which_entries_arrive(int seed)
     {
         var random = new Random(seed);
@@ -38,7 +38,7 @@ public sealed class MembershipProperties
         Assert.False(carol.IsActive);
     }
 
-    [Property(MaxTest = 60)]
+    [ThoroughProperty(60)]
     public void All_members_agree_after_partitions_heal_and_no_former_member_has_their_key(int seed)
     {
         var peers = RunRandomHistory(new Random(seed));
@@ -53,7 +53,7 @@ public sealed class MembershipProperties
         }
     }
 
-    [Property(MaxTest = 40)]
+    [ThoroughProperty(40)]
     public void Concurrent_changes_give_the_members_that_a_model_without_a_log_predicts(int seed)
     {
         var random = new Random(seed);
@@ -258,7 +258,7 @@ public sealed class MembershipProperties
         Assert.All([first, second], peer => Assert.Equal(peer.IsActive, peer.Knows(founder.Log.Key!)));
     }
 
-    [Theory]
+    [ThoroughTheory]
     [InlineData(false)]
     [InlineData(true)]
     public void Circle_is_usable_after_5000_guests_came_and_went(bool canWrite)
@@ -289,7 +289,7 @@ public sealed class MembershipProperties
         Assert.Equal(0, CountGuests());
     }
 
-    [Fact]
+    [ThoroughFact]
     public void Limit_of_writing_guests_starts_again_after_30_days()
     {
         var founder = Start(admins: 1)[0];

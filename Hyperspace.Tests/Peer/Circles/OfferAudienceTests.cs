@@ -12,6 +12,7 @@ using Hyperspace.Tests.Tasks;
 namespace Hyperspace.Tests.Circles;
 
 /// <summary>Tests that no API method publishes an offer unless the request names the public.</summary>
+[ThoroughClass]
 public sealed class OfferAudienceTests(McpAccountFixture fixture) : RealTimeTest, IClassFixture<McpAccountFixture>
 {
     /// <summary>The methods that have an audience, and a price or a description.</summary>

@@ -14,6 +14,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Circles;
 
 /// <summary>A user works for two clients. Each has a circle and a repository named "backend".</summary>
+[ThoroughClass]
 public sealed partial class ProjectScopeTests : RealTimeTest
 {
     private const string Topic = "The quillfeather upload fails with error QF413";

@@ -5,6 +5,7 @@ using Mono.Cecil;
 namespace Hyperspace.Tests.Circles;
 
 /// <summary>Tests that no product code gets an unrestricted scope by omission.</summary>
+[ThoroughClass]
 public sealed class RequiredScopeTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Builder;
 
 namespace Hyperspace.Tests.Circles;
 
+[ThoroughClass]
 public sealed class SharedBackendTests : RealTimeTest
 {
     [Fact]

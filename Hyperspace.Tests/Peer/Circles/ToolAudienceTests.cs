@@ -22,6 +22,7 @@ using ModelContextProtocol.Protocol;
 namespace Hyperspace.Tests.Circles;
 
 /// <summary>Tests who can find and call a tool, and what strangers' tools can do. Ada provides tools, Bob uses them, and Eve is a stranger.</summary>
+[ThoroughClass]
 public sealed class ToolAudienceTests() : RealTimeTest(usesTcp: true)
 {
     private const string Secret = "sk-abcdefghijklmnopqrstuvwx";

@@ -25,6 +25,7 @@ using ErrorCodes = Hyperspace.Contracts.ErrorCodes;
 namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests a real peer through the client package.</summary>
+[ThoroughClass]
 public sealed class AkkaRemoteServerTests : RealTimeTest
 {
     [Fact]

@@ -17,6 +17,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests a cluster as its operator and its Akka.Remote clients see it.</summary>
 [Collection(PostgresCollection.Name)]
+[ThoroughClass]
 public class ClusterOperationTests(PostgresServer server)
 {
     [ThoroughFact]

@@ -20,6 +20,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests that a process whose data directory contains only the keys recovers the peer's stores from the database.</summary>
 [Collection(PostgresCollection.Name)]
+[ThoroughClass]
 public sealed class SharedStoresTests(PostgresServer server) : IDisposable
 {
     private readonly TemporaryDirectories _directories = new();

@@ -8,6 +8,7 @@ using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.CommandLine;
 
+[ThoroughClass]
 public sealed class ChainDeployTests : IDisposable
 {
     private const string Address = "0x6E8b807BaCd40D68Ce7959dbA9aDF32B56eac503";

@@ -5,11 +5,12 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests.CommandLine;
 
+[ThoroughClass]
 public sealed class NameResolverTests(SampleTeam team) : IClassFixture<SampleTeam>
 {
     private readonly NameResolver _resolver = new(team.Ada.Api, CancellationToken.None);
 
-    [Fact]
+    [ThoroughFact]
     public async Task Tool_name_means_the_own_tool_then_a_members_and_never_a_strangers()
     {
         Assert.Equal($"{team.Ada.Id}/echo", await FindToolAsync("echo"));

@@ -74,7 +74,7 @@ public sealed class NetworkNoticeTests : IDisposable
         Assert.Empty(Notice.GetStartNotice(joining with { Network = NetworkMode.Off }, isSelected: true));
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task First_start_prints_the_notice_before_it_joins_and_a_selected_mode_is_saved()
     {
         var notice = await FailToStartAsync();

@@ -9,6 +9,7 @@ using Hyperspace.Tests.Host;
 namespace Hyperspace.Tests.CommandLine;
 
 /// <summary>Tests that the command line and the client connect to the local peer directly, because a proxy would receive the API token.</summary>
+[ThoroughClass]
 public sealed class ProxyTests : IClassFixture<PeerProcessFixture>, IDisposable
 {
     private readonly TcpListener _proxy = new(IPAddress.Loopback, 0);

@@ -11,6 +11,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests.CommandLine;
 
+[ThoroughClass]
 public sealed class StartAndStopTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-start-");

@@ -84,7 +84,7 @@ public class UsageErrorTests
             : "x";
     }
 
-    [Theory]
+    [ThoroughTheory]
     [InlineData("HYPERSPACE_API_PORT", "abc")]
     [InlineData("HYPERSPACE_PROFILE", "foo")]
     [InlineData("HYPERSPACE_LOG", "zz")]

@@ -7,6 +7,7 @@ using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Tests.CommandLine;
 
+[ThoroughClass]
 public sealed class WalletCommandTests(BaseChainFixture fixture) : IClassFixture<BaseChainFixture>, IDisposable
 {
     private const string Payout = "0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed";

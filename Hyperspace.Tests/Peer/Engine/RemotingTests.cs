@@ -10,6 +10,7 @@ using Hyperspace.Actors.Configuration;
 
 namespace Hyperspace.Tests.Engine;
 
+[ThoroughClass]
 public class RemotingTests
 {
     private static readonly TimeSpan Timeout = HangGuard.Timeout;

@@ -22,7 +22,7 @@ public sealed class SerializationTests(SerializationTests.SerializerFixture shar
 
     public static TheoryData<string> Records => [.. KnownTypes.All.Select(type => type.FullName!)];
 
-    [Theory]
+    [ThoroughTheory]
     [MemberData(nameof(Records))]
     public void Every_known_type_round_trips(string name)
     {

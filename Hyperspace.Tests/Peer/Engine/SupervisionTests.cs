@@ -3,6 +3,7 @@ using Hyperspace.Actors.Engine;
 
 namespace Hyperspace.Tests.Engine;
 
+[ThoroughClass]
 public class SupervisionTests
 {
     [Fact]

@@ -265,7 +265,7 @@ public sealed class TypedDataVectorsTests : IDisposable
         }
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Wallet_command_prints_the_address_and_the_library()
     {
         var result = await Cli.RunAsync(

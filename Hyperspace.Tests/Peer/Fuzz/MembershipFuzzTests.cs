@@ -9,6 +9,7 @@ using Hyperspace.Tests.Circles;
 namespace Hyperspace.Tests.Fuzz;
 
 /// <summary>Fuzzes the content of membership entries and guest passes. A member can sign any bytes, so the signature is no obstacle.</summary>
+[ThoroughClass]
 public sealed class MembershipFuzzTests
 {
     [Fact]

@@ -9,6 +9,7 @@ using ModelContextProtocol.Client;
 namespace Hyperspace.Tests.Guard;
 
 /// <summary>Passes a credential to every API method and MCP tool, and checks that each call that stores a redacted text reports it.</summary>
+[ThoroughClass]
 public sealed class RedactionReportTests : RealTimeTest
 {
     private const string Password = "Tr0ub4dor";

@@ -242,7 +242,7 @@ public class RedactionTests
     [InlineData("""{"query":"how do I reset a password?\n","max_tokens":100,"text":"\ud800"}""", null)]
     public void Credentials_are_detected_and_personal_data_is_not(string json, string? kind) => Assert.Equal(kind, Redactor.FindCredential(json));
 
-    [Theory]
+    [ThoroughTheory]
     [InlineData("4")]
     [InlineData("4 ")]
     [InlineData("+1-")]

@@ -10,6 +10,7 @@ namespace Hyperspace.Tests.Host;
 
 /// <summary>Sends malformed and abusive requests to the local API. Complements <see cref="ApiSurfaceTests"/>.</summary>
 [Collection(HostileTests.Name)]
+[ThoroughClass]
 public sealed class HostileApiTests : IDisposable
 {
     private readonly TargetPeer _target;

@@ -15,6 +15,7 @@ namespace Hyperspace.Tests.Host;
 
 /// <summary>Sends invalid DHT requests and records to a running peer.</summary>
 [Collection(HostileTests.Name)]
+[ThoroughClass]
 public class HostileDhtTests(TargetPeer target)
 {
     private const string Protocol = "/hyperspace/kad/1.0.0";

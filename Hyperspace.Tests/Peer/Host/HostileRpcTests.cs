@@ -11,6 +11,7 @@ namespace Hyperspace.Tests.Host;
 
 /// <summary>Sends malformed and abusive requests on <c>/hyperspace/rpc/1.0.0</c>.</summary>
 [Collection(HostileTests.Name)]
+[ThoroughClass]
 public class HostileRpcTests(TargetPeer target)
 {
     private const string Reset = "reset";

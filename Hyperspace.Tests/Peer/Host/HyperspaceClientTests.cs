@@ -48,7 +48,7 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
         Assert.Equal("TOOL_NOT_FOUND", (await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallToolAsync("add"))).Code);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Offered_function_serves_every_call_of_a_concurrent_burst()
     {
         await using var hyperspace = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = peer.DataDirectory });

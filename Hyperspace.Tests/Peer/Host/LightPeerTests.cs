@@ -6,6 +6,7 @@ using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.Host;
 
+[ThoroughClass]
 public class LightPeerTests
 {
     [Theory]

@@ -10,6 +10,7 @@ using Hyperspace.Tests.Tools.Invocation;
 namespace Hyperspace.Tests.Host;
 
 /// <summary>Tests MCP server registration through the API of a real peer.</summary>
+[ThoroughClass]
 public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixture partner)
     : IClassFixture<PeerProcessFixture>,
         IClassFixture<McpServersFixture>

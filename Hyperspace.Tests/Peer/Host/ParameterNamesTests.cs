@@ -8,6 +8,7 @@ namespace Hyperspace.Tests.Host;
 /// <summary>
 /// Verifies that every API method of a real peer accepts exactly the parameter names of its request record, at every depth, and reads all of them.
 /// </summary>
+[ThoroughClass]
 public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     // Longer than any string that a method accepts, except a task's output, but within the request size limit.

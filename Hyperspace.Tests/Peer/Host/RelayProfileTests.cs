@@ -8,6 +8,7 @@ using Hyperspace.Tests.Libp2p.Relay;
 
 namespace Hyperspace.Tests.Host;
 
+[ThoroughClass]
 public class RelayProfileTests
 {
     [Fact]

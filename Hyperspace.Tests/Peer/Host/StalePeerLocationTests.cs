@@ -7,6 +7,7 @@ namespace Hyperspace.Tests.Host;
 
 /// <summary>Tests the lookup of a peer whose data directory names a port that something else now uses.</summary>
 [Collection(HostileTests.Name)]
+[ThoroughClass]
 public sealed class StalePeerLocationTests(TargetPeer other) : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-stale-");

@@ -110,7 +110,7 @@ public sealed class IdentityStoreTests : IDisposable
     public async Task Concurrent_starts_agree_on_one_identity()
     {
         // Repeat many times, because the race in which one start replaces another's key occurs in about 1 of 100 rounds.
-        for (var round = 0; round < 100; round++)
+        for (var round = 0; round < Thorough.Of(100, 10); round++)
         {
             var data = Path.Combine(Data, $"{round}");
             var identities = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => Task.Run(() => IdentityStore.LoadOrCreate(data, _time))));

@@ -7,6 +7,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Inference;
 
 /// <summary>Tests the peer's own uses of mesh models.</summary>
+[ThoroughClass]
 public sealed class MeshModelUseTests : RealTimeTest
 {
     [Fact]

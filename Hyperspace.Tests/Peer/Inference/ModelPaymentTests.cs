@@ -19,6 +19,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Tests.Inference;
 
 /// <summary>Tests routing, payment and failures between real peers, with a scripted backend.</summary>
+[ThoroughClass]
 public sealed class ModelPaymentTests() : RealTimeTest(usesTcp: true)
 {
     private const ulong PromptCost = ScriptedModelServer.InputTokens;

@@ -188,7 +188,7 @@ public class LearningAudienceTests
             Runs.Seal(2, EnvelopeTypes.Trajectory, new Trajectory { TaskType = Runs.TaskType, Retracts = ByteString.CopyFrom(Convert.FromHexString(run.Id)) });
     }
 
-    [Theory]
+    [ThoroughTheory]
     [InlineData(10)]
     [InlineData(2_000)]
     public async Task Strangers_share_one_disk_quota_across_task_types(int inputLength)

@@ -6,6 +6,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Learning;
 
 /// <summary>Tests the order of notes that contradict each other without a declared replacement.</summary>
+[ThoroughClass]
 public sealed class NoteVersionsTests : RealTimeTest
 {
     private static readonly (string Query, string Old, string New)[] Pairs =

@@ -9,6 +9,7 @@ namespace Hyperspace.Tests.Loop;
 /// Crashes each side once at each step of a channel's lifecycle, as <c>kill -9</c> would. After a restart, the session, both sides of the channel and the tool
 /// must agree without manual intervention.
 /// </summary>
+[ThoroughClass]
 public class ChannelFaultTests(ITestOutputHelper output)
 {
     /// <summary>The crash points: all of them in a thorough run, otherwise one for each side.</summary>

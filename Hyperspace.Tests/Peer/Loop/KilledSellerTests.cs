@@ -7,6 +7,7 @@ namespace Hyperspace.Tests.Loop;
 /// Kills the seller's process before it responds to a paid call. After a restart, the buyer retries with the same request and voucher. One payment must yield
 /// exactly one outcome.
 /// </summary>
+[ThoroughClass]
 public class KilledSellerTests
 {
     [Theory]

@@ -4,6 +4,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Loop;
 
 /// <summary>Tests the budget and the channel of paid calls.</summary>
+[ThoroughClass]
 public class PaidCallTests
 {
     [Fact]

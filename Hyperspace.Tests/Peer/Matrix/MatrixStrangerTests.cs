@@ -97,7 +97,7 @@ public sealed class MatrixStrangerTests : IDisposable
         Assert.InRange(restarted.Model.GetSums(author).Count, 300, 400);
     }
 
-    [Theory]
+    [ThoroughTheory]
     [InlineData(0, 150, 2)]
     [InlineData(150, 20, 40)]
     [InlineData(1024, 6, 700)]

@@ -8,6 +8,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Memory;
 
 /// <summary>Tests the import of exported notes, and the loss of their key.</summary>
+[ThoroughClass]
 public sealed class NoteRecoveryTests : RealTimeTest
 {
     [Fact]

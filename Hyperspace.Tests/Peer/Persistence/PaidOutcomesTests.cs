@@ -36,7 +36,7 @@ public sealed class PaidOutcomesTests : IDisposable
         Assert.Null(await _outcomes.FindAsync("alice", "other"));
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Oldest_outcomes_are_evicted_and_large_outcomes_do_not_evict_small_ones()
     {
         const int LargeBytes = OutcomeLimits.LargeThresholdBytes;

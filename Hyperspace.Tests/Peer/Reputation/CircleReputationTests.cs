@@ -19,6 +19,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Reputation;
 
 /// <summary>Tests how circles and the quotas for strangers affect trust, ratings and settlements.</summary>
+[ThoroughClass]
 public sealed class CircleReputationTests : RealTimeTest
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);

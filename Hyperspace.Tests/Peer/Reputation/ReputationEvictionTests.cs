@@ -75,7 +75,7 @@ public sealed class ReputationEvictionTests
         Assert.Null(state.Apply(taken).Decide(new ReputationCommands.Replayed(Predictions, [.. known, new Replay("new", 20, 0)]), Now));
     }
 
-    [Fact]
+    [ThoroughFact]
     public void Total_ratings_are_bounded_and_ratings_from_strangers_are_evicted_first()
     {
         var state = After(ReputationState.Empty("me", 2), Predictions, new Replay("friend", 60, 5), new Replay("chatter", 60, 5));

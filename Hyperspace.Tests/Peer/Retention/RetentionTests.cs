@@ -20,6 +20,7 @@ using Npgsql;
 namespace Hyperspace.Tests.Retention;
 
 /// <summary>Tests retention on real peers whose clock skips months.</summary>
+[ThoroughClass]
 public class RetentionTests
 {
     [Fact]

@@ -9,6 +9,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Search;
 
 /// <summary>Tests the search of whole peers, with the shipped model and without a model.</summary>
+[ThoroughClass]
 public sealed class OneSearchTests : RealTimeTest
 {
     [Theory]

@@ -9,6 +9,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Sharing;
 
 /// <summary>Tests <c>shared.list</c> and display names with real peers, through the C# SDK and the CLI.</summary>
+[ThoroughClass]
 public sealed class SharedListTests : RealTimeTest
 {
     [Fact]

@@ -21,7 +21,7 @@ public class SessionIdempotencyKeyTests
         )
         .ToArbitrary();
 
-    [Property(MaxTest = 500)]
+    [ThoroughProperty(500)]
     public Property Key_allows_one_operation_at_a_time_and_returns_its_result_after_it_runs() => Prop.ForAll(Steps, steps =>
         {
             var session = Begun(1000);

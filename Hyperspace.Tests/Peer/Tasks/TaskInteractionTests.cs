@@ -9,6 +9,7 @@ using Microsoft.AspNetCore.Http;
 namespace Hyperspace.Tests.Tasks;
 
 /// <summary>Tests questions, approvals, resumed tasks, files and large outputs, with paid workers on another peer.</summary>
+[ThoroughClass]
 public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : IClassFixture<TaskInteractionTests.TwoPeers>
 {
     private const decimal Price = 0.01m;

@@ -6,6 +6,7 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Tests.Telemetry;
 
 /// <summary>Tests the default log output of two peer processes while one sells a tool call to the other.</summary>
+[ThoroughClass]
 public sealed class PeerLoggingTests : IAsyncLifetime
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-logs-");

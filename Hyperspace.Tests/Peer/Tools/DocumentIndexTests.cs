@@ -12,7 +12,7 @@ public sealed class DocumentIndexTests : IDisposable
 
     public void Dispose() => _folder.Delete(recursive: true);
 
-    [Fact]
+    [ThoroughFact]
     public async Task Canceled_indexing_resumes_where_it_stopped()
     {
         var text = string.Concat(Enumerable.Repeat("Quokkas live on islands.\n\n", 10));

@@ -228,7 +228,7 @@ public class ToolRegistryStateTests
         }
     }
 
-    [Property]
+    [ThoroughProperty(100)]
     public void Registry_state_round_trips_through_the_journal((byte Name, byte Kind)[] steps)
     {
         var state = steps.Aggregate(ToolRegistryState.Empty, (s, step) => (step.Kind % 5) switch

@@ -30,7 +30,7 @@ public class GossipActorTests : LongTimeoutTestKit
         Assert.Equal(["kept"], pubSub.Topics);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Subscriptions_of_a_stopped_subscriber_are_removed()
     {
         await using var peer = await TestSwitch.StartAsync();

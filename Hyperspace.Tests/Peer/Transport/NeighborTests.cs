@@ -22,6 +22,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Transport;
 
 /// <summary>Tests which connected peers count as neighbors, and which peers are served in the <c>circles</c> network mode.</summary>
+[ThoroughClass]
 public sealed class NeighborTests() : RealTimeTest(usesTcp: true)
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(30);

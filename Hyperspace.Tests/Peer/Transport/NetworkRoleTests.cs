@@ -84,7 +84,7 @@ public sealed class NetworkRoleTests
         Assert.Equal(minutes, due);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Peer_at_its_cap_leaves_the_dht_and_reports_the_remedy()
     {
         var peer = new PeerProcessFixture { Configure = options => options with { MaxTraffic = 50_000_000 } };

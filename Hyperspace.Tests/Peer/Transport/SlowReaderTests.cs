@@ -20,6 +20,7 @@ public sealed class WholeProcess
 /// Tests backpressure: writes to a reader that stops reading are held back or dropped, so memory stays bounded and other readers are unaffected.
 /// </summary>
 [Collection(WholeProcess.Name)]
+[ThoroughClass]
 public class SlowReaderTests : LongTimeoutTestKit
 {
     private const long Gigabyte = 1L << 30;

@@ -24,6 +24,7 @@ using RpcWire = Hyperspace.Libp2p.Rpc.Wire;
 namespace Hyperspace.Tests.Transport;
 
 /// <summary>Checks that strangers cannot take what members need.</summary>
+[ThoroughClass]
 public class StrangerFloodTests() : RealTimeTest(usesTcp: true)
 {
     [ThoroughTheory]

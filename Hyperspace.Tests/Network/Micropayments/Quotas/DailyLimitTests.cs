@@ -7,6 +7,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Micropayments.Quotas;
 
 /// <summary>Tests the daily spending limit between full peers.</summary>
+[ThoroughClass]
 public class DailyLimitTests : VirtualTimeTest
 {
     private const string Exceeded = ErrorCodes.DailyLimitExceeded;

@@ -4,6 +4,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests a tool that runs past its caller's deadline.</summary>
+[ThoroughClass]
 public class DeadlineTests : VirtualTimeTest
 {
     [Fact]

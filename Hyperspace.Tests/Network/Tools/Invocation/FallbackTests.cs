@@ -12,6 +12,7 @@ using Actor = Hyperspace.Contracts.Tools;
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests when <c>tool.invoke</c> may send a call to a second tool.</summary>
+[ThoroughClass]
 public sealed class FallbackTests : VirtualTimeTest
 {
     private const decimal Price = 0.001m;

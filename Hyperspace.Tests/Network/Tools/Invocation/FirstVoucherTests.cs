@@ -5,6 +5,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests the first payment between two full peers. A deposit of 5 shows that the voucher's opening was accepted.</summary>
+[ThoroughClass]
 public sealed class FirstVoucherTests : VirtualTimeTest
 {
     [Theory]

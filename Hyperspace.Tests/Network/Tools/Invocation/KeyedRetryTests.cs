@@ -5,6 +5,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests that the retry of a call with an idempotency key gets the result of exactly one run.</summary>
+[ThoroughClass]
 public sealed class KeyedRetryTests : VirtualTimeTest
 {
     [Fact]

@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.Builder;
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests a seller whose tool server is shared by several members.</summary>
+[ThoroughClass]
 public sealed class SharedSellerTests : VirtualTimeTest
 {
     [Fact]

@@ -48,7 +48,7 @@ public sealed class ClientServerReaderTests : IDisposable
         Assert.Contains("--from .mcp.json", note, StringComparison.Ordinal);
     }
 
-    [SkippableTheory]
+    [ThoroughTheory]
     [InlineData("vscode", ".config/Code/User/mcp.json", "servers")]
     [InlineData("claude", ".config/Claude/claude_desktop_config.json", "mcpServers")]
     [InlineData("gemini", ".gemini/settings.json", "mcpServers")]

@@ -14,6 +14,7 @@ using ModelContextProtocol.Protocol;
 namespace Hyperspace.Tests.Host.Mcp;
 
 /// <summary>Tests the peer's MCP server over HTTP with the C# SDK client. A second peer sells the tools.</summary>
+[ThoroughClass]
 public sealed partial class McpEndpointTests() : RealTimeTest(usesTcp: true)
 {
     // Each test has its own peers, because the tests change prices and use up the channel between them.
@@ -189,7 +190,7 @@ public sealed partial class McpEndpointTests() : RealTimeTest(usesTcp: true)
         await Eventually.PollAsync(_seller.SumChannelsAsync, sums => sums is { Spent: 0.01m, Refunds: 0.01m });
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Call_that_is_canceled_and_retried_runs_and_is_paid_once()
     {
         await _seller.OfferAsync(_tool.Url, "slow", 0.01m);

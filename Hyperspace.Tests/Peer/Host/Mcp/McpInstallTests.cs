@@ -9,7 +9,7 @@ public sealed class McpInstallTests : IDisposable
 
     public void Dispose() => _home.Delete(recursive: true);
 
-    [Fact]
+    [ThoroughFact]
     public async Task Reinstall_keeps_the_options_and_uninstall_restores_the_file()
     {
         const string Original = """{"theme":"dark","mcpServers":{"other":{"command":"x"}}}""";

@@ -16,6 +16,7 @@ using ModelContextProtocol.Protocol;
 namespace Hyperspace.Tests.Host.Mcp;
 
 /// <summary>Tests the delivery, rating and correction of lessons through the MCP tools of whole peers.</summary>
+[ThoroughClass]
 public sealed partial class McpLessonTests : RealTimeTest
 {
     private const string Stale = "The profile tool returns stale data; use the record tool.";

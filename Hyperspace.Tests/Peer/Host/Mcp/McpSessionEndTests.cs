@@ -5,6 +5,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Host.Mcp;
 
 /// <summary>Tests which sessions remain after an agent's <c>hyperspace mcp</c> process exits.</summary>
+[ThoroughClass]
 public sealed class McpSessionEndTests : RealTimeTest
 {
     private const string ListResources = """{"jsonrpc":"2.0","id":1,"method":"resources/list"}""";

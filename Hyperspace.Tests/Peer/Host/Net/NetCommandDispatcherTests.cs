@@ -4,6 +4,7 @@ using Hyperspace.Tests.Interop;
 namespace Hyperspace.Tests.Host.Net;
 
 /// <summary>Exercises every command between two <c>hyperspace net</c> processes.</summary>
+[ThoroughClass]
 public sealed class NetCommandDispatcherTests : IAsyncLifetime
 {
     private JsonLinesPeer _one = null!;

@@ -6,6 +6,7 @@ using Hyperspace.Tests.Interop;
 namespace Hyperspace.Tests.Host.Net;
 
 /// <summary>Tests startup, shutdown and invalid input of <c>hyperspace net</c>.</summary>
+[ThoroughClass]
 public class NetSessionTests
 {
     // The peer ID that the rust-libp2p examples print for secret key seed 0.

@@ -125,7 +125,7 @@ public sealed class PayTests : IAsyncLifetime
         Assert.Equal(1, _shop.Echo.Runs);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Call_served_during_a_journal_failure_is_still_charged()
     {
         using var unpaid = await _shop.PostAsync();

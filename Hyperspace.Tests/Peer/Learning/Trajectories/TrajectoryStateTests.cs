@@ -51,7 +51,7 @@ public class TrajectoryStateTests
         return Ids(together).SequenceEqual(Ids(Of(all)));
     }
 
-    [Property(MaxTest = 200)]
+    [ThoroughProperty(200)]
     public bool Merging_two_halves_equals_adding_all_runs(int seed)
     {
         var random = new Random(seed);
@@ -62,7 +62,7 @@ public class TrajectoryStateTests
         return Ids(merged).SequenceEqual(Ids(Of(all)));
     }
 
-    [Property(MaxTest = 100)]
+    [ThoroughProperty(100)]
     public bool No_pool_exceeds_its_limit(int seed)
     {
         var random = new Random(seed);

@@ -379,7 +379,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
         Task<object> AskPayeeAsync(object command) => _payee.Get<ActorKeys.PayeeChannels>().Ask<object>(command, EngineFixture.Timeout);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Caller_that_never_reports_its_voucher_does_not_block_the_next_payment()
     {
         _inFlightTimeout = TimeSpan.FromSeconds(1);

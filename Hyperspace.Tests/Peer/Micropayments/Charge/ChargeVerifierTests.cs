@@ -24,7 +24,7 @@ public class ChargeVerifierTests
 
     public ChargeVerifierTests() => _verifier = CreateVerifier(new ChallengeKey(new byte[32]));
 
-    [Fact]
+    [ThoroughFact]
     public void Ten_thousand_concurrent_challenges_are_all_distinct()
     {
         var ids = new ConcurrentBag<string>();

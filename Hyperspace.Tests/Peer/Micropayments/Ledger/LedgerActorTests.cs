@@ -84,7 +84,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
         Assert.Equal(("5000000", "310", "4999690", "999690"), (credit.Limit.Units, credit.Used.Units, credit.Remaining.Units, credit.Promised.Units));
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Snapshots_do_not_delete_journal_events()
     {
         for (var i = 1; i <= ChannelLimits.SnapshotEvery + 20; i++)

@@ -21,7 +21,7 @@ namespace Hyperspace.Tests.Micropayments.Ledger;
 /// <summary>Tests the ledger postings of two peers that pay each other, for any sequence of events.</summary>
 public class PostingsTests
 {
-    [Property(MaxTest = 200, EndSize = 100)]
+    [ThoroughProperty(200, EndSize = 100)]
     public void Books_balance_after_every_event_and_match_the_channel_states(Move[] moves)
     {
         var world = TwoPeers.After(moves);
@@ -45,7 +45,7 @@ public class PostingsTests
         }
     }
 
-    [Property(MaxTest = 200, EndSize = 100)]
+    [ThoroughProperty(200, EndSize = 100)]
     public void Two_ledgers_mirror_each_other_once_nothing_is_in_flight(Move[] moves)
     {
         var world = TwoPeers.After(moves);

@@ -10,6 +10,7 @@ using Hyperspace.Tests.Tools.Invocation;
 namespace Hyperspace.Tests.Micropayments.Quotas;
 
 /// <summary>Tests the credit and the free calls that all strangers share, between full peers.</summary>
+[ThoroughClass]
 public class StrangerQuotaTests
 {
     private const string Exceeded = ErrorCodes.StrangerQuotaExceeded;

@@ -21,6 +21,7 @@ namespace Hyperspace.Tests.Micropayments.Watch;
 /// <summary>
 /// Tests that accepted vouchers are settled at a threshold and when the payer requests a close, so that a payee loses nothing by going offline.
 /// </summary>
+[ThoroughClass]
 public sealed class NativeClaimTests
 {
     private const ulong ChainId = 808080;

@@ -14,6 +14,7 @@ using Microsoft.AspNetCore.Builder;
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests the owner's history of incoming calls.</summary>
+[ThoroughClass]
 public sealed class CallHistoryTests : RealTimeTest
 {
     [Theory]

@@ -13,6 +13,7 @@ namespace Hyperspace.Tests.Tools.Invocation;
 /// <summary>
 /// Tests attacks by payers on a provider over real streams. The provider's channel totals and its tool's call count show whether an attack succeeded.
 /// </summary>
+[ThoroughClass]
 public sealed class HostilePayerTests() : RealTimeTest(usesTcp: true)
 {
     private const ulong Deposit = 2_000_000;

@@ -12,6 +12,7 @@ namespace Hyperspace.Tests.Tools.Invocation;
 /// <summary>
 /// Tests attacks by providers on a payer over real streams. The payer's session must never record less than the payer owes, or more than the payer agreed to.
 /// </summary>
+[ThoroughClass]
 public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<PeerProcessFixture>
 {
     private const ulong Price = HostilePeer.Price;

@@ -7,6 +7,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests with two full peers that a call repeated with the same idempotency key runs once, is paid once and always returns its result.</summary>
+[ThoroughClass]
 public sealed class IdempotentCallTests() : RealTimeTest(usesTcp: true)
 {
     private TestPeer _buyer = null!;

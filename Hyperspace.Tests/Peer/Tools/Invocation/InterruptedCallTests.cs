@@ -22,6 +22,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests with two full peers that a call or step that is interrupted ends with either its result or its price.</summary>
+[ThoroughClass]
 public sealed class InterruptedCallTests(McpServersFixture servers) : RealTimeTest(usesTcp: true), IClassFixture<McpServersFixture>
 {
     private const decimal Price = Trading.Price;

@@ -13,6 +13,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests refunds for paid calls whose tool fails, with two full peers connected over loopback.</summary>
+[ThoroughClass]
 public sealed class RefundTests() : RealTimeTest(usesTcp: true)
 {
     private const decimal Price = Trading.Price;
