@@ -19,14 +19,19 @@ internal static class SandboxNetwork
     private const string HostLoopback = "192.0.2.2";
     private const string Resolver = "192.0.2.3";
 
-    // Takes nft, the rules and the bubblewrap command. The server runs in a nested user namespace, so it cannot change the rules.
+    // Runs in the new namespace. $1 is nft, $2 is the rules, and the other arguments are the bubblewrap command. The script:
+    // 1. Reads the user's real IDs, allows loopback traffic to be redirected, and loads the rules.
+    // 2. Prints an empty line to signal that the router can attach.
+    // 3. Waits for an empty line, which Start sends once the router is ready.
+    // 4. Runs the server in a nested user namespace, so that the server cannot change the rules.
     private const string NamespaceScript = """
         read -r _ uid _ </proc/self/uid_map && read -r _ gid _ </proc/self/gid_map &&
           echo 1 >/proc/sys/net/ipv4/conf/all/route_localnet && "$1" "$2" && echo && read -r _ &&
           bwrap=$3 && shift 3 && exec "$bwrap" --unshare-user --uid "$uid" --gid "$gid" "$@"
         """;
 
-    // slirp4netns exits when its standard input closes, which also happens if the peer is killed.
+    // $0 is slirp4netns, and $1 is a process in the namespace. slirp4netns writes a byte to standard output (as descriptor 3) when it is ready.
+    // It exits when its standard input (as descriptor 4) closes, which also happens if the peer is killed.
     private const string RouterScript =
         $"""exec "$0" --configure --mtu=65520 --cidr={Subnet} --enable-seccomp --ready-fd=3 --exit-fd=4 "$1" tap0 4<&0 3>&1 >/dev/null 2>&1""";
 
@@ -58,31 +63,36 @@ internal static class SandboxNetwork
         WrapInNamespace(start, grants);
         var server = Bubblewrap.Start(start);
         Process? router = null;
-        if (WaitUntilReady(server))
+        try
         {
-            router = Process.Start(
-                new ProcessStartInfo("/bin/sh", ["-c", RouterScript, slirp, server.Id.ToString(CultureInfo.InvariantCulture)])
-                {
-                    RedirectStandardInput = true,
-                    RedirectStandardOutput = true,
-                }
-            )!;
-            if (WaitUntilReady(router))
+            if (!WaitUntilReady(server))
             {
-                server.StandardInput.BaseStream.Write("\n"u8);
-                return (server, router);
+                // Reading the error could block while the process runs.
+                server.Kill(entireProcessTree: true);
+                var error = server.StandardError.ReadLine();
+                throw new IOException($"The network namespace could not be set up ({error}). Allow user namespaces and nftables.");
             }
-        }
 
-        using (server)
-        using (router)
+            router = StartRouter(slirp, server.Id);
+            if (!WaitUntilReady(router))
+            {
+                throw new IOException("slirp4netns could not start. Check that this user can open /dev/net/tun.");
+            }
+
+            // NamespaceScript waits for this line before it runs the server.
+            server.StandardInput.BaseStream.Write("\n"u8);
+            return (server, router);
+        }
+        catch
         {
             server.Kill(entireProcessTree: true);
-            throw new IOException(
-                router is null
-                    ? $"The network namespace could not be set up ({server.StandardError.ReadLine()}). Allow user namespaces and nftables."
-                    : "slirp4netns could not start. Check that this user can open /dev/net/tun."
-            );
+            server.Dispose();
+            if (router is not null)
+            {
+                Stop(router);
+            }
+
+            throw;
         }
     }
 
@@ -93,6 +103,16 @@ internal static class SandboxNetwork
         router.StandardOutput.Close();
         router.Kill();
         router.Dispose();
+    }
+
+    private static Process StartRouter(string slirp, int serverId)
+    {
+        var start = new ProcessStartInfo("/bin/sh", ["-c", RouterScript, slirp, serverId.ToString(CultureInfo.InvariantCulture)])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+        };
+        return Process.Start(start)!;
     }
 
     private static void WrapInNamespace(ProcessStartInfo start, IReadOnlyList<string> grants)
@@ -115,6 +135,7 @@ internal static class SandboxNetwork
         Array.ForEach(arguments, start.ArgumentList.Add);
     }
 
+    // A process signals readiness with one byte of output. Killing it on timeout ends the blocking read.
     private static bool WaitUntilReady(Process process)
     {
         using var timeout = new CancellationTokenSource(SetupTimeout, RealTime.Clock);
