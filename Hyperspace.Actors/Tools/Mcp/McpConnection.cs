@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using System.Threading.Channels;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
@@ -19,9 +18,6 @@ namespace Hyperspace.Actors.Tools.Mcp;
 /// </summary>
 internal sealed class McpConnection : IAsyncDisposable
 {
-    private const int MaxPages = 256;
-    private const int MaxToolListLength = 16 * 1024 * 1024;
-
     /// <summary>
     /// The first JSON-RPC request id that this class uses. The value is high enough to avoid the ids that the MCP client library uses for its own requests.
     /// </summary>
@@ -29,49 +25,40 @@ internal sealed class McpConnection : IAsyncDisposable
 
     private const string FirstStatelessVersion = "2026-07-28";
 
-    private static readonly TimeSpan ToolListLifetime = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan LinksTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan MinRefreshDelay = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan MaxRefreshDelay = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan AbandonedResponseTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(1);
 
     private readonly TimeProvider _time;
     private readonly McpProcess? _process;
-    private readonly Action<IReadOnlyCollection<McpTool>> _onToolsListed;
-    private readonly SemaphoreSlim _listLock = new(1, 1);
-    private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private readonly McpToolCache _tools;
     private readonly CancellationTokenSource _closing = new();
     private readonly McpProgressListeners _progress = new();
     private McpClient _client = null!;
     private Task _watchTask = Task.CompletedTask;
-    private IReadOnlyDictionary<string, McpTool>? _tools;
-    private DateTimeOffset _listedAt;
-    private DateTimeOffset _failedAt;
-    private volatile bool _listChanged;
     private long _lastId = FirstRequestId;
 
-    private McpConnection(TimeProvider time, McpProcess? process, Action<IReadOnlyCollection<McpTool>> onToolsListed)
+    private McpConnection(TimeProvider time, McpProcess? process)
     {
         _time = time;
         _process = process;
-        _onToolsListed = onToolsListed;
+        _tools = new McpToolCache(ListToolsAsync, time);
     }
 
     /// <summary>The name that the server reports.</summary>
     public string ServerName { get; private set; } = "mcp";
 
     /// <summary>The server's tools, keyed by their names on the server.</summary>
-    public IReadOnlyDictionary<string, McpTool> Tools => _tools!;
+    public IReadOnlyDictionary<string, McpTool> Tools => _tools.Current.Tools;
 
     /// <summary>A warning that <see cref="Tools"/> may be incomplete, or null if the server's list ended normally.</summary>
-    public string? ToolListWarning { get; private set; }
+    public string? ToolListWarning => _tools.Current.Warning;
 
     /// <summary>The process id of a stdio server, or null for an HTTP server.</summary>
     public int? ProcessId => _process?.Id;
 
     /// <summary>Whether the server can keep state for this connection. False for an HTTP server that assigns no session.</summary>
-    public bool HasSession { get; set; }
+    public bool HasSession { get; private set; }
 
     /// <summary>Whether the connection is usable. False after the server's process exits or the client disconnects.</summary>
     public bool IsAlive => _process is not { HasExited: true } && !_client.Completion.IsCompleted;
@@ -81,6 +68,7 @@ internal sealed class McpConnection : IAsyncDisposable
     /// <summary>Connects to a server and lists its tools. Takes ownership of <paramref name="process"/>, even on failure.</summary>
     /// <param name="transport">The transport to the server.</param>
     /// <param name="process">The server's process, or null if the server is remote.</param>
+    /// <param name="isSessionImplicit">Whether the transport itself is a session and needs no session id, as with stdio and HTTP+SSE.</param>
     /// <param name="time">The time provider.</param>
     /// <param name="onToolsListed">Invoked whenever the tool list changes.</param>
     /// <param name="cancellationToken">Cancels the connection attempt.</param>
@@ -89,20 +77,21 @@ internal sealed class McpConnection : IAsyncDisposable
     public static async Task<McpConnection> OpenAsync(
         IClientTransport transport,
         McpProcess? process,
+        bool isSessionImplicit,
         TimeProvider time,
         Action<IReadOnlyCollection<McpTool>> onToolsListed,
         CancellationToken cancellationToken
     )
     {
-        var connection = new McpConnection(time, process, onToolsListed);
+        var connection = new McpConnection(time, process);
         try
         {
             var options = connection.CreateClientOptions();
             connection._client = await McpClient.CreateAsync(transport, options, loggerFactory: null, cancellationToken).ConfigureAwait(false);
             connection.ServerName = connection.GetServerName();
-            connection.HasSession = process is not null || connection._client.SessionId is not null;
-            await connection.ListAsync(cancellationToken).ConfigureAwait(false);
-            connection._watchTask = connection.WatchToolListAsync();
+            connection.HasSession = isSessionImplicit || connection._client.SessionId is not null;
+            await connection.RelistAsync(cancellationToken).ConfigureAwait(false);
+            connection._watchTask = connection._tools.WatchAsync(onToolsListed, connection._closing.Token);
             return connection;
         }
         catch
@@ -112,46 +101,11 @@ internal sealed class McpConnection : IAsyncDisposable
         }
     }
 
-    /// <summary>Fetches the tool list, ignoring the cached list.</summary>
-    public async Task RelistAsync(CancellationToken cancellationToken)
-    {
-        await _listLock.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
-        {
-            await ListAsync(cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            _listLock.Release();
-        }
-    }
+    /// <inheritdoc cref="McpToolCache.RelistAsync"/>
+    public Task RelistAsync(CancellationToken cancellationToken) => _tools.RelistAsync(cancellationToken);
 
-    /// <summary>
-    /// Fetches the tool list if the cached list has expired or the server reported a change. If the fetch fails, the cached list stays in use. Returns false if
-    /// the server reported a change and the new list is unavailable.
-    /// </summary>
-    public async Task<bool> RefreshAsync(CancellationToken cancellationToken)
-    {
-        if (!IsStale())
-        {
-            return true;
-        }
-
-        await _listLock.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
-        {
-            if (IsStale() && _time.GetUtcNow() - _failedAt > ListTimeout)
-            {
-                await TryListAsync(cancellationToken).ConfigureAwait(false);
-            }
-
-            return !_listChanged;
-        }
-        finally
-        {
-            _listLock.Release();
-        }
-    }
+    /// <inheritdoc cref="McpToolCache.RefreshAsync"/>
+    public Task<bool> RefreshAsync(CancellationToken cancellationToken) => _tools.RefreshAsync(cancellationToken);
 
     /// <summary>Calls a tool by its name on the server. Cancellation is propagated to the server.</summary>
     public async Task<JsonElement> CallAsync(string tool, string arguments, Action<ToolProgress>? onProgress, CancellationToken cancellationToken)
@@ -191,13 +145,12 @@ internal sealed class McpConnection : IAsyncDisposable
         // A result has its text twice: in the blocks and as plain text.
         var embedded = new List<JsonElement>();
         var freeBytes = ToolLimits.MaxResultBytes - (2 * JsonMarshal.GetRawUtf8Value(result).Length);
-        using var timeout = new CancellationTokenSource(LinksTimeout, _time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
-        foreach (var uri in uris.TakeWhile(_ => !linked.IsCancellationRequested))
+        using var timeout = new TimedCancellation(LinksTimeout, _time, cancellationToken);
+        foreach (var uri in uris.TakeWhile(_ => !timeout.Token.IsCancellationRequested))
         {
             try
             {
-                var response = await RequestAsync(RequestMethods.ResourcesRead, new() { ["uri"] = uri }, linked.Token).ConfigureAwait(false);
+                var response = await RequestAsync(RequestMethods.ResourcesRead, new() { ["uri"] = uri }, timeout.Token).ConfigureAwait(false);
                 var files = response.GetArrayOrEmpty("contents").Select(resource => Embed(resource, uri)).ToList();
                 var bytes = files.Sum(file => JsonMarshal.GetRawUtf8Value(file).Length + ToolRunResult.MaxOmissionBytes);
                 if (bytes <= freeBytes && blocks.Count + embedded.Count + files.Count <= ToolRunResult.MaxBlocks)
@@ -213,6 +166,23 @@ internal sealed class McpConnection : IAsyncDisposable
         }
 
         return embedded;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _closing.CancelAsync().ConfigureAwait(false);
+        await _watchTask.ConfigureAwait(false);
+        if (_client is not null)
+        {
+            await _client.DisposeAsync().ConfigureAwait(false);
+        }
+
+        if (_process is not null)
+        {
+            await _process.DisposeAsync().ConfigureAwait(false);
+        }
+
+        _closing.Dispose();
     }
 
     private static JsonElement Embed(JsonElement resource, string linkUri)
@@ -236,23 +206,6 @@ internal sealed class McpConnection : IAsyncDisposable
         }
 
         return call;
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        await _closing.CancelAsync().ConfigureAwait(false);
-        await _watchTask.ConfigureAwait(false);
-        if (_client is not null)
-        {
-            await _client.DisposeAsync().ConfigureAwait(false);
-        }
-
-        if (_process is not null)
-        {
-            await _process.DisposeAsync().ConfigureAwait(false);
-        }
-
-        _closing.Dispose();
     }
 
     private McpClientOptions CreateClientOptions() =>
@@ -310,131 +263,51 @@ internal sealed class McpConnection : IAsyncDisposable
         }
     }
 
-    // Over HTTP, closing the request also cancels it. Since revision 2026-07-28, that is the only way to cancel.
     private async Task AbandonAsync(RequestId id, Task responseTask, CancellationTokenSource abandoned)
     {
         try
         {
-            if (_process is not null || !IsStateless)
+            if (_process is not null)
             {
-                var notification = new JsonRpcNotification
-                {
-                    Method = NotificationMethods.CancelledNotification,
-                    Params = new JsonObject { ["requestId"] = JsonSerializer.SerializeToNode(id), ["reason"] = "The call timed out or was canceled." },
-                };
-                await _client.SendMessageAsync(notification, CancellationToken.None).WaitAsync(CancelTimeout, _time).ConfigureAwait(false);
+                // The notification is written after the request, so waiting for it ensures that cancellation cannot leave half a line in the pipe.
+                await NotifyCanceledAsync(id).ConfigureAwait(false);
+                await responseTask.WaitAsync(AbandonedResponseTimeout, _time).ConfigureAwait(false);
             }
-
-            if (_process is null)
+            else if (!IsStateless)
             {
-                await abandoned.CancelAsync().ConfigureAwait(false);
+                await NotifyCanceledAsync(id).WaitAsync(CancelTimeout, _time).ConfigureAwait(false);
             }
-
-            await responseTask.ConfigureAwait(false);
         }
         catch (Exception e) when (McpServerPool.IsServerFailure(e))
         {
-            // Either the abandoned request failed, or the server is gone and the next call will detect it.
+            // A server need not respond to a canceled request. If the server is gone, the next call will detect it.
         }
+
+        // This frees the library's pending request. It also closes an HTTP request, which is the only way to cancel since revision 2026-07-28.
+        await abandoned.CancelAsync().ConfigureAwait(false);
+        await responseTask.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private bool IsStale() => _listChanged || _time.GetUtcNow() - _listedAt > ToolListLifetime;
+    private Task NotifyCanceledAsync(RequestId id)
+    {
+        var notification = new JsonRpcNotification
+        {
+            Method = NotificationMethods.CancelledNotification,
+            Params = new JsonObject { ["requestId"] = JsonSerializer.SerializeToNode(id), ["reason"] = "The call timed out or was canceled." },
+        };
+        return _client.SendMessageAsync(notification, CancellationToken.None);
+    }
 
     private ValueTask OnListChanged(JsonRpcNotification notification, CancellationToken cancellationToken)
     {
-        _listChanged = true;
-        _changes.Writer.TryWrite(true);
+        _tools.Invalidate();
         return ValueTask.CompletedTask;
     }
 
-    // Reports the tool list initially and after each change notification. Backs off if notifications keep arriving.
-    private async Task WatchToolListAsync()
+    private async Task<McpToolList> ListToolsAsync(CancellationToken cancellationToken)
     {
-        IReadOnlyDictionary<string, McpTool>? lastReported = null;
-        var delay = MinRefreshDelay;
-        try
-        {
-            while (true)
-            {
-                await RefreshAsync(_closing.Token).ConfigureAwait(false);
-                if (!ReferenceEquals(_tools, lastReported))
-                {
-                    lastReported = _tools;
-                    _onToolsListed([.. Tools.Values]);
-                }
-
-                await Task.Delay(delay, _time, _closing.Token).ConfigureAwait(false);
-                var since = _time.GetTimestamp();
-                await _changes.Reader.ReadAsync(_closing.Token).ConfigureAwait(false);
-                delay = _time.GetElapsedTime(since) > delay ? MinRefreshDelay : TimeSpan.FromTicks(Math.Min(2 * delay.Ticks, MaxRefreshDelay.Ticks));
-            }
-        }
-        catch (Exception e) when (_closing.IsCancellationRequested && (e is OperationCanceledException || McpServerPool.IsServerFailure(e)))
-        {
-            // The connection is being closed.
-        }
-    }
-
-    private async Task TryListAsync(CancellationToken cancellationToken)
-    {
-        using var timeout = new CancellationTokenSource(ListTimeout, _time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
-        try
-        {
-            await ListAsync(linked.Token).ConfigureAwait(false);
-        }
-        catch (Exception e) when (McpServerPool.IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
-        {
-            _failedAt = _time.GetUtcNow();
-        }
-    }
-
-    private async Task ListAsync(CancellationToken cancellationToken)
-    {
-        var hadPendingChange = _listChanged;
-        _listChanged = false;
-        try
-        {
-            var tools = new Dictionary<string, McpTool>(StringComparer.Ordinal);
-            string? cursor = null;
-            var length = 0L;
-            var cursors = new HashSet<string>(StringComparer.Ordinal);
-            for (var page = 0; page < MaxPages; page++)
-            {
-                JsonObject parameters = cursor is null ? [] : new() { ["cursor"] = cursor };
-                var response = await RequestAsync(RequestMethods.ToolsList, parameters, cancellationToken).ConfigureAwait(false);
-                foreach (var tool in McpTool.ParseList(response))
-                {
-                    length += tool.Description.Length + tool.InputSchema.Length;
-                    if (length > MaxToolListLength)
-                    {
-                        throw new IOException($"The server's tool descriptions and schemas exceed {MaxToolListLength} characters in total.");
-                    }
-
-                    tools[tool.Name] = RegisterHeaderParameters(tool);
-                }
-
-                cursor = response.TryGetProperty("nextCursor", out var next) && next.ValueKind == JsonValueKind.String ? next.GetString() : null;
-
-                // Some servers repeat the cursor on their last page. Following it would return the same tools forever.
-                if (string.IsNullOrEmpty(cursor) || !cursors.Add(cursor))
-                {
-                    hadPendingChange = false;
-                    ToolListWarning = string.IsNullOrEmpty(cursor)
-                        ? null
-                        : $"The MCP server repeated a tools/list cursor after {tools.Count} tools, so its tool list may be incomplete. "
-                            + "If tools are missing, update the server and register it again.";
-                    UpdateTools(tools);
-                    return;
-                }
-            }
-
-            throw new IOException($"The server's tool list exceeds {MaxPages} pages.");
-        }
-        finally
-        {
-            _listChanged |= hadPendingChange;
-        }
+        var list = await McpToolList.ReadAsync(parameters => RequestAsync(RequestMethods.ToolsList, parameters, cancellationToken)).ConfigureAwait(false);
+        return list with { Tools = list.Tools.Values.ToDictionary(tool => tool.Name, RegisterHeaderParameters, StringComparer.Ordinal) };
     }
 
     // Since revision 2026-07-28, some call parameters are also sent as headers. The library does this only for tools registered with it.
@@ -453,16 +326,6 @@ internal sealed class McpConnection : IAsyncDisposable
         catch (ArgumentException e)
         {
             return tool with { UnusableReason = $"its schema requires headers that cannot be sent ({e.Message})" };
-        }
-    }
-
-    private void UpdateTools(Dictionary<string, McpTool> tools)
-    {
-        _listedAt = _time.GetUtcNow();
-        if (_tools is not { } old || tools.Count != old.Count || !tools.Values.All(t => old.GetValueOrDefault(t.Name) == t))
-        {
-            _tools = tools;
-            _changes.Writer.TryWrite(true);
         }
     }
 }

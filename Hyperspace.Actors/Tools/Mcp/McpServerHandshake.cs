@@ -100,10 +100,7 @@ internal sealed class McpServerHandshake(
         };
         var handler = McpMessageStream.WrapResponses(CreateHttpHandler(spec.Endpoint!));
         var http = new HttpClient(login?.CreateHandler(handler) ?? handler) { Timeout = Timeout.InfiniteTimeSpan };
-        var connection = await OpenAsync(handshake, new HttpClientTransport(options, http, ownsHttpClient: true), null, cancellationToken)
-            .ConfigureAwait(false);
-        connection.HasSession |= handshake == HandshakeKind.ServerSentEvents;
-        return connection;
+        return await OpenAsync(handshake, new HttpClientTransport(options, http, ownsHttpClient: true), null, cancellationToken).ConfigureAwait(false);
     }
 
     private bool NeedsInstaller()
@@ -126,6 +123,7 @@ internal sealed class McpServerHandshake(
         McpConnection.OpenAsync(
             handshake == HandshakeKind.Discover ? transport : new InitializeFirstTransport(transport),
             process,
+            isSessionImplicit: process is not null || handshake == HandshakeKind.ServerSentEvents,
             time,
             onToolsListed,
             cancellationToken
