@@ -10,6 +10,13 @@ namespace Hyperspace.Actors.Evm;
 /// </summary>
 public static class TypedDataVectors
 {
+    private static readonly Section[] Sections =
+    [
+        new("vectors", CheckVector),
+        new("malleability", CheckMalleability),
+        new("mustReject", (row, _) => CheckMustReject(row)),
+    ];
+
     /// <summary>The result of checking a file of test vectors.</summary>
     /// <param name="Passed">The number of rows that passed, across all three sections.</param>
     /// <param name="Failures">The rows that failed.</param>
@@ -18,8 +25,8 @@ public static class TypedDataVectors
     /// <summary>A test vector that failed.</summary>
     /// <param name="Kind">The section of the file: <c>vectors</c>, <c>malleability</c> or <c>mustReject</c>.</param>
     /// <param name="Id">The row's ID, or its position in the file if it has no ID.</param>
-    /// <param name="RunCheck">The reason for the failure.</param>
-    public sealed record Failure(string Kind, string Id, string RunCheck);
+    /// <param name="Reason">The reason for the failure.</param>
+    public sealed record Failure(string Kind, string Id, string Reason);
 
     /// <summary>Checks every row of a test vector file with the selected secp256k1 library.</summary>
     /// <exception cref="FormatException">The JSON is not a valid test vector file.</exception>
@@ -34,7 +41,7 @@ public static class TypedDataVectors
         }
 
         // Third-party files can have extra metadata. Reject only near-miss names, because a misspelled section would be skipped silently.
-        string[] kinds = ["vectors", "malleability", "mustReject"];
+        string[] kinds = [.. Sections.Select(section => section.Kind)];
         var unknown = file.EnumerateObject().Select(member => member.Name).Where(name => !kinds.Contains(name));
         if (unknown.FirstOrDefault(name => NameSuggestions.FindClosest(name, kinds) is not null) is { } misspelled)
         {
@@ -43,8 +50,7 @@ public static class TypedDataVectors
 
         var passed = 0;
         var failures = new List<Failure>();
-        Func<JsonElement, ISecp256k1, string?>[] checks = [CheckVector, CheckMalleability, CheckMustReject];
-        foreach (var (kind, check) in kinds.Zip(checks))
+        foreach (var (kind, check) in Sections)
         {
             foreach (var (index, row) in GetRows(file, kind).Index())
             {
@@ -111,6 +117,11 @@ public static class TypedDataVectors
 
     private static string? CheckMalleability(JsonElement row, ISecp256k1 library)
     {
+        if (row.ValueKind != JsonValueKind.Object)
+        {
+            throw new FormatException("The row must be a JSON object.");
+        }
+
         if (!row.TryGetProperty("strictAccept", out var strict) || strict.ValueKind is not (JsonValueKind.True or JsonValueKind.False))
         {
             throw new FormatException("'strictAccept' must be true or false.");
@@ -139,11 +150,12 @@ public static class TypedDataVectors
         return "The signature was rejected but should have been accepted.";
     }
 
-    private static string? CheckMustReject(JsonElement row, ISecp256k1 library)
+    private static string? CheckMustReject(JsonElement row)
     {
         try
         {
-            return $"The data should have been rejected as invalid, but it was accepted and produced the digest {Hex.Encode(TypedDataJson.Digest(row))}.";
+            var digest = TypedDataJson.Digest(row);
+            return $"The data should have been rejected as invalid, but it was accepted and produced the digest {Hex.Encode(digest)}.";
         }
         catch (FormatException)
         {
@@ -168,4 +180,7 @@ public static class TypedDataVectors
 
     private static string? GetId(JsonElement row) =>
         row.ValueKind == JsonValueKind.Object && row.TryGetProperty("id", out var id) ? id.GetRawText().Trim('"') : null;
+
+    /// <summary>A section of the file, with the function that returns why a row fails, or null if it passes.</summary>
+    private sealed record Section(string Kind, Func<JsonElement, ISecp256k1, string?> CheckRow);
 }

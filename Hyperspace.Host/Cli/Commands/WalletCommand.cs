@@ -54,7 +54,7 @@ internal static class WalletCommand
             {
                 f.Id,
                 f.Kind,
-                Reason = f.RunCheck,
+                f.Reason,
             });
             await cli.ReportAsync(
                 new
