@@ -32,22 +32,22 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
     private readonly IChains _chains;
     private readonly IEvmNodes _nodes;
     private readonly IWallet _wallet;
-    private readonly ChainPollingOptions _times;
+    private readonly ChainPollingOptions _polling;
     private readonly TimeProvider _time;
     private readonly CancellationTokenSource _stopped = new();
     private readonly HashSet<ulong> _busy = [];
     private readonly Dictionary<ulong, int> _failures = [];
-    private readonly Dictionary<long, Waiter> _waiting = [];
-    private long _lastWaiting;
+    private readonly Dictionary<long, Waiter> _waiters = [];
+    private long _lastWaiterId;
     private ChainState _state = new();
 
-    public ChainActor(IChains chains, IEvmNodes nodes, IWallet wallet, ChainPollingOptions times, TimeProvider time)
+    public ChainActor(IChains chains, IEvmNodes nodes, IWallet wallet, ChainPollingOptions polling, TimeProvider time)
         : base("chain-transactions", Journals.Payments)
     {
         _chains = chains;
         _nodes = nodes;
         _wallet = wallet;
-        _times = times;
+        _polling = polling;
         _time = time;
         Recover<SnapshotOffer>(offer => _state = (ChainState)offer.Snapshot);
         Recover<IChainEvent>(evt => _state = _state.Apply(evt));
@@ -72,7 +72,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
     {
         _stopped.Cancel();
         _stopped.Dispose();
-        foreach (var waiting in _waiting.Values)
+        foreach (var waiting in _waiters.Values)
         {
             waiting.ReplyTo.Tell(_state.Find(waiting.IntentId)!.ToView());
         }
@@ -130,21 +130,22 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         {
             Sender.Tell(intent.ToView());
         }
-        else if (_waiting.Count >= MaxWaiters)
+        else if (_waiters.Count >= MaxWaiters)
         {
             Sender.Tell(new Refusal(ErrorCodes.RateLimited, "Too many callers are waiting for transactions. Try again later."));
         }
         else
         {
-            var id = ++_lastWaiting;
-            _waiting[id] = new Waiter(wait.IntentId, Sender);
-            Timers.StartSingleTimer(id, new AwaitTimedOut(id), wait.Timeout);
+            var id = ++_lastWaiterId;
+            _waiters[id] = new Waiter(wait.IntentId, Sender);
+            var timedOut = new AwaitTimedOut(id);
+            Timers.StartSingleTimer(key: timedOut, timedOut, wait.Timeout);
         }
     }
 
     private void OnAwaitTimedOut(AwaitTimedOut timedOut)
     {
-        if (_waiting.Remove(timedOut.Id, out var waiting))
+        if (_waiters.Remove(timedOut.Id, out var waiting))
         {
             waiting.ReplyTo.Tell(_state.Find(waiting.IntentId)!.ToView());
         }
@@ -174,7 +175,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         }
 
         _busy.Add(chainId);
-        Timers.Cancel(chainId);
+        Timers.Cancel(new CheckChain(chainId));
         QueryAsync(node, query).PipeTo(Self, failure: e => new RoundFailed(chainId, e));
     }
 
@@ -187,7 +188,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
     private void OnChainChecked(ChainChecked result)
     {
         var chainId = result.Query.ChainId;
-        var decision = _state.Decide(result.Query, result.Result, _chains.Find(chainId)!.Options, _wallet, _times, _time.GetUtcNow());
+        var decision = _state.Decide(result.Query, result.Result, _chains.Find(chainId)!.Options, _wallet, _polling, _time.GetUtcNow());
         _state = decision.State;
         _failures.Remove(chainId);
         if (decision.Events.Count == 0)
@@ -268,7 +269,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         else
         {
             var isWaitingForGas = _state.CreateQuery(sent.ChainId) is { InFlight: [], Next: { } next } && GasFunds.IsShortage(next.Error);
-            Schedule(sent.ChainId, _times.PollInterval * (isWaitingForGas ? GasPollFactor : 1));
+            Schedule(sent.ChainId, _polling.PollInterval * (isWaitingForGas ? GasPollFactor : 1));
         }
     }
 
@@ -280,7 +281,12 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
             Log.Error(failed.Cause, "Failed to poll chain {0}", failed.ChainId);
         }
 
-        var problem = failed.Cause is IOException ? failed.Cause.Message : "The chain could not be queried. See the log for details.";
+        var problem = failed.Cause switch
+        {
+            IOException => failed.Cause.Message,
+            OperationCanceledException => $"The node of chain {failed.ChainId} did not respond in time.",
+            _ => "The chain could not be queried. See the log for details.",
+        };
         _state = _state.WithError(failed.ChainId, problem);
         var failures = _failures.GetValueOrDefault(failed.ChainId) + 1;
         _failures[failed.ChainId] = failures;
@@ -289,7 +295,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
             Log.Warning("{0} Pending transactions will be retried.", problem);
         }
 
-        var delay = _times.PollInterval * Math.Pow(2, Math.Min(failures, 10));
+        var delay = _polling.PollInterval * Math.Pow(2, Math.Min(failures, 10));
         Schedule(failed.ChainId, delay < MaxBackoff ? delay : MaxBackoff);
     }
 
@@ -297,7 +303,8 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
     {
         if (_state.CreateQuery(chainId) is not null)
         {
-            Timers.StartSingleTimer(chainId, new CheckChain(chainId), delay);
+            var check = new CheckChain(chainId);
+            Timers.StartSingleTimer(key: check, check, delay);
         }
     }
 
@@ -308,10 +315,10 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
             return;
         }
 
-        foreach (var (id, waiting) in _waiting.Where(w => w.Value.IntentId == intentId).ToList())
+        foreach (var (id, waiting) in _waiters.Where(w => w.Value.IntentId == intentId).ToList())
         {
-            _waiting.Remove(id);
-            Timers.Cancel(id);
+            _waiters.Remove(id);
+            Timers.Cancel(new AwaitTimedOut(id));
             waiting.ReplyTo.Tell(intent.ToView());
         }
     }
