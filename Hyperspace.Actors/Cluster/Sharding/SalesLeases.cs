@@ -80,7 +80,10 @@ internal sealed class SalesLeases(Func<TermsVersion> getVersion, TimeProvider ti
     {
         lock (_gate)
         {
-            _grants.Remove(member);
+            if (_grants.Remove(member, out var grant))
+            {
+                grant.Next.SetResult(null);
+            }
         }
     }
 
@@ -93,15 +96,21 @@ internal sealed class SalesLeases(Func<TermsVersion> getVersion, TimeProvider ti
         }
     }
 
+    // Follows a member's renewals until one confirms the change, or the lease is released or expires.
     // Later leases require the change, so only the current lease must expire.
     private async Task WaitUntilAppliedAsync(Grant current, TermsVersion required)
     {
         var latest = current;
-        while (!latest.Request.Applied.Includes(required) && GetTimeLeft(current) is { Ticks: > 0 } left)
+        while (latest is not null && !latest.Request.Applied.Includes(required) && GetTimeLeft(current) is { Ticks: > 0 } left)
         {
             var next = latest.Next.Task;
+
+            // A timeout is not an error: the loop condition detects the expiry.
             await ((Task)next).WaitAsync(left, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            latest = next.IsCompleted ? await next.ConfigureAwait(false) : latest;
+            if (next.IsCompleted)
+            {
+                latest = await next.ConfigureAwait(false);
+            }
         }
     }
 
@@ -109,6 +118,7 @@ internal sealed class SalesLeases(Func<TermsVersion> getVersion, TimeProvider ti
 
     private sealed record Grant(long At, RenewSalesLease Request)
     {
-        public TaskCompletionSource<Grant> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        /// <summary>Completes with the member's next grant, or with null if the member releases its lease.</summary>
+        public TaskCompletionSource<Grant?> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }
