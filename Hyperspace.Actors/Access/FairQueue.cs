@@ -12,8 +12,8 @@ internal readonly record struct SlotUsage(int Total, int Own, int? Strangers, bo
 /// start in order. Only active callers use memory. This type is thread-safe.
 /// </summary>
 /// <param name="hasSlot">Returns whether a caller may take a slot.</param>
-/// <param name="maxQueued">The maximum number of waiting requests. Strangers can fill half of the queue.</param>
-internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int maxQueued = int.MaxValue / 2)
+/// <param name="maxQueued">The maximum number of waiting requests, or null for no limit. Strangers can fill half of the queue.</param>
+internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int? maxQueued = null)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Caller> _callers = [];
@@ -24,6 +24,8 @@ internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int maxQueued = i
 
     /// <summary>Whether no slot is in use.</summary>
     public bool IsIdle => Volatile.Read(ref _total) == 0;
+
+    private IEnumerable<Caller> WaitingCallers => _callers.Values.Where(caller => caller.Waiting.Count > 0);
 
     /// <summary>Creates slots for <see cref="TryEnter"/>. A caller can take four fifths of the slots that the other callers leave.</summary>
     public static FairQueue WithHeadroom(int capacity) =>
@@ -57,10 +59,9 @@ internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int maxQueued = i
             request = new(TaskCreationOptions.RunContinuationsAsynchronously);
             caller.Waiting.Add(request);
             _queued++;
-            if (_queued > StrangerLimits.GetSlots(maxQueued, caller.IsStranger))
+            if (maxQueued is { } capacity && _queued > StrangerLimits.GetSlots(capacity, caller.IsStranger))
             {
-                var greediest = _callers.Values.Where(c => c.Waiting.Count > 0).MaxBy(c => (c.IsStranger, c.Waiting.Count, c == caller))!;
-                Reject(greediest, greediest.Waiting[^1]);
+                EvictRequest(caller);
             }
         }
 
@@ -76,24 +77,39 @@ internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int maxQueued = i
 
     private Caller GetCaller(string id, bool isStranger) => _callers.GetValueOrDefault(id) ?? new Caller(id, isStranger) { Turn = ++_turn };
 
-    private bool CanStart(Caller caller) => hasSlot(new(_total, caller.Slots, caller.IsStranger ? _strangers : null, _callers.Count > 1));
+    private bool CanStart(Caller caller)
+    {
+        var otherCallers = _callers.ContainsKey(caller.Id) ? _callers.Count - 1 : _callers.Count;
+        return hasSlot(new SlotUsage(_total, caller.Slots, caller.IsStranger ? _strangers : null, IsShared: otherCallers > 0));
+    }
 
     private Slot Start(Caller caller)
     {
         _callers[caller.Id] = caller;
-        Count(caller, 1);
+        AdjustSlots(caller, 1);
         return new Slot(this, caller);
     }
 
-    private void Count(Caller caller, int slots)
+    private void AdjustSlots(Caller caller, int change)
     {
-        caller.Slots += slots;
+        caller.Slots += change;
         caller.Turn = ++_turn;
-        _total += slots;
+        _total += change;
         if (caller.IsStranger)
         {
-            _strangers += slots;
+            _strangers += change;
         }
+    }
+
+    // Rejects the newest request of the caller with the longest queue, strangers first. The arriving caller loses a tie, so earlier requests keep their place.
+    private void EvictRequest(Caller arriving)
+    {
+        var evicted = WaitingCallers
+            .OrderByDescending(caller => caller.IsStranger)
+            .ThenByDescending(caller => caller.Waiting.Count)
+            .ThenByDescending(caller => caller == arriving)
+            .First();
+        Reject(evicted, evicted.Waiting[^1]);
     }
 
     private void Reject(Caller caller, TaskCompletionSource<IDisposable?> request)
@@ -124,7 +140,8 @@ internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int maxQueued = i
         }
     }
 
-    private Caller? FindNext() => _callers.Values.Where(c => c.Waiting.Count > 0 && CanStart(c)).MinBy(c => (c.IsStranger, c.Slots, c.Turn));
+    private Caller? FindNext() =>
+        WaitingCallers.Where(CanStart).OrderBy(caller => caller.IsStranger).ThenBy(caller => caller.Slots).ThenBy(caller => caller.Turn).FirstOrDefault();
 
     private sealed class Caller(string id, bool isStranger)
     {
@@ -146,7 +163,7 @@ internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int maxQueued = i
                 if (!_isReleased)
                 {
                     _isReleased = true;
-                    queue.Count(caller, -1);
+                    queue.AdjustSlots(caller, -1);
                     queue.Dispatch(caller);
                 }
             }
