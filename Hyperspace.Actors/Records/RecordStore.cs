@@ -47,8 +47,14 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     /// <summary>The name of the file in the data directory.</summary>
     public const string FileName = "records.db";
 
+    // The RecordStatus values Private and Accepted.
     private const string IsVisible = "status <= 0";
+
+    // The RecordStatus values Accepted and Pending.
     private const string IsServed = "status IN (0, 1)";
+
+    // The RecordStatus value Withheld.
+    private const string IsWithheld = "status = 2";
 
     private readonly Lock _gate = new();
     private readonly SqliteDatabase _database = new(path, RecordTable.Schema) { CreateMirror = createMirror };
@@ -84,7 +90,7 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     }
 
     /// <summary>Returns a circle's policy.</summary>
-    public CirclePolicy GetPolicy(string circleId) => Read(_ => PolicyOf(circleId));
+    public CirclePolicy GetPolicy(string circleId) => WithFile(_ => GetOrLoadPolicy(circleId));
 
     /// <summary>
     /// Stores the records that this peer has just signed: all of them, or none if one is rejected. Records other than history are flushed to disk.
@@ -92,18 +98,18 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     public RecordCommit Write(IReadOnlyList<SignedEnvelope> records)
     {
         var isSynced = records.Any(record => !RecordTable.IsHistory(record.Type));
-        return Read(_ => Commit(commit => Put(records, commit, isOwnWrite: true), isAtomic: true, isSynced));
+        return WithFile(_ => Commit(commit => Put(records, commit, isOwnWrite: true), isAtomic: true, isSynced));
     }
 
     /// <summary>Stores verified records from a member. A record is skipped if its slot holds a later version.</summary>
-    public RecordCommit Import(IReadOnlyList<SignedEnvelope> records) => Read(_ => Commit(commit => Put(records, commit, isOwnWrite: false)));
+    public RecordCommit Import(IReadOnlyList<SignedEnvelope> records) => WithFile(_ => Commit(commit => Put(records, commit, isOwnWrite: false)));
 
     /// <summary>Waits until PostgreSQL has the committed records, if the peer uses it.</summary>
     public Task FlushAsync() => _database.FlushAsync();
 
     /// <summary>Deletes private or public records from this peer only, without a tombstone. Circle records stay, because members would return them.</summary>
     public void Discard(IReadOnlyList<string> ids) =>
-        Read(file =>
+        WithFile(file =>
             Commit(commit =>
             {
                 var headers = ids.SelectMany(id => file.Headers("WHERE id = $0", Convert.FromHexString(id))).ToList();
@@ -116,7 +122,7 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
 
     /// <summary>Deletes the records that have expired.</summary>
     public void Prune() =>
-        Read(file =>
+        WithFile(file =>
             Commit(commit =>
             {
                 const string Expired = $"WHERE expires_ms <= $0 AND (expires_ms <= $1 OR author <> $2 OR type <> '{EnvelopeTypes.Memory}')";
@@ -145,38 +151,38 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
 
     /// <summary>Returns the IDs of the records that a circle's members may receive.</summary>
     public List<byte[]> GetServedIds(string circleId) =>
-        Read(file => file.Query($"SELECT id FROM records WHERE circle = $0 AND {IsServed} ORDER BY id", row => row.GetFieldValue<byte[]>(0), circleId));
+        WithFile(file => file.Query($"SELECT id FROM records WHERE circle = $0 AND {IsServed} ORDER BY id", row => row.GetFieldValue<byte[]>(0), circleId));
 
     /// <summary>Returns the headers of the records that have a slot, whatever their status.</summary>
-    public List<RecordHeader> ListSlot(string slot) => Read(file => file.Headers("WHERE slot = $0", slot));
+    public List<RecordHeader> ListSlot(string slot) => WithFile(file => file.Headers("WHERE slot = $0", slot));
 
     /// <summary>Returns the headers of a circle's records, whatever their status.</summary>
-    public List<RecordHeader> ListCircle(string circleId) => Read(file => file.Headers("WHERE circle = $0", circleId));
+    public List<RecordHeader> ListCircle(string circleId) => WithFile(file => file.Headers("WHERE circle = $0", circleId));
 
     /// <summary>Returns the headers of a circle's text that has a status, in storage order.</summary>
     public List<RecordHeader> ListText(string circleId, RecordStatus status) =>
-        Read(file => file.Headers($"{RecordTable.OfTypes(CirclePolicy.ReviewedTypes)} AND status = $1 AND circle = $0", circleId, (int)status));
+        WithFile(file => file.Headers($"{RecordTable.OfTypes(CirclePolicy.ReviewedTypes)} AND status = $1 AND circle = $0", circleId, (int)status));
 
     /// <summary>Returns the headers of a circle's records of some types that a removal has excluded.</summary>
     public List<RecordHeader> ListWithheld(string circleId, IEnumerable<string> types) =>
-        Read(file => file.Headers($"{RecordTable.OfTypes(types)} AND status = $1 AND circle = $0", circleId, (int)RecordStatus.Withheld));
+        WithFile(file => file.Headers($"{RecordTable.OfTypes(types)} AND status = $1 AND circle = $0", circleId, (int)RecordStatus.Withheld));
 
     /// <summary>Returns the number of texts that this peer wrote for a circle after a time, in Unix milliseconds.</summary>
     public int CountOwnText(string circleId, long afterMs)
     {
         var clause = $"{RecordTable.OfTypes(CirclePolicy.TextTypes)} AND {IsServed} AND circle = $0 AND author = $1 AND wall_ms > $2";
-        return (int)Read(file => (long)file.Scalar($"SELECT count(*) FROM records {clause}", circleId, self, afterMs)!);
+        return (int)WithFile(file => (long)file.Scalar($"SELECT count(*) FROM records {clause}", circleId, self, afterMs)!);
     }
 
     /// <summary>Returns the time of each author's latest record in a circle, in Unix milliseconds. Future dates are ignored.</summary>
     public Dictionary<string, long> GetLatestWrites(string circleId)
     {
         const string Latest = "SELECT author, max(wall_ms) FROM records WHERE circle = $0 AND wall_ms BETWEEN 0 AND $1 GROUP BY author";
-        return Read(file => file.Query(Latest, row => (row.GetString(0), row.GetInt64(1)), circleId, NowMs)).ToDictionary();
+        return WithFile(file => file.Query(Latest, row => (row.GetString(0), row.GetInt64(1)), circleId, NowMs)).ToDictionary();
     }
 
     /// <summary>Returns the headers of the records of some types that views may see, in storage order.</summary>
-    public List<RecordHeader> List(IEnumerable<string> types) => Read(file => file.Headers($"{RecordTable.OfTypes(types)} AND {IsVisible} ORDER BY position"));
+    public List<RecordHeader> List(IEnumerable<string> types) => WithFile(file => file.Headers($"{RecordTable.OfTypes(types)} AND {IsVisible} ORDER BY position"));
 
     /// <summary>Returns the next records of some types that views may see. The position is advanced before any later commit is reported.</summary>
     public List<SignedEnvelope> ReadAfter(IEnumerable<string> types, ref long position, int limit)
@@ -200,18 +206,19 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         }
     }
 
-    private T Read<T>(Func<SqliteStatements, T> read)
+    /// <summary>Runs a read or write under the lock, after applying any change to the circles.</summary>
+    private T WithFile<T>(Func<SqliteStatements, T> action)
     {
         lock (_gate)
         {
             ApplyNewCircles();
-            return read(File);
+            return action(File);
         }
     }
 
     private long GetLastPosition() => File.Scalar("SELECT max(position) FROM records") as long? ?? 0;
 
-    private List<SignedEnvelope> Select(string clause, params object[] values) => Read(file => ToRecords(file.Rows(clause, values)));
+    private List<SignedEnvelope> Select(string clause, params object[] values) => WithFile(file => ToRecords(file.Rows(clause, values)));
 
     private List<SignedEnvelope> ToRecords(List<(RecordHeader Header, SignedEnvelope? Record)> rows)
     {
@@ -251,6 +258,7 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
             write(commit);
             if (isAtomic && commit.Rejected.Count > 0)
             {
+                // The transaction rolls back, and the cached policies may have been built from its rows.
                 _policies.Clear();
                 return commit;
             }
@@ -298,7 +306,7 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         _hasNewCircles = false;
     }
 
-    private CirclePolicy PolicyOf(string circleId)
+    private CirclePolicy GetOrLoadPolicy(string circleId)
     {
         if (!_policies.TryGetValue(circleId, out var policy))
         {
@@ -314,7 +322,7 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     private void Revise(string circleId, RecordCommit commit)
     {
         _policies.Remove(circleId);
-        var policy = PolicyOf(circleId);
+        var policy = GetOrLoadPolicy(circleId);
         if (policy.Fingerprint.Equals(File.Scalar("SELECT fingerprint FROM policies WHERE circle = $0", circleId)))
         {
             return;
@@ -388,12 +396,12 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
             Time = record.Time,
             ReviewId = CirclePolicy.GetReviewId(record),
         };
-        var status = header.CircleId.Length == 0 ? RecordStatus.Accepted : PolicyOf(header.CircleId).Decide(header);
+        var status = header.CircleId.Length == 0 ? RecordStatus.Accepted : GetOrLoadPolicy(header.CircleId).Decide(header);
         return header with { Status = status };
     }
 
     private bool IsNoLongerWithheld(RecordHeader header) =>
-        header.Status == RecordStatus.Withheld && PolicyOf(header.CircleId).Decide(header) <= RecordStatus.Pending;
+        header.Status == RecordStatus.Withheld && GetOrLoadPolicy(header.CircleId).Decide(header) <= RecordStatus.Pending;
 
     // Members allow twice the quota, because they can receive new records before the deletions that made room. Admins can use the reserve too.
     private bool HasQuota(RecordHeader header, SignedEnvelope record, bool isOwnWrite)
@@ -415,7 +423,7 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     {
         header = header with { Audience = header.Status == RecordStatus.Private ? Audience.PrivateTo(header.CircleId) : record.Audience };
         var isWithheld = header.Status == RecordStatus.Withheld;
-        const string Slot = "WHERE slot = $0 AND author = $1 AND iif(circle = '', audience, circle) = $2 AND (status = 2) = $3";
+        const string Slot = $"WHERE slot = $0 AND author = $1 AND iif(circle = '', audience, circle) = $2 AND ({IsWithheld}) = $3";
         foreach (var old in File.Headers(Slot, header.Slot, header.Author, record.Audience.Value, isWithheld ? 1 : 0))
         {
             // A reader cannot delete what it wrote as a member, because the circle would keep it.
@@ -426,7 +434,8 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
             }
 
             // A public version that is dated in the future is replaced, because the public index rejects it.
-            if (!IsLater(header, old) && !(isOwnWrite && record.Audience.IsPublic && old.Time.IsInFuture(time.GetUtcNow()) && old.Id != header.Id))
+            var replacesFutureVersion = isOwnWrite && record.Audience.IsPublic && old.Time.IsInFuture(time.GetUtcNow()) && old.Id != header.Id;
+            if (!IsLater(header, old) && !replacesFutureVersion)
             {
                 commit.Outdated.Add(header);
                 return;

@@ -117,6 +117,11 @@ internal sealed class ReputationState
     /// </summary>
     public CallRecorded? Decide(ReputationCommands.CallCompleted command, DateTimeOffset now)
     {
+        if (command.PeerId == Self)
+        {
+            return null;
+        }
+
         var receipt = command.Paid?.Receipt is { } bytes ? Ratings.ReadOwnReceipt(bytes) : null;
         var isValidReceipt =
             receipt is not null
@@ -124,11 +129,6 @@ internal sealed class ReputationState
             && receipt.Content.Payer == Self
             && MatchesPayment(receipt, command.Paid!, now)
             && !_receipts.ContainsRequest(receipt);
-        if (command.PeerId == Self)
-        {
-            return null;
-        }
-
         return new CallRecorded(
             command.PeerId,
             command.Ok,
@@ -169,13 +169,23 @@ internal sealed class ReputationState
     /// Returns the event that records a received rating, or null if the rating is ignored. A rating is ignored if it changes nothing, if it is a self-rating,
     /// or if it rates the local peer. Once the limit on tracked peers is reached, an untrusted rater's rating of an unknown peer is also ignored.
     /// </summary>
-    public RatingAccepted? Decide(VerifiedRating verified, DateTimeOffset now) =>
-        verified.Rater == verified.Ratee
-        || verified.Ratee == Self
-        || (_peers.Count >= ReputationLimits.MaxPeers && !_peers.ContainsKey(verified.Ratee) && !IsTrusted(verified.Rater, now))
-        || AddRating(GetEvidence(verified.Ratee), verified.Rater, verified.Entry, now).Ratings == GetEvidence(verified.Ratee).Ratings
-            ? null
-            : new RatingAccepted(verified.Ratee, verified.Rater, verified.Entry, now);
+    public RatingAccepted? Decide(VerifiedRating verified, DateTimeOffset now)
+    {
+        if (verified.Rater == verified.Ratee || verified.Ratee == Self)
+        {
+            return null;
+        }
+
+        var needsEviction = _peers.Count >= ReputationLimits.MaxPeers && !_peers.ContainsKey(verified.Ratee);
+        if (needsEviction && !IsTrusted(verified.Rater, now))
+        {
+            return null;
+        }
+
+        var before = GetEvidence(verified.Ratee);
+        var after = AddRating(before, verified.Rater, verified.Entry, now);
+        return after.Ratings == before.Ratings ? null : new RatingAccepted(verified.Ratee, verified.Rater, verified.Entry, now);
+    }
 
     /// <summary>
     /// Returns the events that record a rating by a local agent. Locally, such a rating has full weight regardless of the amount paid. Also returns the
@@ -205,30 +215,25 @@ internal sealed class ReputationState
             return Refused("A peer cannot rate itself.");
         }
 
+        var scope = GetScope(command);
+        var ratedId = command.SessionId?.Value ?? command.RequestId;
         var receipts = Receipts
-            .Where(r => command.PeerId is { } peer ? r.Payee == peer : IsInScope(r, GetScope(command), command.SessionId?.Value ?? command.RequestId))
+            .Where(r => command.PeerId is { } peer ? r.Payee == peer : IsInScope(r, scope, ratedId))
             .GroupBy(r => r.Payee, StringComparer.Ordinal)
             .Where(ofPayee => ofPayee.Any(Ratings.IsAuthentic))
             .ToList();
         var peers = command.PeerId is { } named
             ? [named]
             : receipts.Select(ofPayee => ofPayee.Key).Union(command.Workers.Where(worker => worker != Self)).ToList();
-        return peers.Count == 0
-            ? Refused("No receipt was found for this session or request. Rate the provider by its peerId instead.")
-            : (
-                peers.ConvertAll(p => new RatingAccepted(
-                    p,
-                    Self,
-                    new RatingEntry(LocalRatingId, command.Value, (ulong)RatingBook.FullWeightMicroUnits, now, stamp),
-                    now
-                )
-                {
-                    Scope = GetScope(command),
-                    RatedId = command.SessionId?.Value ?? command.RequestId,
-                }),
-                [.. receipts.Select(ofPayee => FindRatable(ofPayee, now)).OfType<SignedReceipt>()],
-                null
-            );
+        if (peers.Count == 0)
+        {
+            return Refused("No receipt was found for this session or request. Rate the provider by its peerId instead.");
+        }
+
+        var entry = new RatingEntry(LocalRatingId, command.Value, (ulong)RatingBook.FullWeightMicroUnits, now, stamp);
+        var events = peers.ConvertAll(ratee => new RatingAccepted(ratee, Self, entry, now) { Scope = scope, RatedId = ratedId });
+        var ratable = receipts.Select(ofPayee => FindRatable(ofPayee, now)).OfType<SignedReceipt>().ToList();
+        return (events, ratable, null);
 
         static (IReadOnlyList<RatingAccepted>, IReadOnlyList<SignedReceipt>, Refusal?) Refused(string message) =>
             ([], [], new Refusal(ErrorCodes.InvalidParams, message));
@@ -251,9 +256,9 @@ internal sealed class ReputationState
     }
 
     /// <summary>Returns the state after applying an event.</summary>
-    public ReputationState Apply(IReputationEvent e) =>
-        (
-            e switch
+    public ReputationState Apply(IReputationEvent e)
+    {
+        var next = e switch
             {
                 ReplaysUpdated updated => updated.Replays.Aggregate(this, (state, replay) =>
                     state.With(replay.PeerId, p => p.WithReplay(updated.Source, new Tally(replay.Agreed, replay.Disagreed), updated.At))
@@ -261,8 +266,53 @@ internal sealed class ReputationState
                 CallRecorded call => ApplyCall(call),
                 RatingAccepted rating => With(rating.Ratee, p => AddRating(p, rating.Rater, rating.Entry, rating.At)).ApplyToCalls(rating),
                 _ => throw new ArgumentOutOfRangeException(nameof(e), e, "Unknown reputation event type."),
+            };
+        return next.EnforceLimits(e.At);
+    }
+
+    /// <summary>Returns the state with a peer's evidence restored from a snapshot.</summary>
+    public ReputationState WithRestoredPeer(string peerId, PeerEvidence record) => With(peerId, _ => record);
+
+    /// <summary>Returns a view of the state in which the answers that this peer judged wrong count as failed calls.</summary>
+    public ReputationState WithJudgements(OutcomeLog outcomes)
+    {
+        var failuresByPeer =
+            from history in outcomes.List(OutcomeKind.Worker)
+            from day in history.Days
+            where history.Reporter == Self && day.Result == OutcomeResult.Failed
+            let peerId = history.Subject.Split('/')[0]
+            let age = TimeSpan.FromDays(outcomes.Today.DayNumber - day.Day.DayNumber)
+            group day.Count * EvidenceDecay.GetFactor(age) by peerId;
+
+        var state = this;
+        foreach (var failures in failuresByPeer)
+        {
+            var calls = GetEvidence(failures.Key).Calls;
+            var against = Math.Min(failures.Sum(), calls.Count);
+            if (against > calls.Against)
+            {
+                state = state.With(failures.Key, evidence => evidence with { Calls = new Tally(calls.Count - against, against) });
             }
-        ).EnforceLimits(e.At);
+        }
+
+        return state;
+    }
+
+    /// <summary>Returns the state without the ratings from the circle records whose IDs match a predicate.</summary>
+    public ReputationState WithoutRecords(Func<string, bool> matches)
+    {
+        var ratingsByPeer =
+            from peer in _peers
+            from rater in peer.Value.Ratings.Raters
+            from entry in rater.Value.Values
+            where entry.RecordId is not null && matches(entry.RecordId)
+            group (rater.Key, entry.ReceiptId) by peer.Key;
+        return ratingsByPeer.Aggregate(this, (state, ratings) => state.With(ratings.Key, p => p with { Ratings = p.Ratings.Without(ratings) }));
+    }
+
+    /// <summary>Returns the state with a receipt added, or the same instance if the receipt is null.</summary>
+    public ReputationState WithReceipt(SignedReceipt? receipt) =>
+        receipt is null ? this : new ReputationState(_settings, _peers, _ratingCount, _receipts.Add(receipt));
 
     private ReputationState ApplyCall(CallRecorded call)
     {
@@ -277,38 +327,6 @@ internal sealed class ReputationState
         );
         return next.WithReceipt(call.Receipt is { } receipt ? receipt with { FailureWeight = failureWeight } : null);
     }
-
-    /// <summary>Returns the state with a peer's evidence restored from a snapshot.</summary>
-    public ReputationState WithRestoredPeer(string peerId, PeerEvidence record) => With(peerId, _ => record);
-
-    /// <summary>Returns a view of the state in which the answers that this peer judged wrong count as failed calls.</summary>
-    public ReputationState WithJudgements(OutcomeLog outcomes) =>
-        (
-            from history in outcomes.List(OutcomeKind.Worker)
-            from day in history.Days
-            where history.Reporter == Self && day.Result == OutcomeResult.Failed
-            group day.Count * EvidenceDecay.GetFactor(TimeSpan.FromDays(outcomes.Today.DayNumber - day.Day.DayNumber)) by history.Subject.Split('/')[
-                0
-            ] into failures
-            let calls = GetEvidence(failures.Key).Calls
-            let against = Math.Min(failures.Sum(), calls.Count)
-            where against > calls.Against
-            select (Peer: failures.Key, Calls: new Tally(calls.Count - against, against))
-        ).Aggregate(this, (state, judged) => state.With(judged.Peer, evidence => evidence with { Calls = judged.Calls }));
-
-    /// <summary>Returns the state without the ratings from the circle records whose IDs match a predicate.</summary>
-    public ReputationState WithoutRecords(Func<string, bool> matches) =>
-        (
-            from peer in _peers
-            from rater in peer.Value.Ratings.Raters
-            from entry in rater.Value.Values
-            where entry.RecordId is not null && matches(entry.RecordId)
-            group (rater.Key, entry.ReceiptId) by peer.Key
-        ).Aggregate(this, (state, ratings) => state.With(ratings.Key, p => p with { Ratings = p.Ratings.Without(ratings) }));
-
-    /// <summary>Returns the state with a receipt added, or the same instance if the receipt is null.</summary>
-    public ReputationState WithReceipt(SignedReceipt? receipt) =>
-        receipt is null ? this : new ReputationState(_settings, _peers, _ratingCount, _receipts.Add(receipt));
 
     // A payee must not escape a rating by sending a bad signature after good ones.
     private SignedReceipt? FindRatable(IEnumerable<SignedReceipt> oldestFirst, DateTimeOffset now) =>

@@ -131,39 +131,42 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         }
 
         var now = _time.GetUtcNow();
-        if (command is SessionCommands.Check check && _state is not null)
+        switch (command)
         {
-            Reply(_state.Check(check, _options.Guard, now));
+            case SessionCommands.Check check when _state is not null:
+                Reply(_state.Check(check, _options.Guard, now));
+                break;
+            case SessionCommands.LookUpIdempotencyKey recall when _state is not null:
+                Timers.Cancel(new RetryMissed(recall.IdempotencyKey));
+                Recall(recall);
+                break;
+            case SessionCommands.CheckRefund checkRefund:
+                OnCheckRefund(checkRefund);
+                break;
+            case SessionCommands.Abandon abandon:
+                ClaimRefund(abandon);
+                break;
+            case SessionCommands.Resolve resolve when _state is not null:
+                Self.Tell(new PollPayment(resolve.ReservationId, _options.InitialResolveDelay));
+                Execute(command, now);
+                break;
+            default:
+                Execute(command, now);
+                break;
+        }
+    }
+
+    private void OnCheckRefund(SessionCommands.CheckRefund check)
+    {
+        if (check.Payment is { } payment)
+        {
+            OnPaymentStatus(payment);
             return;
         }
 
-        if (command is SessionCommands.LookUpIdempotencyKey recall && _state is not null)
-        {
-            Timers.Cancel(new RetryMissed(recall.IdempotencyKey));
-            Recall(recall);
-            return;
-        }
-
-        if (command is SessionCommands.CheckRefund checkRefund)
-        {
-            // An open reservation without a timer belongs to a call that is still running in this process.
-            if (checkRefund.Payment is { } payment)
-                OnPaymentStatus(payment);
-            else if (_state?.Refundable.ContainsKey(checkRefund.ReservationId) == true || Timers.IsTimerActive(checkRefund.ReservationId))
-                Self.Tell(new PollPayment(checkRefund.ReservationId, _options.InitialResolveDelay));
-            return;
-        }
-
-        if (command is SessionCommands.Abandon abandon)
-        {
-            ClaimRefund(abandon);
-            return;
-        }
-
-        if (command is SessionCommands.Resolve resolve && _state is not null)
-            Self.Tell(new PollPayment(resolve.ReservationId, _options.InitialResolveDelay));
-
-        Execute(command, now);
+        // An open reservation without a timer belongs to a call that is still running in this process.
+        if (_state?.Refundable.ContainsKey(check.ReservationId) == true || Timers.IsTimerActive(check.ReservationId))
+            Self.Tell(new PollPayment(check.ReservationId, _options.InitialResolveDelay));
     }
 
     private void Execute(ISessionMessage command, DateTimeOffset now)
@@ -298,13 +301,8 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         // Drop the oldest waiter, which is the most likely to have timed out.
         if (_pendingRecalls.Count == SessionLimits.MaxWaiters)
         {
-            _pendingRecalls[0]
-                .ReplyTo.Tell(
-                    new Refusal(
-                        ErrorCodes.RateLimited,
-                        $"Too many callers are waiting for operations of this session; the maximum is {SessionLimits.MaxWaiters}. Retry later."
-                    )
-                );
+            var message = $"Too many callers are waiting for operations of this session; the maximum is {SessionLimits.MaxWaiters}. Retry later.";
+            _pendingRecalls[0].ReplyTo.Tell(new Refusal(ErrorCodes.RateLimited, message));
             _pendingRecalls.RemoveAt(0);
         }
 
@@ -345,12 +343,12 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
     private void PassivateIfIdle()
     {
-        if (
-            _state is null
-            || (_state.Open.IsEmpty && _state.Refundable.Values.All(paid => _time.GetUtcNow() - _state.Trace[paid.Step].StartedAt > RefundTimeout))
-        )
+        if (_state is null || (_state.Open.IsEmpty && !MayReceiveRefund(_state)))
             Context.Parent.Tell(new Passivate(StopEntity.Instance));
     }
+
+    private bool MayReceiveRefund(SessionState state) =>
+        state.Refundable.Values.Any(paid => _time.GetUtcNow() - state.Trace[paid.Step].StartedAt <= RefundTimeout);
 
     private sealed record IdleCheck;
 }

@@ -241,20 +241,16 @@ internal sealed partial record CirclesState
                     return NotAMember(circle, id);
                 }
 
-                entries.Add(
-                    new()
-                    {
-                        Member = new()
-                        {
-                            PeerId = id,
-                            Role = (uint)change.Role,
-                            Accepted = MembershipLog.ToBytes(accepted),
-                            IsCompromised = change.Compromised.Contains(id),
-                            IsRetired = change.IsRetirement,
-                            CutoffMs = (ulong)Now.ToUnixTimeMilliseconds(),
-                        },
-                    }
-                );
+                var member = new CircleEntry.Types.Member
+                {
+                    PeerId = id,
+                    Role = (uint)change.Role,
+                    Accepted = MembershipLog.ToBytes(accepted),
+                    IsCompromised = change.Compromised.Contains(id),
+                    IsRetired = change.IsRetirement,
+                    CutoffMs = (ulong)Now.ToUnixTimeMilliseconds(),
+                };
+                entries.Add(new CircleEntry { Member = member });
             }
 
             return Append(circle, entries, signer);
@@ -295,21 +291,14 @@ internal sealed partial record CirclesState
             return new Refusal(ErrorCodes.NotFound, $"{NotFound(name).Message} {NewMachineRemedy}");
         }
 
-        var person = circle.Log.Roster.Find(Self)?.Admission.Person ?? "";
-        var entry = recovery.Sign(
-            circle.Log.WithParents(
-                new()
-                {
-                    Member = new()
-                    {
-                        PeerId = Self,
-                        Role = (uint)CircleRole.Admin,
-                        Profile = profile,
-                        Person = person,
-                    },
-                }
-            )
-        );
+        var admin = new CircleEntry.Types.Member
+        {
+            PeerId = Self,
+            Role = (uint)CircleRole.Admin,
+            Profile = profile,
+            Person = circle.Log.Roster.Find(Self)?.Admission.Person ?? "",
+        };
+        var entry = recovery.Sign(circle.Log.WithParents(new CircleEntry { Member = admin }));
         return entry.Author.ToString() == circle.Log.Roster.Recovery
             ? Extend(circle, circle.Log.Merge([entry]), signer)
             : new Refusal(ErrorCodes.OperationDenied, $"The key is not the recovery key of '{name}', or it was replaced. {NewMachineRemedy}");
@@ -368,9 +357,12 @@ internal sealed partial record CirclesState
     public Reply<ICircleEvent[]> Configure(CircleCommands.Configure set, EntrySigner signer) => AsMember(set.Name, circle =>
         {
             ICircleEvent[] local = set.SharesResults is { } shares ? [new CircleEvents.ResultSharingSet(circle.Id, shares)] : [];
-            return set.ReviewsLessons is not { } reviews
-                ? local
-                : AsAdmin(set.Name, _ => reviews == circle.Log.Roster.IsReviewed ? local : Append(circle, [new() { Review = reviews }], signer, local));
+            if (set.ReviewsLessons is not { } reviews)
+            {
+                return local;
+            }
+
+            return AsAdmin(set.Name, _ => reviews == circle.Log.Roster.IsReviewed ? local : Append(circle, [new() { Review = reviews }], signer, local));
         });
 
     /// <summary>Decides whether to trust, block or reset a peer.</summary>
@@ -430,15 +422,22 @@ internal sealed partial record CirclesState
             return decide(circle);
         });
 
-    private Refusal? CheckIssuer(LocalCircle circle, CircleEntry.Types.Ticket ticket) =>
-        circle.Log.FindMember(Self) is { IsGuest: false } self
-        && (self.Role == CircleRole.Admin || AdmissionRules.MayMemberIssue(circle.Log.Roster, self, ticket))
-            ? null
-            : new Refusal(
+    private Refusal? CheckIssuer(LocalCircle circle, CircleEntry.Types.Ticket ticket)
+    {
+        var mayIssue =
+            circle.Log.FindMember(Self) is { IsGuest: false } self
+            && (self.Role == CircleRole.Admin || AdmissionRules.MayMemberIssue(circle.Log.Roster, self, ticket));
+        if (mayIssue)
+        {
+            return null;
+        }
+
+        return new Refusal(
                 ErrorCodes.OperationDenied,
                 $"This peer is not an admin of '{circle.Name}'. A member can issue up to {CircleLimits.MaxDeviceTickets} single-use tickets for its own "
                     + $"devices: hyperspace circle invite {circle.Name} --device-of {CircleCommands.Me}. For any other ticket, ask an admin."
-            );
+        );
+    }
 
     private Refusal? CheckAdmission(LocalCircle circle, LogEntry entry, string peerId)
     {
@@ -468,12 +467,16 @@ internal sealed partial record CirclesState
     }
 
     // The circle that setup created, if it is the only one and nobody else has used it. Guest readers leave no trace but their ticket.
-    private LocalCircle? FindUnused() =>
-        Circles is [{ Name: CircleCommands.FirstCircleName, Log.Roster: { Peers.Count: 1 } roster } only]
-        && GetRole(only) == CircleRole.Admin
-        && !roster.GetOpenTickets(Now).Any(ticket => ticket.Content.Ticket.IsReusable)
-            ? only
-            : null;
+    private LocalCircle? FindUnused()
+    {
+        if (Circles is not [{ Name: CircleCommands.FirstCircleName, Log.Roster.Peers.Count: 1 } only] || GetRole(only) != CircleRole.Admin)
+        {
+            return null;
+        }
+
+        var mayHaveGuests = only.Log.Roster.GetOpenTickets(Now).Any(ticket => ticket.Content.Ticket.IsReusable);
+        return mayHaveGuests ? null : only;
+    }
 
     private IEnumerable<ICircleEvent> EndJoins(string circleId) =>
         Joins.Where(join => join.IsFor(circleId)).Select(join => new CircleEvents.JoinEnded(join.TicketId));
@@ -501,9 +504,10 @@ internal sealed partial record CirclesState
     private ICircleEvent[] Extend(LocalCircle circle, MembershipLog log, EntrySigner signer)
     {
         // An entry has a limited number of parents, so following all removals can take several entries.
-        for (var before = 0; log.Roster is { Key: null, NeedsUpgrade: false } && log.FindMember(Self) is { IsGuest: false } && log.Count > before; )
+        var previousCount = 0;
+        while (log.Roster is { Key: null, NeedsUpgrade: false } && log.FindMember(Self) is { IsGuest: false } && log.Count > previousCount)
         {
-            before = log.Count;
+            previousCount = log.Count;
             log = log.Merge([signer.Sign(log.WithParents(new CircleEntry { Key = ByteString.CopyFrom(signer.CreateKey()) }))]);
         }
 

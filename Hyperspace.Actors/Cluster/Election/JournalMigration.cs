@@ -41,19 +41,19 @@ internal static class JournalMigration
         CancellationToken cancellationToken
     )
     {
+        var events = PostgresSchema.GetJournalTable(Journals.Default);
+        var payments = PostgresSchema.GetJournalTable(Journals.Payments);
         await using var command = connection.Command(
             $"""
             SELECT directory || ' on ' || host FROM hyperspace.moves
-            WHERE NOT EXISTS (SELECT FROM {PostgresSchema.GetJournalTable(Journals.Default)}) AND NOT EXISTS (SELECT FROM {PostgresSchema.GetJournalTable(
-                Journals.Payments
-            )})
+            WHERE NOT EXISTS (SELECT FROM {events}) AND NOT EXISTS (SELECT FROM {payments})
             """
         );
         if (!JournalAccess.HasJournalFiles(dataDirectory) && await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is string location)
         {
             throw new DatabaseException(
                 $"The database {url} is empty. This peer's data, including its funds, is still in {location}. "
-                    + $"To migrate the data, first start the peer from that location. If the data at that location is lost, recreate the database."
+                    + "To migrate the data, first start the peer from that location. If the data at that location is lost, recreate the database."
             );
         }
     }
@@ -85,7 +85,8 @@ internal static class JournalMigration
             {
                 using var file = SqliteJournals.Open(dataDirectory, journal);
                 file.Execute(SqliteJournals.GetSchema(journal));
-                if (await IsMigratedAsync(connection, file, journal, cancellationToken).ConfigureAwait(false) is not { } isMigrated)
+                var status = await GetStatusAsync(connection, file, journal, cancellationToken).ConfigureAwait(false);
+                if (status == MigrationStatus.Diverged)
                 {
                     throw new DatabaseException(
                         $"The file {Path.Combine(dataDirectory, name)} and the database {url} contain different histories of this peer's events. "
@@ -93,14 +94,9 @@ internal static class JournalMigration
                     );
                 }
 
-                if (!isMigrated)
+                if (status == MigrationStatus.Pending)
                 {
-                    await CopyAsync(connection, file, "journal", PostgresSchema.GetJournalTable(journal), cancellationToken).ConfigureAwait(false);
-                    await CopyAsync(connection, file, "snapshot", PostgresSchema.GetSnapshotTable(journal), cancellationToken).ConfigureAwait(false);
-                    foreach (var table in journal == Journals.Payments ? (string[])["outcomes", "large_outcomes"] : [])
-                    {
-                        await CopyAsync(connection, file, table, $"hyperspace.{table}", cancellationToken).ConfigureAwait(false);
-                    }
+                    await CopyJournalAsync(connection, file, journal, cancellationToken).ConfigureAwait(false);
                 }
             }
 
@@ -133,8 +129,8 @@ internal static class JournalMigration
             {
                 throw new DatabaseException(
                     $"{dataDirectory} contains data that is missing from the database {database.Url}. The data cannot be imported, "
-                        + $"because another process has already run the peer on that database. To keep the directory's data, stop the other processes and "
-                        + $"recreate the database. To keep the database's data, move the *.db files out of the directory."
+                        + "because another process has already run the peer on that database. To keep the directory's data, stop the other processes and "
+                        + "recreate the database. To keep the database's data, move the *.db files out of the directory."
                 );
             }
 
@@ -163,17 +159,14 @@ internal static class JournalMigration
         }
     }
 
-    /// <summary>
-    /// Returns whether a journal file's events are already in the database. This can happen if an earlier startup was interrupted during the migration. Returns
-    /// null if the database contains different events.
-    /// </summary>
-    private static async Task<bool?> IsMigratedAsync(NpgsqlConnection connection, SqliteConnection file, string journal, CancellationToken cancellationToken)
+    /// <summary>Compares a journal file's last event with the database.</summary>
+    private static async Task<MigrationStatus> GetStatusAsync(NpgsqlConnection connection, SqliteConnection file, string journal, CancellationToken cancellationToken)
     {
         using var last = file.Command("SELECT ordering, persistence_id, sequence_number FROM journal ORDER BY ordering DESC LIMIT 1");
         using var row = last.ExecuteReader();
         if (!row.Read())
         {
-            return true;
+            return MigrationStatus.Migrated;
         }
 
         await using var check = connection.Command(
@@ -187,12 +180,25 @@ internal static class JournalMigration
         );
         await using var found = await check.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
         await found.ReadAsync(cancellationToken).ConfigureAwait(false);
-        return (found.GetBoolean(0), found.GetBoolean(1)) switch
+        var hasEvents = found.GetBoolean(0);
+        var hasLastEvent = found.GetBoolean(1);
+        if (hasLastEvent)
         {
-            (_, true) => true,
-            (false, _) => false,
-            _ => null,
-        };
+            return MigrationStatus.Migrated;
+        }
+
+        return hasEvents ? MigrationStatus.Diverged : MigrationStatus.Pending;
+    }
+
+    private static async Task CopyJournalAsync(NpgsqlConnection connection, SqliteConnection file, string journal, CancellationToken cancellationToken)
+    {
+        await CopyAsync(connection, file, "journal", PostgresSchema.GetJournalTable(journal), cancellationToken).ConfigureAwait(false);
+        await CopyAsync(connection, file, "snapshot", PostgresSchema.GetSnapshotTable(journal), cancellationToken).ConfigureAwait(false);
+        if (journal == Journals.Payments)
+        {
+            await CopyAsync(connection, file, "outcomes", "hyperspace.outcomes", cancellationToken).ConfigureAwait(false);
+            await CopyAsync(connection, file, "large_outcomes", "hyperspace.large_outcomes", cancellationToken).ConfigureAwait(false);
+        }
     }
 
     private static async Task CopyAsync(NpgsqlConnection connection, SqliteConnection file, string from, string to, CancellationToken cancellationToken)
@@ -242,4 +248,16 @@ internal static class JournalMigration
                 NpgsqlDbType.Bytea => copy.WriteAsync(row.GetFieldValue<byte[]>(column), type, cancellationToken),
                 _ => copy.WriteAsync(row.GetString(column), type, cancellationToken),
             };
+
+    private enum MigrationStatus
+    {
+        /// <summary>The database has no events of this journal.</summary>
+        Pending,
+
+        /// <summary>The file is empty, or an earlier startup copied it and was interrupted before renaming it.</summary>
+        Migrated,
+
+        /// <summary>The database has different events.</summary>
+        Diverged,
+    }
 }

@@ -160,19 +160,12 @@ public sealed class LeaderElectionLease : IAsyncDisposable
             try
             {
                 _connection ??= await ConnectAsync(cancellationToken).ConfigureAwait(false);
-                var hasLock =
-                    (lastOutageAt is null || HasElapsed(lastOutageAt.Value, LeaderReconnectGracePeriod))
-                    && await LeaderLockSql.TryAcquireAsync(_connection, cancellationToken).ConfigureAwait(false);
+                var mayCompete = lastOutageAt is null || HasElapsed(lastOutageAt.Value, LeaderReconnectGracePeriod);
+                var hasLock = mayCompete && await LeaderLockSql.TryAcquireAsync(_connection, cancellationToken).ConfigureAwait(false);
                 await PeerFencingTable.ValidateFormatsAsync(_connection, _database, cancellationToken).ConfigureAwait(false);
                 if (hasLock)
                 {
-                    await JournalMigration.ThrowIfPendingElsewhereAsync(_connection, _database.Url, dataDirectory, cancellationToken).ConfigureAwait(false);
-                    while (!await TryBeginTermAsync(_connection, cancellationToken).ConfigureAwait(false))
-                    {
-                        await HeartbeatTable.TerminateStaleWritersAsync(_connection, cancellationToken).ConfigureAwait(false);
-                    }
-
-                    await HeartbeatTable.HeartbeatAsync(_connection, _instanceId, isLeader: true, _database.Status, cancellationToken).ConfigureAwait(false);
+                    await BecomeLeaderAsync(_connection, dataDirectory, cancellationToken).ConfigureAwait(false);
                     return;
                 }
 
@@ -182,20 +175,11 @@ public sealed class LeaderElectionLease : IAsyncDisposable
                 {
                     await HeartbeatTable.TerminateUnresponsiveLeaderAsync(_connection, LeaderHeartbeatTimeout, cancellationToken).ConfigureAwait(false);
                 }
-
-                if (!isFollower && HasElapsed(started, InitialLockTimeout))
+                else if (HasElapsed(started, InitialLockTimeout))
                 {
-                    var leader = (await HeartbeatTable.ListAsync(_connection, cancellationToken).ConfigureAwait(false)).FirstOrDefault(process =>
-                        process.IsLeader
-                    );
-                    if (_database.Cluster is null)
-                    {
-                        throw new DatabaseException(
-                            $"Another process is already running this peer on {_database.Url}{DescribeProcess(leader)}. "
-                                + $"Stop that process, or start both with --cluster NAME to enable failover."
-                        );
-                    }
-
+                    var processes = await HeartbeatTable.ListAsync(_connection, cancellationToken).ConfigureAwait(false);
+                    var leader = processes.FirstOrDefault(process => process.IsLeader);
+                    ThrowIfNotClustered(leader);
                     onFollower(leader);
                     isFollower = true;
                 }
@@ -219,6 +203,29 @@ public sealed class LeaderElectionLease : IAsyncDisposable
                 await Task.Delay(HeartbeatInterval, RealTime.Clock, cancellationToken).ConfigureAwait(false);
             }
         }
+    }
+
+    private void ThrowIfNotClustered(ProcessInfo? leader)
+    {
+        if (_database.Cluster is null)
+        {
+            throw new DatabaseException(
+                $"Another process is already running this peer on {_database.Url}{DescribeProcess(leader)}. "
+                    + "Stop that process, or start both with --cluster NAME to enable failover."
+            );
+        }
+    }
+
+    /// <summary>Begins a term and sends its first heartbeat. The connection must hold the leader lock.</summary>
+    private async Task BecomeLeaderAsync(NpgsqlConnection connection, string dataDirectory, CancellationToken cancellationToken)
+    {
+        await JournalMigration.ThrowIfPendingElsewhereAsync(connection, _database.Url, dataDirectory, cancellationToken).ConfigureAwait(false);
+        while (!await TryBeginTermAsync(connection, cancellationToken).ConfigureAwait(false))
+        {
+            await HeartbeatTable.TerminateStaleWritersAsync(connection, cancellationToken).ConfigureAwait(false);
+        }
+
+        await HeartbeatTable.HeartbeatAsync(connection, _instanceId, isLeader: true, _database.Status, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>

@@ -30,14 +30,14 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     public Reply<LessonEdit> Decide(ILessonCommand command) =>
         command switch
         {
-            LessonCommands.Add { Replaces: { } id } add => With(id, old => Replace(add, old)),
+            LessonCommands.Add { Replaces: { } id } add => WithLesson(id, old => Replace(add, old)),
             LessonCommands.Add add => Add(add),
-            LessonCommands.Rate rate => With(rate.Id, lesson => Rate(lesson, rate.IsHelpful)),
-            LessonCommands.Confirm confirm => With(confirm.Id, lesson => Confirm(lesson)),
-            LessonCommands.Approve approve => With(approve.Id, lesson => WithOwnTest(Approve(lesson))),
-            LessonCommands.RecordTest test => With(test.Id, lesson => RecordTest(lesson, test)),
-            LessonCommands.Delete delete => With(delete.Id, lesson => Delete(lesson)),
-            LessonCommands.Publish publish => With(publish.Id, lesson => WithOwnTest(Publish(lesson, publish.Audience))),
+            LessonCommands.Rate rate => WithLesson(rate.Id, lesson => Rate(lesson, rate.IsHelpful)),
+            LessonCommands.Confirm confirm => WithLesson(confirm.Id, lesson => Confirm(lesson)),
+            LessonCommands.Approve approve => WithLesson(approve.Id, lesson => WithOwnTest(Approve(lesson))),
+            LessonCommands.RecordTest test => WithLesson(test.Id, lesson => RecordTest(lesson, test)),
+            LessonCommands.Delete delete => WithLesson(delete.Id, lesson => Delete(lesson)),
+            LessonCommands.Publish publish => WithLesson(publish.Id, lesson => WithOwnTest(Publish(lesson, publish.Audience))),
             PlaybookMessages.Derive derive => Derive(derive),
             TrajectoryCommands.Reflect reflect => AddInsights(reflect),
             TrajectoryCommands.Retract retract when GetOwn(retract.Id).Count > 0 => Retract([retract.Id]),
@@ -58,7 +58,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         return new([], [], [.. copies]) { Retracted = obsolete };
     }
 
-    private Reply<LessonEdit> With(string id, Func<BulletView, Reply<LessonEdit>> decide) =>
+    private Reply<LessonEdit> WithLesson(string id, Func<BulletView, Reply<LessonEdit>> decide) =>
         state.Find(id) is { } entry && entry.TaskType == taskType && entry.Lesson.In(scope) is not null
             ? decide(entry.Lesson)
             : new Refusal(ErrorCodes.NotFound, $"No lesson has the ID {id}. It may have been deleted. Call lessons.list to list the lessons.");
@@ -168,7 +168,6 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             return lesson.Refusal;
         }
 
-        // Only an explicit audience publishes the correction of a public lesson, because a model may have written it.
         var current = GetAudiences(old);
         var circles = current.FindAll(audience => audience.CircleId is not null);
         var isPublic = current.Contains(Audience.Public);
@@ -181,16 +180,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             );
         }
 
-        var fallback = access.GetDefaultAudience(scope);
-        List<Audience> audiences = add.Audience switch
-        {
-            _ when scope.IsUnrestricted && old.Audience.IsPrivate => [old.Audience],
-            { IsPublic: false } => [add.Audience],
-            { IsPublic: true } => [.. circles, add.Audience],
-            null when isPublic && (fallback.IsPublic || circles.Count == 0) => [.. circles, fallback],
-            null when circles.Count > 0 => circles,
-            null => [scope.Private],
-        };
+        var audiences = GetReplacementAudiences(add.Audience, old, circles, isPublic);
 
         // The old lesson may be retracted, so the lessons that it replaced are listed again, unless no other peer has them.
         var inherited = GetReplaced(old.Id).Where(MayBeShared);
@@ -206,6 +196,21 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         lesson.Value.HeldReason = GetHeldReason(state.GetReports(old.Id)[0]);
         var inheritsHold = scope.Origin != TextOrigin.Person && add.Audience is not { IsPrivate: true };
         return Report(lesson.Value, old.HeldFor is { } held && inheritsHold ? [held] : audiences, add.TrajectoryId);
+    }
+
+    // Only an explicit audience publishes the correction of a public lesson, because a model may have written it.
+    private List<Audience> GetReplacementAudiences(Audience? requested, BulletView old, List<Audience> circles, bool isPublic)
+    {
+        var fallback = access.GetDefaultAudience(scope);
+        return requested switch
+        {
+            _ when scope.IsUnrestricted && old.Audience.IsPrivate => [old.Audience],
+            { IsPublic: false } => [requested],
+            { IsPublic: true } => [.. circles, requested],
+            null when isPublic && (fallback.IsPublic || circles.Count == 0) => [.. circles, fallback],
+            null when circles.Count > 0 => circles,
+            null => [scope.Private],
+        };
     }
 
     private bool MayBeShared(string id)
@@ -261,9 +266,10 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     private TextOrigin GetOrigin(TextOrigin source) =>
         scope.Origin != TextOrigin.Person && source >= TextOrigin.Web && source > scope.Origin ? source : scope.Origin;
 
-    // The same holds for the curator's decision to hold a lesson.
+    // Only a person can override the curator's decision to hold a lesson.
     private string GetHeldReason(SignedLesson source) => scope.Origin == TextOrigin.Person ? "" : source.HeldReason ?? "";
 
+    // A held lesson is confined like a stranger's text.
     private Audience Limit(Audience wanted, LessonRecord lesson) => scope.Limit(wanted, lesson.HeldReason.Length > 0 ? TextOrigin.Stranger : lesson.Origin);
 
     // An approval covers one circle. That of another author's public lesson stays on this peer.
@@ -375,10 +381,19 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
 
     private LessonEdit Rate(BulletView lesson, bool isHelpful)
     {
-        var audiences = GetAudiences(lesson);
-        var audience = audiences.Find(audience => audience.CircleId is not null)
-            ?? access.GetFeedbackAudience(audiences.Contains(Audience.Public) ? Audience.Public : audiences.Find(own => scope.Includes(own)) ?? scope.Private);
+        var audience = GetRatingAudience(GetAudiences(lesson));
         return new([lesson.Id], [], [.. Vote(lesson.Id, audience, isHelpful)]);
+    }
+
+    private Audience GetRatingAudience(List<Audience> audiences)
+    {
+        if (audiences.Find(audience => audience.CircleId is not null) is { } circle)
+        {
+            return circle;
+        }
+
+        var widest = audiences.Contains(Audience.Public) ? Audience.Public : audiences.Find(audience => scope.Includes(audience));
+        return access.GetFeedbackAudience(widest ?? scope.Private);
     }
 
     // An author's vote counts nowhere. It stays on this peer, where "wrong" ranks the lesson last.
@@ -422,16 +437,16 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             PassedWithout = command.Without,
         };
 
-        // A public result for another author's lesson would reveal that this peer uses the lesson.
-        var audiences = GetAudiences(lesson)
-            .Where(audience => scope.Includes(audience, lesson.Project))
-            .Select(audience => GetOwn(lesson.Id).Exists(report => report.Audience == audience) ? audience : access.GetFeedbackAudience(audience))
-            .Select(audience => OrPrivate(audience, SignedLesson.GetVoteSlot(lesson.Id)));
         if (!PlaybookRules.IsValid(test))
         {
             return new Refusal(ErrorCodes.InvalidParams, "Invalid test result: 'passedWith' and 'passedWithout' must not exceed 'tasks'.");
         }
 
+        // A public result for another author's lesson would reveal that this peer uses the lesson.
+        var audiences = GetAudiences(lesson)
+            .Where(audience => scope.Includes(audience, lesson.Project))
+            .Select(audience => GetOwn(lesson.Id).Exists(report => report.Audience == audience) ? audience : access.GetFeedbackAudience(audience))
+            .Select(audience => OrPrivate(audience, SignedLesson.GetVoteSlot(lesson.Id)));
         var released = PlaybookRules.ShowsGain(test) ? ReleaseTestable(lesson.Id) : [];
         var votes = audiences.Union(released.Select(write => write.Audience)).Select(audience => ChangeVote(lesson.Id, audience, vote => vote.Test = test));
         return new LessonEdit([lesson.Id], [], [.. released, .. votes]);
@@ -540,6 +555,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
 
     private static void SetItems<T>(RepeatedField<T> field, IEnumerable<T> items)
     {
+        // The items may be a lazy query over the field.
         var copy = items.ToList();
         field.Clear();
         field.AddRange(copy);

@@ -45,6 +45,10 @@ internal sealed record RunChanges(string TaskType, List<string> Removed, List<St
 /// </summary>
 internal sealed class TrajectoryStore : IDisposable
 {
+    // RunPool values as SQL literals, which match the partial index of retractions.
+    private const string OutlinePool = "3";
+    private const string RetractionPool = "4";
+
     private readonly string _self;
     private readonly string _dataDirectory;
     private readonly RecordExchange _records;
@@ -129,7 +133,7 @@ internal sealed class TrajectoryStore : IDisposable
 
     /// <summary>Returns the task types that have runs other than outlines.</summary>
     public Task<List<string>> GetTaskTypesAsync() =>
-        ReadAsync(file => file.Query("SELECT DISTINCT task_type FROM runs WHERE pool < 3", row => row.GetString(0)));
+        ReadAsync(file => file.Query($"SELECT DISTINCT task_type FROM runs WHERE pool < {OutlinePool}", row => row.GetString(0)));
 
     /// <summary>Returns how often this peer has attempted the recent goals of a task type.</summary>
     public Task<GoalAttempts> GetAttemptsAsync(string taskType) =>
@@ -181,18 +185,18 @@ internal sealed class TrajectoryStore : IDisposable
     /// <summary>Caches public runs. Invalid and retracted runs are skipped.</summary>
     public async Task CacheAsync(IReadOnlyList<SignedEnvelope> records)
     {
-        const string IsKnown = "SELECT 1 FROM runs WHERE id = $0 UNION ALL SELECT 1 FROM runs WHERE goal = $0 AND author = $1 AND pool = 4";
-        var runs = records.Select(record => (Record: record, Run: StoredTrajectory.Read(record)!)).Where(one => one.Run is not null).ToList();
+        const string IsKnown = $"SELECT 1 FROM runs WHERE id = $0 UNION ALL SELECT 1 FROM runs WHERE goal = $0 AND author = $1 AND pool = {RetractionPool}";
+        var runs = records.Select(record => (Record: record, Run: StoredTrajectory.Read(record)!)).Where(entry => entry.Run is not null).ToList();
 
         // This peer's own retraction is new if the data directory was restored from an older backup.
-        if (runs.FindAll(one => one.Run.Author == _self && one.Run.Retracts is not null) is [_, ..] own)
+        if (runs.FindAll(entry => entry.Run.Author == _self && entry.Run.Retracts is not null) is [_, ..] own)
         {
-            await PublishAsync(own.ConvertAll(one => one.Record)).ConfigureAwait(false);
+            await PublishAsync(own.ConvertAll(entry => entry.Record)).ConfigureAwait(false);
         }
 
         await WriteAsync(batch =>
             {
-                foreach (var (record, run) in runs.Where(one => batch.File.Scalar(IsKnown, Convert.FromHexString(one.Run.Id), one.Run.Author) is null))
+                foreach (var (record, run) in runs.Where(entry => batch.File.Scalar(IsKnown, Convert.FromHexString(entry.Run.Id), entry.Run.Author) is null))
                 {
                     batch.Add(run, record, !IsTrusted(run.Author));
                     _retention.EvictCached(batch.File, run, !IsTrusted(run.Author), batch.Delete);
@@ -290,7 +294,7 @@ internal sealed class TrajectoryStore : IDisposable
     {
         public void Add(StoredTrajectory run, SignedEnvelope? cached, bool isStranger)
         {
-            const string Retracted = "SELECT 1 FROM runs WHERE id = $0 AND author = $1 AND audience IS NULL AND pool <> 4";
+            const string Retracted = $"SELECT 1 FROM runs WHERE id = $0 AND author = $1 AND audience IS NULL AND pool <> {RetractionPool}";
             File.AddRun(run, cached, isStranger);
             if (run.Retracts is { } id && File.Scalar(Retracted, Convert.FromHexString(id), run.Author) is not null)
             {
@@ -299,7 +303,7 @@ internal sealed class TrajectoryStore : IDisposable
             }
             else if (run.Retracts is null && !(run.IsOutline && run.Author == Store._self))
             {
-                Of(run.TaskType).Added.Add(run);
+                GetChanges(run.TaskType).Added.Add(run);
             }
 
             if (run.Author == Store._self && run.Tries > 0)
@@ -312,11 +316,20 @@ internal sealed class TrajectoryStore : IDisposable
         {
             if (File.Scalar("DELETE FROM runs WHERE id = $0 RETURNING task_type", Convert.FromHexString(id)) is string taskType)
             {
-                Of(taskType).Added.RemoveAll(run => run.Id == id);
-                Of(taskType).Removed.Add(id);
+                GetChanges(taskType).Added.RemoveAll(run => run.Id == id);
+                GetChanges(taskType).Removed.Add(id);
             }
         }
 
-        private RunChanges Of(string taskType) => Changes.TryGetValue(taskType, out var known) ? known : Changes[taskType] = new(taskType, [], []);
+        private RunChanges GetChanges(string taskType)
+        {
+            if (!Changes.TryGetValue(taskType, out var changes))
+            {
+                changes = new RunChanges(taskType, [], []);
+                Changes.Add(taskType, changes);
+            }
+
+            return changes;
+        }
     }
 }

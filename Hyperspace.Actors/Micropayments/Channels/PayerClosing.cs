@@ -70,12 +70,22 @@ internal sealed class PayerClosing(PayerMachine machine)
     /// <summary>Returns whether the payee has stopped accepting vouchers for the funded channel, and if so, starts to reclaim the deposit.</summary>
     public async Flow<bool> DetectClosureAsync()
     {
-        var isClosed =
-            State is { Funded: true, IsClosing: false, Terms: { } terms }
-            && (await machine.CallAsync<ChannelStanding>(State.CreateStatusQuery(terms, ""))).Value is { Known: false } or { Closing: true } or { Closed: true }
-            && terms.Equals(State.Terms);
-        machine.Append(isClosed ? DecideClosing() : null);
-        return isClosed;
+        if (State is not { Funded: true, IsClosing: false, Terms: { } terms })
+        {
+            return false;
+        }
+
+        var standing = await machine.CallAsync<ChannelStanding>(State.CreateStatusQuery(terms, ""));
+        var isClosed = standing.Value is { Known: false } or { Closing: true } or { Closed: true };
+
+        // The channel may have been replaced during the query.
+        if (!isClosed || !terms.Equals(State.Terms))
+        {
+            return false;
+        }
+
+        machine.Append(DecideClosing());
+        return true;
     }
 
     /// <summary>Records a payee's valid report that the current channel is closed. A funded channel keeps closing until the escrow confirms it.</summary>
@@ -97,8 +107,16 @@ internal sealed class PayerClosing(PayerMachine machine)
 
     private bool IsClosing(ChannelTerms terms) => State.IsClosing && terms.Equals(State.Terms);
 
-    private Flow<object> JoinAsync(ChannelTerms terms) =>
-        (_attempt = terms.Equals(_attempt.Terms) && !_attempt.Reply.IsCompleted ? _attempt : (terms, AttemptAsync(terms))).Reply;
+    /// <summary>Returns the running attempt to close a channel, or starts an attempt.</summary>
+    private Flow<object> JoinAsync(ChannelTerms terms)
+    {
+        if (!terms.Equals(_attempt.Terms) || _attempt.Reply.IsCompleted)
+        {
+            _attempt = (terms, AttemptAsync(terms));
+        }
+
+        return _attempt.Reply;
+    }
 
     private async Flow RetryAsync(ChannelTerms terms)
     {
@@ -172,8 +190,9 @@ internal sealed class PayerClosing(PayerMachine machine)
     {
         // A response can reveal further refunds that the payer missed.
         var queried = new HashSet<string>();
-        while (State.AwaitedRefunds.Keys.Where(id => terms.Equals(State.GetTerms(id)) && queried.Add(id)).ToList() is [_, ..] due)
+        while (State.AwaitedRefunds.Keys.Where(id => terms.Equals(State.GetTerms(id)) && !queried.Contains(id)).ToList() is [_, ..] due)
         {
+            queried.UnionWith(due);
             var queries = due.ConvertAll(id => machine.Outcomes.QueryAsync(id));
             await machine.UntilAsync(() => queries.TrueForAll(query => query.IsCompleted));
 
@@ -197,21 +216,24 @@ internal sealed class PayerClosing(PayerMachine machine)
         await machine.CommitAsync();
 
         // The payee can refund only a deposit that it knows of.
-        if (
-            channel.Funded && await machine.CallAsync<ChannelReply>(machine.Deposits.CreateOpening(channel.Terms, isFunded: true)) is { IsRefused: true } failed
-        )
+        if (channel.Funded)
         {
-            return failed;
+            var opened = await machine.CallAsync<ChannelReply>(machine.Deposits.CreateOpening(channel.Terms, isFunded: true));
+            if (opened.IsRefused)
+            {
+                return opened;
+            }
         }
 
         var final = channel.GetFinalMicro(0, 0);
         var response = await SendAsync(final, channel.CallRefundsMicro);
-        return
-            response.Value is { RefusedCode: ErrorCodes.PaymentInsufficient or ErrorCodes.PaymentStaleVoucher, Standing: { Known: true } standing }
-            && channel.GetFinalMicro(Math.Max(standing.SpentMicro, standing.SettledMicro), standing.CallRefundsMicro) is var corrected
-            && corrected != final
-            ? await SendAsync(corrected, standing.CallRefundsMicro)
-            : response;
+        if (response.Value is not { RefusedCode: ErrorCodes.PaymentInsufficient or ErrorCodes.PaymentStaleVoucher, Standing: { Known: true } standing })
+        {
+            return response;
+        }
+
+        var corrected = channel.GetFinalMicro(Math.Max(standing.SpentMicro, standing.SettledMicro), standing.CallRefundsMicro);
+        return corrected == final ? response : await SendAsync(corrected, standing.CallRefundsMicro);
 
         Flow<Reply<ChannelReply>> SendAsync(ulong micro, ulong refundsMicro) =>
             machine.CallAsync<ChannelReply>(new CloseChannel { Voucher = machine.Context.Sign(channel.Terms, micro), CallRefundsMicro = refundsMicro });
@@ -236,13 +258,27 @@ internal sealed class PayerClosing(PayerMachine machine)
             // An old in-flight voucher must not keep the channel open, because a vanished payee never resolves it.
             var isBusy = machine.Vouchers.Count > 0 || (!State.InFlight.IsEmpty && State.Vouchers != vouchers);
             vouchers = State.Vouchers;
-            machine.Append(State is { UsesEscrow: true, IdleSince: 0 } ? new PayerChannelEvents.IdleObserved(machine.Now) : null);
-            machine.Append(State.Funded && !isBusy && State.IsIdleFor(IdleTimeout, machine.Now) ? DecideClosing() : null);
+            if (State is { UsesEscrow: true, IdleSince: 0 })
+            {
+                machine.Append(new PayerChannelEvents.IdleObserved(machine.Now));
+            }
+
+            if (State.Funded && !isBusy && State.IsIdleFor(IdleTimeout, machine.Now))
+            {
+                machine.Append(DecideClosing());
+            }
+
             Reclaim();
         }
     }
 
-    private void Reclaim() => _reclaiming = _reclaiming.IsCompleted && State.Reclaimable is { } channel ? ReclaimAsync(channel.Terms) : _reclaiming;
+    private void Reclaim()
+    {
+        if (_reclaiming.IsCompleted && State.Reclaimable is { } channel)
+        {
+            _reclaiming = ReclaimAsync(channel.Terms);
+        }
+    }
 
     /// <summary>Reads the escrow, and takes the next step that returns the deposit.</summary>
     private async Flow ReclaimAsync(ChannelTerms terms)
@@ -285,7 +321,11 @@ internal sealed class PayerClosing(PayerMachine machine)
     {
         await machine.CommitAsync(!isStart && terms.Equals(State.Terms) && !State.IsWithdrawalMatured ? new PayerChannelEvents.WithdrawalMatured() : null);
         var result = await machine.RunAsync(new PayerEffect.Withdraw(terms, isStart, _withdrawalAttempt));
-        _withdrawalAttempt += result is EscrowResult { IsFailed: true } ? 1 : 0;
+        if (result is EscrowResult { IsFailed: true })
+        {
+            _withdrawalAttempt++;
+        }
+
         if ((result as Refusal ?? ((EscrowResult)result).Refusal) is { Message: var cause })
         {
             machine.SetProblem($"Seller {State.Payee} has not returned a deposit, which stays in the escrow until this peer can withdraw it. {cause}");

@@ -209,6 +209,8 @@ internal sealed class SqliteDatabase(string path, string schema, TimeProvider? t
         _mirror ??= CreateMirror?.Invoke();
         var file = Open();
         _mirror?.CaptureChanges(file.Connection);
+
+        // SqliteEraser.MarkPending sets this header field, so that an interrupted erasure resumes.
         if (file.Scalar("PRAGMA application_id") is not 0L)
         {
             _eraser.Request();
@@ -226,7 +228,8 @@ internal sealed class SqliteDatabase(string path, string schema, TimeProvider? t
             ObjectDisposedException.ThrowIf(_isDisposed, this);
 
             // Commit inline when possible, because waking the writer thread takes longer than an unsynced or fast commit.
-            if (!isOnlyWrite || (IsSynced && !_wasLastCommitFast) || _queue.Count > 0 || !_writing.TryEnter())
+            var canCommitInline = isOnlyWrite && (!IsSynced || _wasLastCommitFast) && _queue.Count == 0;
+            if (!canCommitInline || !_writing.TryEnter())
             {
                 _writer ??= StartWriter();
                 DiskWork.Begin();

@@ -48,13 +48,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             Sender.Tell(_state.CheckAvailability(ask.TaskType, IsStranger(ask.Caller)) ?? (object)new WorkerAvailable(ask.TaskType))
         );
         Receive<WorkerCommands.Assign>(Assign);
-        Receive<WorkerCommands.Cancel>(cancel =>
-        {
-            _state = _state.Cancel(cancel);
-
-            // Failing the call would restore the allowance for strangers, although the agent may have spent the price. A stranger claims an abandoned call.
-            Cancel(_state.FindByCaller(cancel.Peer, cancel.WorkId), cancel.IsReplaced && _services.Directory.IsTrusted(cancel.Peer));
-        });
+        Receive<WorkerCommands.Cancel>(Cancel);
         Receive<WorkerCommands.ReportProgress>(Report);
         Receive<GossipReceived>(OnOffer);
         Receive<OfferBudgetRenewed>(_ =>
@@ -81,7 +75,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     // Withdraw the tools of agents that do not reconnect after a restart.
     protected override void PreStart() => ScheduleOrphanCheck();
 
-    private void ScheduleOrphanCheck() => Timers.StartSingleTimer(nameof(FindOrphanedTools), new FindOrphanedTools(), ReconnectTimeout);
+    private void ScheduleOrphanCheck() => Timers.StartSingleTimer(typeof(FindOrphanedTools), new FindOrphanedTools(), ReconnectTimeout);
 
     private void Serve(WorkerCommands.Serve serve)
     {
@@ -183,14 +177,19 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             Timers.StartSingleTimer(typeof(OfferBudgetRenewed), new OfferBudgetRenewed(), _offers.WindowEnd - now);
         }
 
-        if (
-            TaskOffers.Topic.GetRecord(message, now) is { } offer
-            && _services.Directory.IsInAudience(offer.Caller.ToString(), Audience.Public)
-            && _state.CheckAvailability(offer.TaskType, IsStranger(offer.Caller.ToString())) is null
-            && _prices.TryGetValue(offer.TaskType, out var price)
-            && new ToolPrice(price).IsWithin(new ToolPrice(offer.Budget))
-            && _random.NextDouble() < TaskOffers.GetBidProbability(offer.WorkerCount)
-        )
+        if (TaskOffers.Topic.GetRecord(message, now) is not { } offer || !_prices.TryGetValue(offer.TaskType, out var price))
+        {
+            return;
+        }
+
+        var caller = offer.Caller.ToString();
+        var canServe = _services.Directory.IsInAudience(caller, Audience.Public) && _state.CheckAvailability(offer.TaskType, IsStranger(caller)) is null;
+        if (!canServe || !new ToolPrice(price).IsWithin(new ToolPrice(offer.Budget)))
+        {
+            return;
+        }
+
+        if (_random.NextDouble() < TaskOffers.GetBidProbability(offer.WorkerCount))
         {
             _network.BidAsync(offer, WorkerSelector.GetToolName(offer.TaskType), price).PipeTo(Self, success: () => new IgnoredReply());
         }
@@ -332,13 +331,19 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     }
 
     /// <summary>Cancels a work item. The caller is charged if an agent has already started the work, unless a trusted caller replaced it.</summary>
-    private void Cancel(Work? work, bool isReplaced)
+    private void Cancel(WorkerCommands.Cancel cancel)
     {
-        if (work is not null)
+        _state = _state.Cancel(cancel);
+        if (_state.FindByCaller(cancel.Peer, cancel.WorkId) is not { } work)
         {
-            work.Agent?.Tell(new TaskCanceled(work.Id));
-            End(work, new TaskDone(null, work.Session is null || isReplaced ? ErrorText.Format(ErrorCodes.ToolFailed, "The task was canceled.") : null));
+            return;
         }
+
+        // Failing the call would restore the allowance for strangers, although the agent may have spent the price. A stranger claims an abandoned call.
+        var isFree = work.Session is null || (cancel.IsReplaced && _services.Directory.IsTrusted(cancel.Peer));
+        var error = isFree ? ErrorText.Format(ErrorCodes.ToolFailed, "The task was canceled.") : null;
+        work.Agent?.Tell(new TaskCanceled(work.Id));
+        End(work, new TaskDone(null, error));
     }
 
     private void End(Work work, TaskDone done)
