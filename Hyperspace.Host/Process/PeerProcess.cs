@@ -53,7 +53,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     private readonly ApiPort _port;
     private readonly CancellationTokenSource _stopWatching = new();
     private readonly Task _watching;
-    private Task _standbyShutdown = Task.CompletedTask;
+    private Task _followerShutdown = Task.CompletedTask;
     private bool _stopped;
 
     private PeerProcess(WebApplication app, ApiPort port, PayServer? pay, DataDirectoryLock directoryLock, PeerDatabase? database, PeerOptions options)
@@ -130,39 +130,25 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             PeerDatabase? database = null;
             var port = new ApiPort(options, apiPort);
             Task? tightening = null;
-            var standby = new FollowerServices(options, log, Warn);
+            var follower = new FollowerServices(options, log, Warn);
             try
             {
-                if (RestoreDirectory.HasIncompleteRestore(options.DataDirectory))
-                {
-                    throw new CommandException(
-                        $"Restoring a backup into {options.DataDirectory} was interrupted. Run 'hyperspace restore' again to start over."
-                    );
-                }
-
-                DataVersionCheck.ThrowIfUnusable(options.DataDirectory);
-                new DataIntegrity(options.DataDirectory, PeerStores.All).Repair(usesPostgres: options.Database is not null);
+                PrepareDataDirectory(options);
                 database = await PeerDatabase.OpenAsync(options, OnFollower, Warn, cancellationToken);
-                await standby.CancelAsync();
+                await follower.CancelAsync();
                 if (options.Database?.Cluster is not null)
                 {
-                    await (tightening is { IsCompletedSuccessfully: true } ? tightening : TightenAsync());
+                    if (tightening is not { IsCompletedSuccessfully: true })
+                    {
+                        await TightenAsync();
+                    }
+
                     options = await ClusterSettings.LoadAsync(options, logger, cancellationToken);
                 }
 
-                var peer = await StartAsync(
-                    options with
-                    {
-                        Database = database?.Options,
-                    },
-                    port,
-                    log,
-                    directoryLock,
-                    database,
-                    configureServices,
-                    cancellationToken
-                );
-                peer._standbyShutdown = standby.DisposeAsync().AsTask();
+                var leaderOptions = options with { Database = database?.Options };
+                var peer = await StartHostAsync(leaderOptions, port, log, directoryLock, database, configureServices, cancellationToken);
+                peer._followerShutdown = follower.DisposeAsync().AsTask();
                 return peer;
 
                 Task TightenAsync() => ClusterSettings.TightenAsync(options, selected ?? [], Warn, cancellationToken);
@@ -175,13 +161,13 @@ internal sealed partial class PeerProcess : IAsyncDisposable
                     options.Database!.Status.JoinProblem = ClusterFindings.ValidateListen(options.Database);
                     LogFollowing(logger, leader is null ? "another process" : $"process {leader.ProcessId} on {leader.Host}");
                     onFollower?.Invoke(port.Url);
-                    standby.Start();
+                    follower.Start();
                 }
             }
             catch
             {
                 await (database?.DisposeAsync() ?? ValueTask.CompletedTask);
-                await standby.DisposeAsync();
+                await follower.DisposeAsync();
                 await port.DisposeAsync();
                 directoryLock.Dispose();
                 throw;
@@ -232,7 +218,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         LogStopped(PeerId);
 
         await _app.DisposeAsync();
-        await _standbyShutdown;
+        await _followerShutdown;
         await _stopWatching.CancelAsync();
         await _watching;
 
@@ -241,7 +227,20 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         _lock.Dispose();
     }
 
-    private static async Task<PeerProcess> StartAsync(
+    private static void PrepareDataDirectory(PeerOptions options)
+    {
+        if (RestoreDirectory.HasIncompleteRestore(options.DataDirectory))
+        {
+            throw new CommandException(
+                $"Restoring a backup into {options.DataDirectory} was interrupted. Run 'hyperspace restore' again to start over."
+            );
+        }
+
+        DataVersionCheck.ThrowIfUnusable(options.DataDirectory);
+        new DataIntegrity(options.DataDirectory, PeerStores.All).Repair(usesPostgres: options.Database is not null);
+    }
+
+    private static async Task<PeerProcess> StartHostAsync(
         PeerOptions options,
         ApiPort port,
         LogSettings log,
@@ -354,29 +353,38 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         PeerLifetime.AddTo(builder.Services, services =>
             services.AddHyperspacePeer(options, new LearningModule(), () => PeerStores.All).AddPeerHealth(options)
         );
-        builder.Services.AddSingleton<InterruptedCalls>();
-        builder.Services.AddSingleton<SharingFindings>();
-        builder.Services.AddSingleton<PeerActors>().AddSingleton<OutsideText>().AddSingleton<LessonResults>().AddSingleton<UnapprovedText>();
-        builder.Services.AddSingleton<NetworkMonitor>();
-        builder.Services.AddSingleton<StorageReport>();
-        builder.Services.AddSingleton(_ => PeerStores.All).AddSingleton<PeerDiagnosis>();
-        builder.Services.AddSingleton<NodeMethods>();
-        builder.Services.AddSingleton(s => new JsonRpcDispatcher(ApiMethods.All(s), s.GetRequiredService<ILogger<JsonRpcDispatcher>>()));
-        builder.Services.AddSingleton<AkkaRemoteServer>();
-        builder.Services.AddSingleton<Func<Client.Api.AkkaListener?>>(s => () => s.GetRequiredService<AkkaRemoteServer>().Listener);
-        builder.Services.AddHostedService(s => s.GetRequiredService<AkkaRemoteServer>());
-        builder.Services.AddMcpEndpoint();
-        builder.Services.AddSingleton<HookResponder>();
-        builder.Services.AddSingleton<ModelApiEndpoint>();
-        builder.Services.AddA2aEndpoint();
-        builder.Services.AddAgentProtocol();
+        AddApiServices(builder.Services);
         configureServices?.Invoke(builder.Services);
         var app = builder.Build();
 
         // Resolving the listener starts it. The listener is registered only if telemetry export is enabled.
         _ = app.Services.GetService<ExportFailureListener>();
-        warnings.Distinct().ToList().ForEach(warning => LogStartupWarning(app.Logger, warning));
+        foreach (var warning in warnings.Distinct())
+        {
+            LogStartupWarning(app.Logger, warning);
+        }
+
         return app;
+    }
+
+    private static void AddApiServices(IServiceCollection services)
+    {
+        services.AddSingleton<InterruptedCalls>();
+        services.AddSingleton<SharingFindings>();
+        services.AddSingleton<PeerActors>().AddSingleton<OutsideText>().AddSingleton<LessonResults>().AddSingleton<UnapprovedText>();
+        services.AddSingleton<NetworkMonitor>();
+        services.AddSingleton<StorageReport>();
+        services.AddSingleton(_ => PeerStores.All).AddSingleton<PeerDiagnosis>();
+        services.AddSingleton<NodeMethods>();
+        services.AddSingleton(s => new JsonRpcDispatcher(ApiMethods.All(s), s.GetRequiredService<ILogger<JsonRpcDispatcher>>()));
+        services.AddSingleton<AkkaRemoteServer>();
+        services.AddSingleton<Func<Client.Api.AkkaListener?>>(s => () => s.GetRequiredService<AkkaRemoteServer>().Listener);
+        services.AddHostedService(s => s.GetRequiredService<AkkaRemoteServer>());
+        services.AddMcpEndpoint();
+        services.AddSingleton<HookResponder>();
+        services.AddSingleton<ModelApiEndpoint>();
+        services.AddA2aEndpoint();
+        services.AddAgentProtocol();
     }
 
     private static void ConfigureLimits(KestrelServerOptions kestrel)

@@ -24,96 +24,15 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
         [
             ApiMethod.Create((Dto.LearningTaskTypes request, CancellationToken ct) => ListTaskTypesAsync(request, ct)),
             ApiMethod.Create((Dto.SelfImprovingRecordTrajectory request, CancellationToken ct) => RecordAsync(request, ct)),
-            ApiMethod.Create(
-                (Dto.SelfImprovingPreview r, CancellationToken ct) =>
-                    PreviewAsync(
-                        new(r.TaskType, r.Steps, r.Reward, r.Input, r.Output, r.SessionId, r.ContextId, r.Repairs, r.Audience, r.Folder, r.PrivateTaskType),
-                        ct
-                    )
-            ),
-            ApiMethod.Create(
-                async (Dto.SelfImprovingCurriculum request, CancellationToken ct) =>
-                {
-                    var curriculum = await actors.AskAsync<ActorKeys.Learning, CurriculumView>(
-                        new TrajectoryCommands.Curriculum(request.TaskType, request.Limit),
-                        cancellationToken: ct
-                    );
-                    return ApiResults.MapAll(curriculum.Goals, g => new Dto.PracticeGoal(
-                        g.Goal,
-                        g.Input,
-                        g.SuccessRate,
-                        g.Attempts,
-                        g.Value,
-                        g.Why,
-                        g.FailedTrajectoryId
-                    ));
-                }
-            ),
-            ApiMethod.Create(
-                async (Dto.SelfImprovingQuery request, CancellationToken ct) =>
-                {
-                    var query = new TrajectoryCommands.Query(request.TaskType, request.Input.ToText(), request.Limit);
-                    await search.PrepareAsync(query.Input, actors.Scope);
-                    var matches = await actors.AskAsync<ActorKeys.Learning, TrajectoryMatches>(query, cancellationToken: ct);
-                    return (IReadOnlyList<Dto.Run>)[.. matches.Trajectories.Select(ToApi).Where(run => run.Trusted || !request.TrustedOnly)];
-                }
-            ),
-            ApiMethod.Create(
-                async (Dto.SelfImprovingGet request, CancellationToken ct) =>
-                {
-                    var get = new TrajectoryCommands.Get(request.TaskType, request.TrajectoryId, request.Full);
-                    var found = await actors.AskAsync<ActorKeys.Learning, TrajectoryFound>(get, GetTimeout, ct);
-                    return ToApi(found.Run) with { Full = found.Full };
-                }
-            ),
+            ApiMethod.Create((Dto.SelfImprovingPreview request, CancellationToken ct) => PreviewAsync(ToRecordRequest(request), ct)),
+            ApiMethod.Create((Dto.SelfImprovingCurriculum request, CancellationToken ct) => GetCurriculumAsync(request, ct)),
+            ApiMethod.Create((Dto.SelfImprovingQuery request, CancellationToken ct) => QueryAsync(request, ct)),
+            ApiMethod.Create((Dto.SelfImprovingGet request, CancellationToken ct) => GetRunAsync(request, ct)),
             ApiMethod.Create((Dto.LearningReflect request, CancellationToken ct) => ReflectAsync(request, ct)),
             ApiMethod.Create((Dto.LearningRetract request, CancellationToken ct) => RetractAsync(request, ct)),
-            ApiMethod.Create(
-                async (Dto.LearningFollow request, CancellationToken ct) =>
-                    new Dto.FollowedTaskType(
-                        (
-                            await actors.AskAsync<ActorKeys.Learning, TaskTypeFollowed>(new TrajectoryCommands.Follow(request.TaskType), cancellationToken: ct)
-                        ).TaskType
-                    )
-            ),
-            ApiMethod.Create(
-                async (Dto.LearningPlaybook request, CancellationToken ct) =>
-                {
-                    var playbook = await actors.AskAsync<ActorKeys.Learning, PlaybookView>(
-                        new TrajectoryCommands.GetPlaybook(request.TaskType),
-                        cancellationToken: ct
-                    );
-                    return new Dto.PlaybookBullets(
-                        ApiResults.MapAll(playbook.Bullets, ToApi),
-                        playbook.PublicBullets.Count,
-                        request.IncludePublic ? ApiResults.MapAll(playbook.PublicBullets, ToPublicBullet) : []
-                    );
-                }
-            ),
-            ApiMethod.Create(
-                async (Dto.LearningContext request, CancellationToken ct) =>
-                {
-                    var notes = await ContextNotes.FindAsync(actors, request, ct);
-                    var command = new TrajectoryCommands.GetContext(request.TaskType, request.Input.ToText(), request.Limit)
-                    {
-                        TokenBudget = request.TokenBudget - notes.Tokens,
-                        SessionId = request.SessionId,
-                        IncludesPublic = request.IncludePublic,
-                        IsTaskTypePublic = request.IncludePublic && !request.PrivateTaskType,
-                    };
-                    await search.PrepareAsync(command.Input, actors.Scope);
-                    var context = await actors.AskAsync<ActorKeys.Learning, LearningContext>(command, cancellationToken: ct);
-                    return new Dto.RunContext(
-                        ApiResults.MapAll(context.Bullets, ToApi),
-                        ApiResults.MapAll(context.Exemplars, ToApi),
-                        context.ContextId,
-                        context.Tokens + notes.Tokens,
-                        notes.Notes,
-                        context.PublicCount,
-                        ApiResults.MapAll(context.PublicBullets, ToPublicBullet)
-                    );
-                }
-            ),
+            ApiMethod.Create((Dto.LearningFollow request, CancellationToken ct) => FollowAsync(request, ct)),
+            ApiMethod.Create((Dto.LearningPlaybook request, CancellationToken ct) => GetPlaybookAsync(request, ct)),
+            ApiMethod.Create((Dto.LearningContext request, CancellationToken ct) => GetContextAsync(request, ct)),
         ];
 
     /// <summary>
@@ -149,6 +68,80 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
                 .ThenBy(t => t.TaskType, StringComparer.Ordinal)
                 .Take(request.Limit),
         ];
+    }
+
+    private async Task<IReadOnlyList<Dto.PracticeGoal>> GetCurriculumAsync(Dto.SelfImprovingCurriculum request, CancellationToken cancellationToken)
+    {
+        var curriculum = await actors.AskAsync<ActorKeys.Learning, CurriculumView>(
+            new TrajectoryCommands.Curriculum(request.TaskType, request.Limit),
+            cancellationToken: cancellationToken
+        );
+        return ApiResults.MapAll(curriculum.Goals, g => new Dto.PracticeGoal(
+            g.Goal,
+            g.Input,
+            g.SuccessRate,
+            g.Attempts,
+            g.Value,
+            g.Why,
+            g.FailedTrajectoryId
+        ));
+    }
+
+    private async Task<IReadOnlyList<Dto.Run>> QueryAsync(Dto.SelfImprovingQuery request, CancellationToken cancellationToken)
+    {
+        var query = new TrajectoryCommands.Query(request.TaskType, request.Input.ToText(), request.Limit);
+        await search.PrepareAsync(query.Input, actors.Scope);
+        var matches = await actors.AskAsync<ActorKeys.Learning, TrajectoryMatches>(query, cancellationToken: cancellationToken);
+        return [.. matches.Trajectories.Select(ToApi).Where(run => run.Trusted || !request.TrustedOnly)];
+    }
+
+    private async Task<Dto.Run> GetRunAsync(Dto.SelfImprovingGet request, CancellationToken cancellationToken)
+    {
+        var get = new TrajectoryCommands.Get(request.TaskType, request.TrajectoryId, request.Full);
+        var found = await actors.AskAsync<ActorKeys.Learning, TrajectoryFound>(get, GetTimeout, cancellationToken);
+        return ToApi(found.Run) with { Full = found.Full };
+    }
+
+    private async Task<Dto.FollowedTaskType> FollowAsync(Dto.LearningFollow request, CancellationToken cancellationToken)
+    {
+        var followed = await actors.AskAsync<ActorKeys.Learning, TaskTypeFollowed>(new TrajectoryCommands.Follow(request.TaskType), cancellationToken: cancellationToken);
+        return new Dto.FollowedTaskType(followed.TaskType);
+    }
+
+    private async Task<Dto.PlaybookBullets> GetPlaybookAsync(Dto.LearningPlaybook request, CancellationToken cancellationToken)
+    {
+        var playbook = await actors.AskAsync<ActorKeys.Learning, PlaybookView>(
+            new TrajectoryCommands.GetPlaybook(request.TaskType),
+            cancellationToken: cancellationToken
+        );
+        return new Dto.PlaybookBullets(
+            ApiResults.MapAll(playbook.Bullets, ToApi),
+            playbook.PublicBullets.Count,
+            request.IncludePublic ? ApiResults.MapAll(playbook.PublicBullets, ToPublicBullet) : []
+        );
+    }
+
+    private async Task<Dto.RunContext> GetContextAsync(Dto.LearningContext request, CancellationToken cancellationToken)
+    {
+        var notes = await ContextNotes.FindAsync(actors, request, cancellationToken);
+        var command = new TrajectoryCommands.GetContext(request.TaskType, request.Input.ToText(), request.Limit)
+        {
+            TokenBudget = request.TokenBudget - notes.Tokens,
+            SessionId = request.SessionId,
+            IncludesPublic = request.IncludePublic,
+            IsTaskTypePublic = request.IncludePublic && !request.PrivateTaskType,
+        };
+        await search.PrepareAsync(command.Input, actors.Scope);
+        var context = await actors.AskAsync<ActorKeys.Learning, LearningContext>(command, cancellationToken: cancellationToken);
+        return new Dto.RunContext(
+            ApiResults.MapAll(context.Bullets, ToApi),
+            ApiResults.MapAll(context.Exemplars, ToApi),
+            context.ContextId,
+            context.Tokens + notes.Tokens,
+            notes.Notes,
+            context.PublicCount,
+            ApiResults.MapAll(context.PublicBullets, ToPublicBullet)
+        );
     }
 
     private async Task<Dto.RecordedRun> RecordAsync(Dto.SelfImprovingRecordTrajectory request, CancellationToken cancellationToken)
@@ -242,6 +235,9 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
     private Dto.Bullet ToApi(BulletView bullet) => ApiResults.From(bullet.In(actors.Scope) ?? bullet, directory);
 
     private static Dto.PublicBullet ToPublicBullet(BulletView bullet) => new(bullet.Id, bullet.Author, UntrustedText.Quote(bullet.Text));
+
+    private static Dto.SelfImprovingRecordTrajectory ToRecordRequest(Dto.SelfImprovingPreview r) =>
+        new(r.TaskType, r.Steps, r.Reward, r.Input, r.Output, r.SessionId, r.ContextId, r.Repairs, r.Audience, r.Folder, r.PrivateTaskType);
 
     private TrajectoryCommands.Record ToRecordCommand(Dto.SelfImprovingRecordTrajectory request) =>
         new(request.TaskType, request.Input.ToText(), ApiResults.MapAll(request.Steps, ToStepView), request.Output.ToText(), request.Reward, request.SessionId)

@@ -68,8 +68,8 @@ internal static partial class BackgroundPeer
         }
 
         // The service uses only saved settings. If it fails, the direct start below reports the reason.
-        var isAsSetUp = UserService.IsSetUp(dataDirectory) && !new Settings(dataDirectory, options, isAutomatic).HasUnsavedValues;
-        if (isAsSetUp && await TryStartServiceAsync(dataDirectory, cancellationToken))
+        var usesSavedSetup = UserService.IsSetUp(dataDirectory) && !new Settings(dataDirectory, options, isAutomatic).HasUnsavedValues;
+        if (usesSavedSetup && await TryStartServiceAsync(dataDirectory, cancellationToken))
         {
             return true;
         }
@@ -82,7 +82,7 @@ internal static partial class BackgroundPeer
         var start = CreateStartInfo(["start", $"{AutostartOption}={isAutomatic}", .. arguments], dataDirectory, log);
 
         // The peer outlives the agent's folder, which may be a temporary worktree. Relative paths in options still need that folder.
-        start.WorkingDirectory = isAsSetUp && options.Count == 0 ? PeerLocation.HomeDirectory : "";
+        start.WorkingDirectory = usesSavedSetup && options.Count == 0 ? PeerLocation.HomeDirectory : "";
 
         // These values can contain credentials, and other users can read the peer's command line for as long as it runs.
         foreach (var (setting, value) in secrets)
@@ -186,7 +186,8 @@ internal static partial class BackgroundPeer
                     Environment.CurrentDirectory = PeerLocation.HomeDirectory;
                 }
 
-                if (timer.Period == CrashCheckInterval)
+                var lastCheckSucceeded = timer.Period == CrashCheckInterval;
+                if (lastCheckSucceeded)
                 {
                     await RestartIfNeededAsync(dataDirectory, cancellationToken);
                 }
@@ -238,7 +239,7 @@ internal static partial class BackgroundPeer
     /// <exception cref="CommandException">A setting is invalid.</exception>
     public static (PeerOptions Options, int ApiPort) ReadWithFreePorts(Settings settings, Func<IPAddress, int, bool>? isFree = null)
     {
-        // The two default ports are adjacent.
+        // The two default ports are adjacent, so a step of two keeps their candidates apart.
         int Find(IPAddress address, int first) =>
             Enumerable.Range(0, 100).Select(i => first + (2 * i)).FirstOrDefault(port => (isFree ?? PortFindings.IsFree)(address, port));
         return settings.Read(setting =>
@@ -309,10 +310,9 @@ internal static partial class BackgroundPeer
             }
             : new ProcessStartInfo("/bin/sh", ["-c", "exec \"$@\" >>\"$0\" 2>&1", log, .. command]);
 
-        // A child on Windows receives every inheritable handle, so the peer would hold the pipes of all its ancestors open.
-        for (nint handle = 4; OperatingSystem.IsWindows() && handle < MaxInheritedHandle; handle += 4)
+        if (OperatingSystem.IsWindows())
         {
-            _ = SetHandleInformation(handle, (int)HandleInheritability.Inheritable, 0);
+            DisableHandleInheritance();
         }
 
         start.RedirectStandardInput = true;
@@ -320,6 +320,17 @@ internal static partial class BackgroundPeer
         start.Environment[BackgroundVariable] = WalletPassword.Inherited is null ? "1" : PasswordOnStdin;
         start.Environment["HYPERSPACE_DATA"] = dataDirectory;
         return start;
+    }
+
+    // A child on Windows receives every inheritable handle, so the peer would hold the pipes of all its ancestors open.
+    private static void DisableHandleInheritance()
+    {
+        // Handle values are multiples of four. The call fails harmlessly for a value that is not in use.
+        const int HandleStep = 4;
+        for (nint handle = HandleStep; handle < MaxInheritedHandle; handle += HandleStep)
+        {
+            _ = SetHandleInformation(handle, (int)HandleInheritability.Inheritable, 0);
+        }
     }
 
     private static DateTime? GetLastWriteTime(FileInfo file)

@@ -83,7 +83,7 @@ internal static class PeerSettings
             "database",
             PostgresUrl,
             "",
-            $"The PostgreSQL database for the journals, as postgres://USER:PASSWORD@HOST/NAME. {SecretHelp} (default: none, journals are stored in" + " files)"
+            $"The PostgreSQL database for the journals, as postgres://USER:PASSWORD@HOST/NAME. {SecretHelp} (default: none, journals are stored in files)"
         );
 
     public static Setting Cluster { get; } =
@@ -155,7 +155,7 @@ internal static class PeerSettings
             "profile",
             Choice(PeerProfile.Light, PeerProfile.Full, PeerProfile.Relay),
             "full",
-            "The peer's role: 'full', 'light' for a client that offers nothing, or 'relay' to also forward connections to peers that cannot be " + "dialed",
+            "The peer's role: 'full', 'light' for a client that offers nothing, or 'relay' to also forward connections to peers that cannot be dialed",
             (o, v) => o with { Profile = v },
             shared: o => o.Profile
         ),
@@ -470,6 +470,7 @@ internal static class PeerSettings
             IsDeployment = true,
         };
 
+    /// <summary>Ranks listen addresses by exposure: loopback only, specific interfaces, then all interfaces.</summary>
     private static decimal RankListeners(IReadOnlyList<Multiaddr> listen)
     {
         if (listen.All(PublicAddress.IsLoopback))

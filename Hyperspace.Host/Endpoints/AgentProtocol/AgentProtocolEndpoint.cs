@@ -113,34 +113,23 @@ internal static partial class AgentProtocolEndpoint
         api.MapRoute("POST", runs, ProtocolFields.CreateRun, async call => ProtocolRunMapper.ToJson(await StartRunAsync(call)));
         api.MapRoute("POST", runs + "/wait", ProtocolFields.CreateRun, async call =>
         {
-            var isLangGraphClient = call.ThreadId is not null || call.Body.FindMember("assistant_id") is not null;
-            return await WaitAsync(
-                call,
-                await StartRunAsync(call),
-                isLangGraphClient,
-                call.Body.FindString("on_disconnect") ?? (isLangGraphClient ? "continue" : "cancel")
-            );
+            var run = await StartRunAsync(call);
+            return await WaitAsync(call, run, IsLangGraphClient(call), CancelsStartedRun(call));
         });
         api.MapRoute("POST", runs + "/stream", ProtocolFields.CreateRun, async call =>
         {
             var run = await StartRunAsync(call);
-            var isLangGraphClient = call.ThreadId is not null || call.Body.FindMember("assistant_id") is not null;
-            await StreamAsync(
-                call,
-                run,
-                call.Body.FindMember("stream_mode"),
-                call.Body.FindString("on_disconnect") ?? (isLangGraphClient ? "continue" : "cancel")
-            );
+            await StreamAsync(call, run, call.Body.FindMember("stream_mode"), CancelsStartedRun(call));
             return null;
         });
         api.MapRoute("GET", runs + "/{run}", RequestFields.None, async call => ProtocolRunMapper.ToJson(await GetRunAsync(call)));
-        api.MapRoute("GET", runs + "/{run}/wait", RequestFields.None, async call => await WaitAsync(call, await GetRunAsync(call), false, "continue"));
+        api.MapRoute("GET", runs + "/{run}/wait", RequestFields.None, async call => await WaitAsync(call, await GetRunAsync(call), isLangGraphClient: false, cancelOnDisconnect: false));
         api.MapRoute("GET", runs + "/{run}/join", ProtocolFields.JoinRun, async call =>
-            await WaitAsync(call, await GetRunAsync(call), true, call.JoinDisconnectMode)
+            await WaitAsync(call, await GetRunAsync(call), isLangGraphClient: true, call.CancelsJoinedRun)
         );
         api.MapRoute("GET", runs + "/{run}/stream", ProtocolFields.StreamRun, async call =>
         {
-            await StreamAsync(call, await GetRunAsync(call), call.Query.FindMember("stream_mode"), call.JoinDisconnectMode);
+            await StreamAsync(call, await GetRunAsync(call), call.Query.FindMember("stream_mode"), call.CancelsJoinedRun);
             return null;
         });
         api.MapRoute("POST", runs + "/{run}/cancel", ProtocolFields.CancelRun, async call =>
@@ -180,6 +169,11 @@ internal static partial class AgentProtocolEndpoint
         });
     }
 
+    private static bool IsLangGraphClient(ProtocolCall call) => call.ThreadId is not null || call.Body.FindMember("assistant_id") is not null;
+
+    // By default, a disconnect cancels the run of an Agent Protocol client, but not that of a LangGraph client.
+    private static bool CancelsStartedRun(ProtocolCall call) => call.Body.FindString("on_disconnect") is { } mode ? mode == "cancel" : !IsLangGraphClient(call);
+
     private static Task<JsonNode?> GetCheckpointAsync(ProtocolCall call, string? id) =>
         call.Get<ProtocolThreads>().GetCheckpointAsync(call.ThreadId!, id, call.Aborted);
 
@@ -195,7 +189,7 @@ internal static partial class AgentProtocolEndpoint
         return run;
     }
 
-    private static async Task<JsonNode?> WaitAsync(ProtocolCall call, TaskView run, bool isLangGraphClient, string onDisconnect)
+    private static async Task<JsonNode?> WaitAsync(ProtocolCall call, TaskView run, bool isLangGraphClient, bool cancelOnDisconnect)
     {
         var runs = call.Get<ProtocolRuns>();
         try
@@ -205,17 +199,17 @@ internal static partial class AgentProtocolEndpoint
             await call.WaitWithKeepAliveAsync(ended, " ", Json);
             return isLangGraphClient ? await runs.GetValuesAsync(await ended, call.Aborted) : await runs.GetResultAsync(await ended, call.Aborted);
         }
-        catch (OperationCanceledException) when (call.Aborted.IsCancellationRequested && onDisconnect == "cancel")
+        catch (OperationCanceledException) when (call.Aborted.IsCancellationRequested && cancelOnDisconnect)
         {
             await runs.AbandonAsync(run);
             throw;
         }
     }
 
-    private static async Task StreamAsync(ProtocolCall call, TaskView run, JsonElement? modes, string onDisconnect)
+    private static async Task StreamAsync(ProtocolCall call, TaskView run, JsonElement? modes, bool cancelOnDisconnect)
     {
         var runs = call.Get<ProtocolRuns>();
-        if (onDisconnect != "cancel" && call.ThreadId is { } thread)
+        if (!cancelOnDisconnect && call.ThreadId is { } thread)
         {
             call.Context.Response.Headers.Location = $"/threads/{thread}/runs/{ProtocolRunMapper.ToRunId(run.Id)}/stream";
         }
@@ -226,7 +220,7 @@ internal static partial class AgentProtocolEndpoint
                 FormatEvent(e.Event, e.Data)
             );
         }
-        catch (OperationCanceledException) when (call.Aborted.IsCancellationRequested && onDisconnect == "cancel")
+        catch (OperationCanceledException) when (call.Aborted.IsCancellationRequested && cancelOnDisconnect)
         {
             await runs.AbandonAsync(run);
             throw;
@@ -306,8 +300,10 @@ internal static partial class AgentProtocolEndpoint
         try
         {
             var call = new ProtocolCall(context, await A2aEndpoint.ReadJsonBodyAsync(context));
-            (fields.IsQuery ? RequestFields.None : fields).Validate(call.Body, "");
-            (fields.IsQuery ? fields : RequestFields.None).Validate(call.Query, "");
+            var bodyFields = fields.IsQuery ? RequestFields.None : fields;
+            var queryFields = fields.IsQuery ? fields : RequestFields.None;
+            bodyFields.Validate(call.Body, "");
+            queryFields.Validate(call.Query, "");
             if (await handler(call) is { } json)
             {
                 await call.WriteAsync(json == ProtocolCall.Null ? "null" : json.ToJsonString(JsonText.Plain), Json);

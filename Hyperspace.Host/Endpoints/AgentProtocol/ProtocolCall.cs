@@ -49,8 +49,8 @@ internal sealed record ProtocolCall(HttpContext Context, JsonElement Body)
     /// </summary>
     public bool AcceptsOnlyJson => Context.Request.Headers.Accept.ToString().Contains("application/json", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>The action to take on the run when a client that joined it disconnects: "cancel" if the client requested that, otherwise "continue".</summary>
-    public string JoinDisconnectMode => RequestFields.ParseFlag(Query.FindMember("cancel_on_disconnect")) == true ? "cancel" : "continue";
+    /// <summary>Whether a client that joins a run requested that the run be canceled when the client disconnects.</summary>
+    public bool CancelsJoinedRun => RequestFields.ParseFlag(Query.FindMember("cancel_on_disconnect")) == true;
 
     /// <summary>Resolves a service from the request's service provider.</summary>
     public T Get<T>()
