@@ -182,7 +182,8 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     }
 
     /// <summary>Returns the headers of the records of some types that views may see, in storage order.</summary>
-    public List<RecordHeader> List(IEnumerable<string> types) => WithFile(file => file.Headers($"{RecordTable.OfTypes(types)} AND {IsVisible} ORDER BY position"));
+    public List<RecordHeader> List(IEnumerable<string> types) =>
+        WithFile(file => file.Headers($"{RecordTable.OfTypes(types)} AND {IsVisible} ORDER BY position"));
 
     /// <summary>Returns the next records of some types that views may see. The position is advanced before any later commit is reported.</summary>
     public List<SignedEnvelope> ReadAfter(IEnumerable<string> types, ref long position, int limit)

@@ -259,14 +259,14 @@ internal sealed class ReputationState
     public ReputationState Apply(IReputationEvent e)
     {
         var next = e switch
-            {
-                ReplaysUpdated updated => updated.Replays.Aggregate(this, (state, replay) =>
-                    state.With(replay.PeerId, p => p.WithReplay(updated.Source, new Tally(replay.Agreed, replay.Disagreed), updated.At))
-                ),
-                CallRecorded call => ApplyCall(call),
-                RatingAccepted rating => With(rating.Ratee, p => AddRating(p, rating.Rater, rating.Entry, rating.At)).ApplyToCalls(rating),
-                _ => throw new ArgumentOutOfRangeException(nameof(e), e, "Unknown reputation event type."),
-            };
+        {
+            ReplaysUpdated updated => updated.Replays.Aggregate(this, (state, replay) =>
+                state.With(replay.PeerId, p => p.WithReplay(updated.Source, new Tally(replay.Agreed, replay.Disagreed), updated.At))
+            ),
+            CallRecorded call => ApplyCall(call),
+            RatingAccepted rating => With(rating.Ratee, p => AddRating(p, rating.Rater, rating.Entry, rating.At)).ApplyToCalls(rating),
+            _ => throw new ArgumentOutOfRangeException(nameof(e), e, "Unknown reputation event type."),
+        };
         return next.EnforceLimits(e.At);
     }
 

@@ -231,9 +231,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     {
         if (RestoreDirectory.HasIncompleteRestore(options.DataDirectory))
         {
-            throw new CommandException(
-                $"Restoring a backup into {options.DataDirectory} was interrupted. Run 'hyperspace restore' again to start over."
-            );
+            throw new CommandException($"Restoring a backup into {options.DataDirectory} was interrupted. Run 'hyperspace restore' again to start over.");
         }
 
         DataVersionCheck.ThrowIfUnusable(options.DataDirectory);

@@ -167,15 +167,21 @@ public sealed class AutoNatClient : IAsyncDisposable
             UpdateCandidates();
 
             // Servers that this peer dialed come first, because an attacker can open any number of inbound connections.
-            return
-            [
-                .. _links
-                    .Where(link => link.Value.IsServer && GetTracker(link.Value.Ip).IsOutside(link.Value.Ip))
-                    .OrderBy(link => link.Key.Inbound)
-                    .ThenBy(_ => _random.Next())
-                    .Where(link => GetTracker(link.Value.Ip).TryBeginRequest(GetVoter(link.Key, link.Value.Ip), _time.GetUtcNow()))
-                    .Select(link => CreateRequest(link.Key, link.Value.Ip)),
-            ];
+            var servers = _links
+                .Where(link => link.Value.IsServer && GetTracker(link.Value.Ip).IsOutside(link.Value.Ip))
+                .OrderBy(link => link.Key.Inbound)
+                .ThenBy(_ => _random.Next());
+
+            var requests = new List<Request>();
+            foreach (var (connection, link) in servers)
+            {
+                if (GetTracker(link.Ip).TryBeginRequest(GetVoter(connection, link.Ip), _time.GetUtcNow()))
+                {
+                    requests.Add(CreateRequest(connection, link.Ip));
+                }
+            }
+
+            return requests;
         }
     }
 
@@ -333,7 +339,8 @@ public sealed class AutoNatClient : IAsyncDisposable
         {
             var isNew = !_links.ContainsKey(connection);
             _links[connection] = new Link(ip, message.Protocols.Contains(AutoNatMessages.Protocol));
-            if (!connection.Inbound || mayBePunched || _relayedPeers.Contains(connection.RemotePeer) || _contactedHosts.Contains(IpGroup.From(ip)))
+            var wasContacted = _relayedPeers.Contains(connection.RemotePeer) || _contactedHosts.Contains(IpGroup.From(ip));
+            if (!connection.Inbound || mayBePunched || wasContacted)
             {
                 _contactedHosts.Add(IpGroup.From(ip));
             }

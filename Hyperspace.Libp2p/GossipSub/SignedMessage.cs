@@ -30,14 +30,28 @@ internal sealed class SignedMessage
 {
     private const int AuthorLength = 38;
     private const int SignatureLength = 64;
+    private const int SeqnoLength = sizeof(ulong);
+
+    // A multihash begins with a code byte and a length byte.
+    private const int MultihashHeaderLength = 2;
+
+    // A protobuf field of fewer than 128 bytes begins with a tag byte and a length byte.
+    private const int FieldHeaderLength = 2;
+
+    private const int FromField = 1;
+    private const int DataField = 2;
+    private const int SeqnoField = 3;
+    private const int TopicField = 4;
+    private const int SignatureField = 5;
+    private const int KeyField = 6;
 
     // The signing prefix precedes the message in the buffer, so that the signed bytes are contiguous.
     private readonly byte[] _buffer;
-    private readonly int _seqno;
-    private readonly int _data;
+    private readonly int _seqnoOffset;
+    private readonly int _dataOffset;
     private readonly int _dataLength;
     private readonly int _signedLength;
-    private readonly bool _specForm;
+    private readonly bool _isIdFromPeerId;
     private Author? _author;
     private byte[]? _id;
 
@@ -45,11 +59,11 @@ internal sealed class SignedMessage
     {
         _buffer = buffer;
         Topic = topic;
-        _seqno = layout.Seqno;
-        _data = layout.Data;
+        _seqnoOffset = layout.Seqno;
+        _dataOffset = layout.Data;
         _dataLength = layout.DataLength;
         _signedLength = layout.SignedLength;
-        _specForm = form == MessageIdForm.AuthorAndSequence;
+        _isIdFromPeerId = form == MessageIdForm.AuthorAndSequence;
         Authenticity = authenticity;
         if (authenticity is not (Authenticity.Unchecked or Authenticity.Valid))
         {
@@ -68,12 +82,15 @@ internal sealed class SignedMessage
         }
         else
         {
-            Span<byte> id = stackalloc byte[AuthorLength + 8];
+            Span<byte> id = stackalloc byte[AuthorLength + SeqnoLength];
             Key = MessageKey.FromId(id[..WriteId(id)]);
         }
     }
 
     private static ReadOnlySpan<byte> SignPrefix => "libp2p-pubsub:"u8;
+
+    // The header of an identity multihash, followed by the protobuf header of an Ed25519 public key.
+    private static ReadOnlySpan<byte> Ed25519PeerIdPrefix => "\x00\x24\x08\x01\x12\x20"u8;
 
     /// <summary>The topic.</summary>
     public string Topic { get; }
@@ -90,13 +107,13 @@ internal sealed class SignedMessage
     public ReadOnlyMemory<byte> Encoded => _buffer.Length == 0 ? default : _buffer.AsMemory(SignPrefix.Length);
 
     /// <summary>The payload. An absent payload is returned as empty.</summary>
-    public ReadOnlyMemory<byte> Data => _buffer.AsMemory(_data, _dataLength);
+    public ReadOnlyMemory<byte> Data => _buffer.AsMemory(_dataOffset, _dataLength);
 
     /// <summary>The author's peer id bytes. Available only if the message has a well-formed <c>from</c> field.</summary>
-    public ReadOnlySpan<byte> From => _buffer.AsSpan(SignPrefix.Length + 2, AuthorLength);
+    public ReadOnlySpan<byte> From => _buffer.AsSpan(SignPrefix.Length + FieldHeaderLength, AuthorLength);
 
     /// <summary>The author's sequence number.</summary>
-    public ulong SequenceNumber => BinaryPrimitives.ReadUInt64BigEndian(_buffer.AsSpan(_seqno));
+    public ulong SequenceNumber => BinaryPrimitives.ReadUInt64BigEndian(_buffer.AsSpan(_seqnoOffset));
 
     /// <summary>The message id, in the format specified when the message was parsed or signed.</summary>
     public ReadOnlyMemory<byte> Id
@@ -105,7 +122,7 @@ internal sealed class SignedMessage
         {
             if (_id is null)
             {
-                Span<byte> id = stackalloc byte[AuthorLength + 8];
+                Span<byte> id = stackalloc byte[AuthorLength + SeqnoLength];
                 _id = id[..WriteId(id)].ToArray();
             }
 
@@ -134,12 +151,12 @@ internal sealed class SignedMessage
         MessageIdFunction? idFunction = null
     )
     {
-        Span<byte> seqno = stackalloc byte[8];
+        Span<byte> seqno = stackalloc byte[SeqnoLength];
         Span<byte> unsigned = stackalloc byte[SignatureLength];
         BinaryPrimitives.WriteUInt64BigEndian(seqno, sequenceNumber);
         var topicBytes = Encoding.UTF8.GetBytes(topic);
-        var buffer = Encode(author.Peer.Bytes.Span, data, true, seqno, topicBytes, unsigned, default, out var layout);
-        keys.Sign(buffer.AsSpan(0, layout.SignedLength)).CopyTo(buffer, layout.SignedLength + 2);
+        var buffer = Encode(author.Peer.Bytes.Span, data, hasData: true, seqno, topicBytes, unsigned, key: default, out var layout);
+        keys.Sign(buffer.AsSpan(0, layout.SignedLength)).CopyTo(buffer, layout.SignedLength + FieldHeaderLength);
         return new SignedMessage(buffer, topic, layout, form, Authenticity.Valid, idFunction) { _author = author };
     }
 
@@ -170,7 +187,7 @@ internal sealed class SignedMessage
         var reader = new WireReader(encoded);
         while (reader.TryReadField(out var field, out var type, out _, out var bytes))
         {
-            canonical &= field > last && field <= 6 && type == WireReader.LengthDelimited;
+            canonical &= field > last && field <= KeyField && type == WireReader.LengthDelimited;
             last = field;
             if (type != WireReader.LengthDelimited)
             {
@@ -179,26 +196,26 @@ internal sealed class SignedMessage
 
             switch (field)
             {
-                case 1:
+                case FromField:
                     from = bytes;
                     break;
-                case 2:
+                case DataField:
                     data = bytes;
                     hasData = true;
                     dataStart = reader.ValueStart;
                     break;
-                case 3:
+                case SeqnoField:
                     seqno = bytes;
                     seqnoStart = reader.ValueStart;
                     break;
-                case 4:
+                case TopicField:
                     topic = bytes;
                     break;
-                case 5:
+                case SignatureField:
                     signature = bytes;
                     signedLength = reader.FieldStart;
                     break;
-                case 6:
+                case KeyField:
                     key = bytes;
                     break;
             }
@@ -240,17 +257,17 @@ internal sealed class SignedMessage
     /// <summary>Returns <see cref="Authenticity.Unchecked"/> if the fields are those of a message with an Ed25519 signature.</summary>
     private static Authenticity CheckFields(ReadOnlySpan<byte> from, ReadOnlySpan<byte> seqno, ReadOnlySpan<byte> signature, ReadOnlySpan<byte> key)
     {
-        if (seqno.Length != 8 || signature.IsEmpty || from.IsEmpty)
+        if (seqno.Length != SeqnoLength || signature.IsEmpty || from.IsEmpty)
         {
             return Authenticity.Invalid;
         }
 
-        if (from.Length != AuthorLength || !from.StartsWith("\x00\x24\x08\x01\x12\x20"u8))
+        if (from.Length != AuthorLength || !from.StartsWith(Ed25519PeerIdPrefix))
         {
             return Authenticity.Unsupported;
         }
 
-        var wellFormed = signature.Length == SignatureLength && (key.IsEmpty || key.SequenceEqual(from[2..]));
+        var wellFormed = signature.Length == SignatureLength && (key.IsEmpty || key.SequenceEqual(from[MultihashHeaderLength..]));
         return wellFormed ? Authenticity.Unchecked : Authenticity.Invalid;
     }
 
@@ -263,9 +280,10 @@ internal sealed class SignedMessage
         }
 
         var author = authors.Find(From, out var known);
-        if (author is null || !author.Key.Verify(_buffer.AsSpan(0, _signedLength), _buffer.AsSpan(_signedLength + 2, SignatureLength)))
+        if (author is null || !author.Key.Verify(_buffer.AsSpan(0, _signedLength), _buffer.AsSpan(_signedLength + FieldHeaderLength, SignatureLength)))
         {
-            return Authenticity = Authenticity.Invalid;
+            Authenticity = Authenticity.Invalid;
+            return Authenticity;
         }
 
         if (!known)
@@ -274,7 +292,8 @@ internal sealed class SignedMessage
         }
 
         _author = author;
-        return Authenticity = Authenticity.Valid;
+        Authenticity = Authenticity.Valid;
+        return Authenticity;
     }
 
     private static byte[] Encode(
@@ -292,20 +311,20 @@ internal sealed class SignedMessage
         var buffer = new byte[signedLength + SizeOf(signature) + (key.IsEmpty ? 0 : SizeOf(key))];
         SignPrefix.CopyTo(buffer);
         var at = SignPrefix.Length;
-        WriteField(buffer, ref at, 1, from);
+        WriteField(buffer, ref at, FromField, from);
         if (hasData)
         {
-            WriteField(buffer, ref at, 2, data);
+            WriteField(buffer, ref at, DataField, data);
         }
 
         var dataStart = at - data.Length;
-        WriteField(buffer, ref at, 3, seqno);
+        WriteField(buffer, ref at, SeqnoField, seqno);
         var seqnoStart = at - seqno.Length;
-        WriteField(buffer, ref at, 4, topic);
-        WriteField(buffer, ref at, 5, signature);
+        WriteField(buffer, ref at, TopicField, topic);
+        WriteField(buffer, ref at, SignatureField, signature);
         if (!key.IsEmpty)
         {
-            WriteField(buffer, ref at, 6, key);
+            WriteField(buffer, ref at, KeyField, key);
         }
 
         layout = new Layout(seqnoStart, dataStart, data.Length, signedLength);
@@ -324,10 +343,10 @@ internal sealed class SignedMessage
 
     private int WriteId(Span<byte> destination)
     {
-        var author = _specForm ? From : From[2..];
+        var author = _isIdFromPeerId ? From : From[MultihashHeaderLength..];
         author.CopyTo(destination);
-        _buffer.AsSpan(_seqno, 8).CopyTo(destination[author.Length..]);
-        return author.Length + 8;
+        _buffer.AsSpan(_seqnoOffset, SeqnoLength).CopyTo(destination[author.Length..]);
+        return author.Length + SeqnoLength;
     }
 
     private readonly record struct Layout(int Seqno, int Data, int DataLength, int SignedLength);

@@ -91,7 +91,8 @@ internal sealed class KademliaNode : IAsyncDisposable
     public bool MarkSeen(PeerId peer)
     {
         RoutingEntry? questionable;
-        bool first;
+        var shouldProbe = false;
+        bool isFirstEntry;
         var group = _switch.GetRemoteIps(peer) is [var ip, ..] ? AddressBlock.From(ip) : null;
         lock (_gate)
         {
@@ -102,30 +103,29 @@ internal sealed class KademliaNode : IAsyncDisposable
 
             var before = _server.Table.Count;
             (_server.Table, _, questionable) = _server.Table.MarkSeen(peer, group, _time.GetUtcNow());
-            first = before == 0 && _server.Table.Count == 1;
-            if (!IsServer && questionable is not null)
+            isFirstEntry = before == 0 && _server.Table.Count == 1;
+            if (questionable is null || _time.GetUtcNow() - questionable.LastSeen < _options.QuestionableAfter)
             {
-                // The peer that was just seen is the newest replacement, so it takes the place.
-                _server.Table =
-                    _time.GetUtcNow() - questionable.LastSeen >= _options.QuestionableAfter ? _server.Table.Remove(questionable.Peer) : _server.Table;
-                questionable = null;
+                return isFirstEntry;
             }
 
-            if (
-                questionable is not null
-                && (_time.GetUtcNow() - questionable.LastSeen < _options.QuestionableAfter || _pinged.Count >= MaxPings || !_pinged.Add(questionable.Peer))
-            )
+            if (!IsServer)
             {
-                questionable = null;
+                // The peer that was just seen is the newest replacement, so it takes the place.
+                _server.Table = _server.Table.Remove(questionable.Peer);
+            }
+            else if (_pinged.Count < MaxPings)
+            {
+                shouldProbe = _pinged.Add(questionable.Peer);
             }
         }
 
-        if (questionable is not null)
+        if (shouldProbe)
         {
             _ = ProbeAsync(questionable.Peer);
         }
 
-        return first;
+        return isFirstEntry;
     }
 
     /// <summary>
@@ -192,10 +192,13 @@ internal sealed class KademliaNode : IAsyncDisposable
 
         async Task<LookupReply?> QueryPeerAsync(PeerId peer, CancellationToken cancellationToken)
         {
-            if (
-                WithLock(s => s.Offenses.IsBanned(peer, _time.GetUtcNow()))
-                || await RequestWhileResponsiveAsync(peer, request, cancellationToken).ConfigureAwait(false) is not { } reply
-            )
+            if (WithLock(s => s.Offenses.IsBanned(peer, _time.GetUtcNow())))
+            {
+                return null;
+            }
+
+            var reply = await RequestWhileResponsiveAsync(peer, request, cancellationToken).ConfigureAwait(false);
+            if (reply is null)
             {
                 return null;
             }
@@ -250,13 +253,14 @@ internal sealed class KademliaNode : IAsyncDisposable
     public Task ProbeStaleAsync()
     {
         var now = _time.GetUtcNow();
-        var stale = WithLock(s =>
-            s.Table.Entries.Where(e => now - e.LastSeen >= _options.QuestionableAfter && !_pinged.Contains(e.Peer))
-                .OrderBy(e => e.LastSeen)
-                .Take(MaxStale)
-                .ToList()
-        );
-        WithLock(_ => stale.ForEach(e => _pinged.Add(e.Peer)));
+        List<RoutingEntry> stale;
+        lock (_gate)
+        {
+            var candidates = _server.Table.Entries.Where(e => now - e.LastSeen >= _options.QuestionableAfter && !_pinged.Contains(e.Peer));
+            stale = [.. candidates.OrderBy(e => e.LastSeen).Take(MaxStale)];
+            _pinged.UnionWith(stale.Select(e => e.Peer));
+        }
+
         return Task.WhenAll(stale.Select(e => ProbeAsync(e.Peer)));
     }
 

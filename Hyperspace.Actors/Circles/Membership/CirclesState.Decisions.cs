@@ -433,9 +433,9 @@ internal sealed partial record CirclesState
         }
 
         return new Refusal(
-                ErrorCodes.OperationDenied,
-                $"This peer is not an admin of '{circle.Name}'. A member can issue up to {CircleLimits.MaxDeviceTickets} single-use tickets for its own "
-                    + $"devices: hyperspace circle invite {circle.Name} --device-of {CircleCommands.Me}. For any other ticket, ask an admin."
+            ErrorCodes.OperationDenied,
+            $"This peer is not an admin of '{circle.Name}'. A member can issue up to {CircleLimits.MaxDeviceTickets} single-use tickets for its own "
+                + $"devices: hyperspace circle invite {circle.Name} --device-of {CircleCommands.Me}. For any other ticket, ask an admin."
         );
     }
 

@@ -160,7 +160,12 @@ internal static class JournalMigration
     }
 
     /// <summary>Compares a journal file's last event with the database.</summary>
-    private static async Task<MigrationStatus> GetStatusAsync(NpgsqlConnection connection, SqliteConnection file, string journal, CancellationToken cancellationToken)
+    private static async Task<MigrationStatus> GetStatusAsync(
+        NpgsqlConnection connection,
+        SqliteConnection file,
+        string journal,
+        CancellationToken cancellationToken
+    )
     {
         using var last = file.Command("SELECT ordering, persistence_id, sequence_number FROM journal ORDER BY ordering DESC LIMIT 1");
         using var row = last.ExecuteReader();

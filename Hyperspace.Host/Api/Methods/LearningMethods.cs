@@ -76,15 +76,7 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
             new TrajectoryCommands.Curriculum(request.TaskType, request.Limit),
             cancellationToken: cancellationToken
         );
-        return ApiResults.MapAll(curriculum.Goals, g => new Dto.PracticeGoal(
-            g.Goal,
-            g.Input,
-            g.SuccessRate,
-            g.Attempts,
-            g.Value,
-            g.Why,
-            g.FailedTrajectoryId
-        ));
+        return ApiResults.MapAll(curriculum.Goals, g => new Dto.PracticeGoal(g.Goal, g.Input, g.SuccessRate, g.Attempts, g.Value, g.Why, g.FailedTrajectoryId));
     }
 
     private async Task<IReadOnlyList<Dto.Run>> QueryAsync(Dto.SelfImprovingQuery request, CancellationToken cancellationToken)
@@ -104,7 +96,10 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
 
     private async Task<Dto.FollowedTaskType> FollowAsync(Dto.LearningFollow request, CancellationToken cancellationToken)
     {
-        var followed = await actors.AskAsync<ActorKeys.Learning, TaskTypeFollowed>(new TrajectoryCommands.Follow(request.TaskType), cancellationToken: cancellationToken);
+        var followed = await actors.AskAsync<ActorKeys.Learning, TaskTypeFollowed>(
+            new TrajectoryCommands.Follow(request.TaskType),
+            cancellationToken: cancellationToken
+        );
         return new Dto.FollowedTaskType(followed.TaskType);
     }
 

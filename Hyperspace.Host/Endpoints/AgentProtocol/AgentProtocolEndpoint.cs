@@ -123,7 +123,9 @@ internal static partial class AgentProtocolEndpoint
             return null;
         });
         api.MapRoute("GET", runs + "/{run}", RequestFields.None, async call => ProtocolRunMapper.ToJson(await GetRunAsync(call)));
-        api.MapRoute("GET", runs + "/{run}/wait", RequestFields.None, async call => await WaitAsync(call, await GetRunAsync(call), isLangGraphClient: false, cancelOnDisconnect: false));
+        api.MapRoute("GET", runs + "/{run}/wait", RequestFields.None, async call =>
+            await WaitAsync(call, await GetRunAsync(call), isLangGraphClient: false, cancelOnDisconnect: false)
+        );
         api.MapRoute("GET", runs + "/{run}/join", ProtocolFields.JoinRun, async call =>
             await WaitAsync(call, await GetRunAsync(call), isLangGraphClient: true, call.CancelsJoinedRun)
         );
