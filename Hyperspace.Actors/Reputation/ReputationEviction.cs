@@ -45,7 +45,7 @@ internal static class ReputationEviction
             return isTrusted(rater) ? 1 : 2;
         }
 
-        var ranked = ListRatings(state.Peers)
+        var ranked = ListRatings(state.Peers, includesRater: _ => true)
             .GroupBy(r => r.Rater, StringComparer.Ordinal)
             .SelectMany(ratings => OrderNewestFirst(ratings).Select((rating, newer) => (Rating: rating, Rank: Rank(ratings.Key), NewerCount: newer)));
         var bestFirst = ranked.OrderBy(r => r.Rank).ThenBy(r => r.NewerCount).ThenBy(r => r.Rating.Rater, StringComparer.Ordinal);
@@ -69,8 +69,7 @@ internal static class ReputationEviction
             peers.Remove(id);
         }
 
-        var surplus = ListRatings(peers)
-            .Where(r => state.IsStranger(r.Rater))
+        var surplus = ListRatings(peers, includesRater: state.IsStranger)
             .OrderByDescending(r => isTrusted(r.Rater))
             .ThenByDescending(r => r.Entry.Stamp)
             .Skip(Limit)
@@ -83,9 +82,10 @@ internal static class ReputationEviction
         return peers;
     }
 
-    private static IEnumerable<GivenRating> ListRatings(IEnumerable<KeyValuePair<string, PeerEvidence>> peers) =>
+    private static IEnumerable<GivenRating> ListRatings(IEnumerable<KeyValuePair<string, PeerEvidence>> peers, Func<string, bool> includesRater) =>
         from peer in peers
         from rater in peer.Value.Ratings.Raters
+        where includesRater(rater.Key)
         from entry in rater.Value.Values
         select new GivenRating(peer.Key, rater.Key, entry);
 

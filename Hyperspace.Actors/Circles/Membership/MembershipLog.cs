@@ -185,10 +185,8 @@ internal sealed class MembershipLog
 
             used[entry.Author] = used.GetValueOrDefault(entry.Author) + envelope.Bytes.Length;
 
-            // An admin may relay more than an author's quota, because its removal of that author descends from what it has received.
-            var isRelayedByAdmin = entry.Author != sender && FindMember(sender)?.Role == CircleRole.Admin;
-            var hasRoom = used[entry.Author] <= quota || isRelayedByAdmin;
-            var fits = withinQuota == merged && hasRoom && used.Values.Sum() <= quota * CircleLimits.MaxLogQuotas;
+            var fits =
+                withinQuota == merged && (used[entry.Author] <= quota || IsRelayedByAdmin(entry)) && used.Values.Sum() <= quota * CircleLimits.MaxLogQuotas;
             merged = next;
             if (fits || ResetsQuota(entry, checkpoint))
             {
@@ -197,6 +195,9 @@ internal sealed class MembershipLog
         }
 
         return withinQuota.LosesAccessIn(merged) ? merged : withinQuota;
+
+        // An admin may relay more than an author's quota, because its removal of that author descends from what it has received.
+        bool IsRelayedByAdmin(LogEntry entry) => entry.Author != sender && FindMember(sender)?.Role == CircleRole.Admin;
 
         bool IsAcceptable(LogEntry entry, MembershipLog next)
         {

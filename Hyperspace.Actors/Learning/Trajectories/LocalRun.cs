@@ -99,8 +99,7 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
     public static IReadOnlyList<Outcome> GetToolOutcomes(StoredTrajectory run, Trajectory signed)
     {
         var calls = signed.Steps.Where(step => run.HasInput && step.Kind == "tool").ToList();
-        var hasEveryToolAnswered = calls.GroupBy(call => call.Name).All(tool => tool.Any(call => call.Ok));
-        var isJudged = run.IsSuccess || (run.IsFailure && hasEveryToolAnswered);
+        var isJudged = run.IsSuccess || (run.IsFailure && HasEveryToolAnswered());
         return calls
             .FindAll(call => !call.Ok || isJudged)
             .ConvertAll(call => new Outcome(OutcomeKind.Tool, call.Name, Outcome.ResultOf(call.Ok && run.IsSuccess), run.Audience)
@@ -108,5 +107,7 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
                 Situation = signed.Input,
                 Occasion = run.Id,
             });
+
+        bool HasEveryToolAnswered() => calls.GroupBy(call => call.Name).All(tool => tool.Any(call => call.Ok));
     }
 }

@@ -218,8 +218,9 @@ internal sealed record TaskState
     /// <summary>Returns the event that ends the task now, or null if the task continues or has already ended.</summary>
     public TaskEvents.Ended? DecideEnd(DateTimeOffset now)
     {
-        var isWorking = GetRunningSteps().Any(step => !step.GetQuestions().Any());
-        if (Ended is not null || !Questions.IsEmpty || isWorking || GetReadySteps().Any())
+        bool IsWorking() => GetRunningSteps().Any(step => !step.GetQuestions().Any());
+
+        if (Ended is not null || !Questions.IsEmpty || IsWorking() || GetReadySteps().Any())
         {
             return null;
         }

@@ -85,8 +85,9 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
         }
 
         var isContentTruncated = content.EndsWith($"[{note}]", StringComparison.Ordinal);
-        var isTooShortForDuplicate = Encoding.UTF8.GetByteCount(content) < ToolLimits.MaxResultBytes / 2;
-        return isContentTruncated || isTooShortForDuplicate ? new Refusal(ErrorCodes.TooLarge, note) : null;
+        return isContentTruncated || IsTooShortForDuplicate() ? new Refusal(ErrorCodes.TooLarge, note) : null;
+
+        bool IsTooShortForDuplicate() => Encoding.UTF8.GetByteCount(content) < ToolLimits.MaxResultBytes / 2;
     }
 
     /// <summary>Converts an outcome from another peer to a result, skipping parts that cannot be parsed.</summary>
