@@ -160,7 +160,16 @@ internal static class Backup
         foreach (var file in damaged)
         {
             var copy = Path.Combine(dataDirectory, file.Name + ".unfinished");
-            await ExtractAsync(RequireEntry(zip, file.Name), copy, cancellationToken);
+            try
+            {
+                await ExtractAsync(RequireEntry(zip, file.Name), copy, cancellationToken);
+            }
+            catch
+            {
+                File.Delete(copy);
+                throw;
+            }
+
             integrity.Restore(file, copy);
         }
 
