@@ -101,28 +101,35 @@ internal sealed partial class BatchEscrow
     private async Task<Attempt> SendFromWalletAsync(BatchOperation operation, BatchCalls? calls, byte[] data, ulong gas, BatchState state)
     {
         var (intentId, isPending) = await FindIntentAsync(calls, data, state).ConfigureAwait(false);
-        if (
-            !isPending && await CheckGasAsync(gas, await _node.GetGasPriceAsync(CancellationToken.None).ConfigureAwait(false)).ConfigureAwait(false) is { } lack
-        )
+        if (!isPending && await ReserveGasAsync(operation, gas, state).ConfigureAwait(false) is { } problem)
         {
-            return new Attempt(lack, MayBeSent: false);
-        }
-
-        // A refund costs a stranger nothing, so strangers could otherwise empty the wallet by depositing and closing repeatedly.
-        if (
-            !isPending
-            && operation is BatchOperation.Payout payout
-            && payout.GetEarnedMicro(state) < ChannelLimits.MinRelayedMicro
-            && _services.Quotas is { } quotas
-            && payout.Channels.All(channel => channel.CounterpartyPeerId is not { } peer || quotas.IsStranger(peer))
-            && await quotas.RelayGas.TakeAsync(gas).ConfigureAwait(false) is { } exhausted
-        )
-        {
-            return new Attempt(exhausted.Message, MayBeSent: false);
+            return new Attempt(problem, MayBeSent: false);
         }
 
         var result = await _services.Submitter.RunAsync(intentId, Chain.ChainId, Address, data).ConfigureAwait(false);
         return new Attempt(result.Refusal?.Message ?? "The node does not show the effect of a confirmed transaction.", MayBeSent: result.Refusal is null);
+    }
+
+    /// <summary>Checks the wallet's gas, and charges a payout that earns little to the strangers' quota. Returns the problem, or null on success.</summary>
+    private async Task<string?> ReserveGasAsync(BatchOperation operation, ulong gas, BatchState state)
+    {
+        var price = await _node.GetGasPriceAsync(CancellationToken.None).ConfigureAwait(false);
+        if (await CheckGasAsync(gas, price).ConfigureAwait(false) is { } lack)
+        {
+            return lack;
+        }
+
+        if (operation is not BatchOperation.Payout payout || _services.Quotas is not { } quotas)
+        {
+            return null;
+        }
+
+        // A refund costs a stranger nothing, so strangers could otherwise empty the wallet by depositing and closing repeatedly.
+        var needsQuota =
+            payout.GetEarnedMicro(state) < ChannelLimits.MinRelayedMicro
+            && payout.Channels.All(channel => channel.CounterpartyPeerId is not { } peer || quotas.IsStranger(peer));
+        var refusal = needsQuota ? await quotas.RelayGas.TakeAsync(gas).ConfigureAwait(false) : null;
+        return refusal?.Message;
     }
 
     private async Task<Attempt> SendToPeerAsync(string peer, BatchCalls calls)

@@ -77,14 +77,20 @@ internal sealed class PaidStream(PaidStreams streams, PayerId payer, string requ
     public async Task<Refusal?> AdmitAsync(OpenChannel? opening, Voucher voucher, Amount firstCharge)
     {
         await streams.OpenChannelAsync(opening, voucher, Payer).ConfigureAwait(false);
-        return PaidStreams.ToRefusal(await AddVoucherAsync(voucher, Limit.MicroUnits, firstCharge.MicroUnits).ConfigureAwait(false))
-            ?? await streams.AskChannelAsync<PayeeChannelView>(new PayeeChannelCommands.Get(channelId, RequestId)).ConfigureAwait(false) switch
-            {
-                { Value.RequestPaid: true } => new Refusal(ErrorCodes.AlreadyServed, "A stream with this request id was already served. Use a new request id."),
+        var added = await AddVoucherAsync(voucher, Limit.MicroUnits, firstCharge.MicroUnits).ConfigureAwait(false);
+        if (PaidStreams.ToRefusal(added) is { } refusal)
+        {
+            return refusal;
+        }
 
-                // A status query voids an unknown ID. Without this empty charge, such a stream would fail only after its first batch.
-                var other => other.Refusal ?? (IsInArrears ? await MeterAsync(Charged).ConfigureAwait(false) : null),
-            };
+        var status = await streams.AskChannelAsync<PayeeChannelView>(new PayeeChannelCommands.Get(channelId, RequestId)).ConfigureAwait(false);
+        if (status.Value is { RequestPaid: true })
+        {
+            return new Refusal(ErrorCodes.AlreadyServed, "A stream with this request id was already served. Use a new request id.");
+        }
+
+        // A status query voids an unknown ID. Without this empty charge, such a stream would fail only after its first batch.
+        return status.Refusal ?? (IsInArrears ? await MeterAsync(Charged).ConfigureAwait(false) : null);
     }
 
     /// <summary>Accepts a peer's further voucher, and raises the limit.</summary>
@@ -142,7 +148,8 @@ internal sealed class PaidStream(PaidStreams streams, PayerId payer, string requ
             var due = new PaymentDue(needed, ToAmount(Channel.SpentMicro) + wanted - Charged);
             if (sent is null || (IsSession && due != sent))
             {
-                yield return sent = due;
+                sent = due;
+                yield return due;
             }
 
             await changed.WaitAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -163,15 +170,27 @@ internal sealed class PaidStream(PaidStreams streams, PayerId payer, string requ
         lock (streams.Gate)
         {
             _chargingMicro = Math.Max(_chargingMicro, total.MicroUnits);
-            return _hasEnded ? new(Ended) : new(_lastCharge = ChargeAfterAsync(_lastCharge, total));
+            if (_hasEnded)
+            {
+                return new(Ended);
+            }
+
+            _lastCharge = ChargeAfterAsync(_lastCharge, total);
+            return new(_lastCharge);
         }
     }
 
     public override async ValueTask<Refusal?> SettleAsync(Amount total, PaidOutcome? result = null)
     {
-        // The channel is released before the last event, which the payer may answer with its next request.
-        using var running = this;
-        return await EndAsync(total).ConfigureAwait(false);
+        try
+        {
+            return await EndAsync(total).ConfigureAwait(false);
+        }
+        finally
+        {
+            // The channel is released before the last event, which the payer may answer with its next request.
+            Dispose();
+        }
     }
 
     /// <summary>Charges a total, by default the amount owed, and stops further charges. Returns the refusal of that charge, or null.</summary>
@@ -199,7 +218,13 @@ internal sealed class PaidStream(PaidStreams streams, PayerId payer, string requ
     {
         lock (streams.Gate)
         {
-            return needed <= Authorized ? null : (_changed = new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            if (needed <= Authorized)
+            {
+                return null;
+            }
+
+            _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            return _changed.Task;
         }
     }
 

@@ -15,6 +15,10 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <summary>The deposit of one incoming channel: opening, top-ups, escrow reads, claims, closing and payouts. Runs inside the channel's actor.</summary>
 internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, IReadOnlyActorRegistry registry)
 {
+    // The channel and the channel list each write a row. An opening also counts its large terms and the two rows of the close.
+    private const int RowsPerTopUp = 2;
+    private const int RowsPerOpening = 6;
+
     private static readonly TimeSpan PayoutWait = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan PayoutPollInterval = TimeSpan.FromSeconds(1);
 
@@ -146,7 +150,12 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
         }
 
         // Reads can finish out of order, and an older read could restore a deposit that has been refunded.
-        (_, at, escrow) = _newest = _newest.Number > number ? _newest : (number, at, escrow);
+        if (number >= _newest.Number)
+        {
+            _newest = (number, at, escrow);
+        }
+
+        (_, at, escrow) = _newest;
         Update(State.Escrow with { ReadAt = at, HasPayoutAddress = State.OnChain && FindPayoutAddress() is not null });
 
         // A close in flight ends the channel, because only its result has the transaction hash.
@@ -178,7 +187,7 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
     {
         var refusal = terms is null ? null : await ObserveAsync(terms);
         var escrow = _newest.Escrow;
-        if (refusal is null && decide(escrow).Event is var evt && (evt is ChannelBatch batch ? batch.Events[0] : evt) is PayeeChannelEvents.Opened opened)
+        if (refusal is null && GetFirstEvent(decide(escrow)) is PayeeChannelEvents.Opened opened)
         {
             var credit = new Amount(opened.OnChain ? 0 : opened.Terms.DepositMicro, Currency.Parse(opened.Terms.Currency));
             refusal = await AdmitAsync(opened.PayerPeerId, credit, mustBeFirst);
@@ -187,41 +196,42 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
         return refusal ?? await actor.ReplyAsync(decide(escrow));
     }
 
+    private static object? GetFirstEvent(PayeeDecision decision) => decision.Event is ChannelBatch batch ? batch.Events[0] : decision.Event;
+
     /// <summary>Reserves part of the payer's credit at the channel list, which tracks all of the payer's channels. Returns null on success.</summary>
     private async Flow<Refusal?> AdmitAsync(PayerId payer, Amount credit, bool mustBeFirst = false)
     {
-        if (!credit.IsZero && payee.Quotas.IsStranger(payer.Value))
+        var needsQuota = !credit.IsZero && payee.Quotas.IsStranger(payer.Value);
+        if (needsQuota && await actor.AwaitAsync(TakeJournalQuotaAsync()) is { } refusal)
         {
-            // The channel and the channel list each write a row. An opening also counts its large terms and the two rows of the close.
-            Task<Refusal?> taken;
-            if (State.Terms is not null)
-            {
-                taken = payee.Quotas.StrangerJournal.TakeAsync(2 * PayeeChannelActor.RowBytes).AsTask();
-            }
-            else if (_openingQuota is { IsCompleted: false } or { IsCompletedSuccessfully: true, Result: null })
-            {
-                taken = _openingQuota;
-            }
-            else
-            {
-                taken = payee.Quotas.StrangerJournal.TakeAsync(6 * PayeeChannelActor.RowBytes).AsTask();
-                _openingQuota = taken;
-            }
-
-            if (await actor.AwaitAsync(taken) is { } refusal)
-            {
-                return refusal.Code == ErrorCodes.StrangerQuotaExceeded ? new Refusal(ErrorCodes.ChannelRefused, refusal.Message) : refusal;
-            }
+            return refusal.Code == ErrorCodes.StrangerQuotaExceeded ? new Refusal(ErrorCodes.ChannelRefused, refusal.Message) : refusal;
         }
 
         return await actor.AskListAsync(new ChannelListCommands.AdmitPayee(State.ChannelId, payer.Value, credit) { MustBeFirst = mustBeFirst });
+    }
+
+    private Task<Refusal?> TakeJournalQuotaAsync()
+    {
+        if (State.Terms is not null)
+        {
+            return payee.Quotas.StrangerJournal.TakeAsync(RowsPerTopUp * PayeeChannelActor.RowBytes).AsTask();
+        }
+
+        if (_openingQuota is { IsCompleted: false } or { IsCompletedSuccessfully: true, Result: null })
+        {
+            return _openingQuota;
+        }
+
+        _openingQuota = payee.Quotas.StrangerJournal.TakeAsync(RowsPerOpening * PayeeChannelActor.RowBytes).AsTask();
+        return _openingQuota;
     }
 
     private async Flow CloseAsync()
     {
         for (var retries = 1; IsCloseDue; retries++)
         {
-            await (_closeAttempt = SubmitCloseAsync(State));
+            _closeAttempt = SubmitCloseAsync(State);
+            await _closeAttempt;
 
             // Gas can take days to arrive. The watcher claims earnings at risk regardless of this backoff.
             var factor = Math.Clamp(retries / 2, 1, ChannelLimits.MaxCloseRetryDelay / ChannelLimits.CloseRetryDelay);

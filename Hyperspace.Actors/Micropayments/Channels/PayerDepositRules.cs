@@ -50,22 +50,22 @@ internal static class PayerDepositRules
     }
 
     /// <summary>Returns the event that starts a deposit, or null if the channel has changed since the plan was made.</summary>
-    public static object? Decide(this PayerChannelState state, DepositPlan plan, ulong validBefore) =>
-        plan switch
+    public static object? Decide(this PayerChannelState state, DepositPlan plan, ulong validBefore)
+    {
+        if (state.IsClosing || state.ToppingUpMicro > 0)
         {
-            _ when state.IsClosing || state.ToppingUpMicro > 0 => null,
-            { FromMicro: 0 } when !state.Funded && state.InFlight.IsEmpty => new PayerChannelEvents.Proposed(
-                state.Payee,
-                new ChannelTerms(plan.Terms) { DepositMicro = plan.AmountMicro },
-                Funded: true,
-                validBefore
-            ),
-            _ when plan.Terms.Equals(state.Terms) && plan.FromMicro == state.DepositMicro => new PayerChannelEvents.TopUpBegun(
-                state.DepositMicro + plan.AmountMicro,
-                validBefore
-            ),
-            _ => null,
-        };
+            return null;
+        }
+
+        if (plan.FromMicro == 0 && !state.Funded && state.InFlight.IsEmpty)
+        {
+            var terms = new ChannelTerms(plan.Terms) { DepositMicro = plan.AmountMicro };
+            return new PayerChannelEvents.Proposed(state.Payee, terms, Funded: true, validBefore);
+        }
+
+        var isUnchanged = plan.Terms.Equals(state.Terms) && plan.FromMicro == state.DepositMicro;
+        return isUnchanged ? new PayerChannelEvents.TopUpBegun(state.DepositMicro + plan.AmountMicro, validBefore) : null;
+    }
 
     /// <summary>Returns the unspent balance that an automatic deposit aims for. It starts at a multiple of the price and grows with use.</summary>
     public static ulong GetTargetMicro(this PayerChannelState state, ulong priceMicro, bool isStream, ulong limitMicro)
@@ -157,18 +157,29 @@ internal static class PayerDepositRules
         var terms = state.Reclaimable!.Terms;
         var isBatch = terms.Domain == (uint)ChannelDomain.Batch;
         var isReplaced = !terms.Equals(state.Terms);
-        var delay = isBatch ? terms.WithdrawDelaySeconds : (ulong)EscrowCalls.CloseGraceSeconds;
-        return escrow switch
+        var delay = GetWithdrawDelaySeconds(terms);
+        if (escrow is null)
         {
             // A complete withdrawal empties the batch escrow's record. Before a withdrawal is possible, an empty record comes from a faulty node.
-            null => isBatch && (state.IsWithdrawalMatured || isReplaced || state.IsIdleFor(TimeSpan.FromSeconds((long)delay), now))
-                ? ReclaimStep.End
-                : ReclaimStep.Wait,
-            _ when escrow.Finalized || (isBatch && escrow.Deposit == escrow.Settled) => ReclaimStep.End,
-            { CloseRequestedAt: > 0 } => escrow.BlockTime >= escrow.CloseRequestedAt + delay ? ReclaimStep.FinishWithdrawal : ReclaimStep.Wait,
-            _ => isReplaced || state.IsIdleFor(closeTimeout, now) ? ReclaimStep.StartWithdrawal : ReclaimStep.Wait,
-        };
+            var isWithdrawn = isBatch && (state.IsWithdrawalMatured || isReplaced || state.IsIdleFor(TimeSpan.FromSeconds((long)delay), now));
+            return isWithdrawn ? ReclaimStep.End : ReclaimStep.Wait;
+        }
+
+        if (escrow.Finalized || (isBatch && escrow.Deposit == escrow.Settled))
+        {
+            return ReclaimStep.End;
+        }
+
+        if (escrow.CloseRequestedAt > 0)
+        {
+            return escrow.BlockTime >= escrow.CloseRequestedAt + delay ? ReclaimStep.FinishWithdrawal : ReclaimStep.Wait;
+        }
+
+        return isReplaced || state.IsIdleFor(closeTimeout, now) ? ReclaimStep.StartWithdrawal : ReclaimStep.Wait;
     }
+
+    private static ulong GetWithdrawDelaySeconds(ChannelTerms terms) =>
+        terms.Domain == (uint)ChannelDomain.Batch ? terms.WithdrawDelaySeconds : (ulong)EscrowCalls.CloseGraceSeconds;
 
     /// <summary>Returns the events that end the reclaimed channel. An unresolved voucher counts as paid if the payee claimed it.</summary>
     public static ChannelBatch DecideReclaimed(this PayerChannelState state, EscrowChannel? escrow, string? transactionHash)
@@ -216,51 +227,72 @@ internal static class PayerDepositRules
             return (null, refusal);
         }
 
-        return terms switch
+        if (terms.Currency != open.Deposit.Currency.Code)
         {
-            _ when terms.Currency != open.Deposit.Currency.Code => (
-                null,
-                new Refusal(ErrorCodes.ChannelRefused, $"The payee accepts {terms.Currency}, not {open.Deposit.Currency}.")
-            ),
-            _ when open.ChainId is { } chain && chain != terms.ChainId => (
-                null,
-                new Refusal(ErrorCodes.ChannelRefused, $"The payee does not accept payments on chain {chain}.")
-            ),
-            _ when open.ChainId is null && open.Deposit.MicroUnits > availableMicro => (
+            return (null, new Refusal(ErrorCodes.ChannelRefused, $"The payee accepts {terms.Currency}, not {open.Deposit.Currency}."));
+        }
+
+        if (open.ChainId is { } chain && chain != terms.ChainId)
+        {
+            return (null, new Refusal(ErrorCodes.ChannelRefused, $"The payee does not accept payments on chain {chain}."));
+        }
+
+        if (open.ChainId is null && open.Deposit.MicroUnits > availableMicro)
+        {
+            return (
                 null,
                 new Refusal(
                     ErrorCodes.PaymentOverDeposit,
                     $"Insufficient credit with the payee: only {state.ToAmount(availableMicro)} is available, out of a credit limit of "
                         + $"{state.ToAmount(limitMicro)}. Open the channel with a smaller budget, or fund it with an on-chain deposit."
                 )
-            ),
-            _ when open.ChainId is null => (new(state.Payee, CreateTerms(state.ChannelKey, terms, payer, random, open.Deposit.MicroUnits)), null),
-            _ => (new(state.Payee, CreateFundedTerms(state.ChannelKey, terms, payer, random, open.Deposit.MicroUnits), Funded: true), null),
-        };
+            );
+        }
+
+        return open.ChainId is null
+            ? (new(state.Payee, CreateTerms(state.ChannelKey, terms, payer, random, open.Deposit.MicroUnits)), null)
+            : (new(state.Payee, CreateFundedTerms(state.ChannelKey, terms, payer, random, open.Deposit.MicroUnits), Funded: true), null);
     }
 
     /// <summary>Returns a refusal if a channel cannot be opened now, or null if it can.</summary>
-    public static Refusal? ValidateOpen(this PayerChannelState state, PayerChannelCommands.Open open) =>
-        open switch
+    public static Refusal? ValidateOpen(this PayerChannelState state, PayerChannelCommands.Open open)
+    {
+        if (state.ValidateKey(open.ChannelKey, open.Deposit.Currency) is { } refusal)
         {
-            _ when state.ValidateKey(open.ChannelKey, open.Deposit.Currency) is { } refusal => refusal,
-            _ when open.Deposit.IsZero => new Refusal(ErrorCodes.InvalidAmount, "The channel's budget must be greater than zero."),
-            _ when state.IsOpen => new Refusal(
-                ErrorCodes.Conflict,
-                $"Channel {state.ToView().ChannelId} to this payee is already open. Use it, top it up, or close it first."
-            ),
-            _ when state.Funded => state.FundingInProgress,
-            _ when !state.InFlight.IsEmpty => new Refusal(
-                ErrorCodes.Conflict,
-                "A payment is opening a channel to this payee. List the channels again shortly."
-            ),
-            _ when state.Contradictions > MaxContradictions => new Refusal(
+            return refusal;
+        }
+
+        if (open.Deposit.IsZero)
+        {
+            return new Refusal(ErrorCodes.InvalidAmount, "The channel's budget must be greater than zero.");
+        }
+
+        if (state.IsOpen)
+        {
+            return new Refusal(ErrorCodes.Conflict, $"Channel {state.ToView().ChannelId} to this payee is already open. Use it, top it up, or close it first.");
+        }
+
+        if (state.Funded)
+        {
+            return state.FundingInProgress;
+        }
+
+        if (!state.InFlight.IsEmpty)
+        {
+            return new Refusal(ErrorCodes.Conflict, "A payment is opening a channel to this payee. List the channels again shortly.");
+        }
+
+        if (state.Contradictions > MaxContradictions)
+        {
+            return new Refusal(
                 ErrorCodes.ChannelRefused,
                 "This payee has repeatedly reported a voucher as rejected and later counted it as paid. "
                     + "This peer will sign no more vouchers for the payee. Use another provider."
-            ),
-            _ => null,
-        };
+            );
+        }
+
+        return null;
+    }
 
     /// <summary>Creates the terms of a channel in the escrow that a payee offers. The terms are not validated.</summary>
     public static ChannelTerms CreateFundedTerms(ChannelKey key, PaymentTerms offer, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> random, ulong depositMicro)
@@ -277,25 +309,40 @@ internal static class PayerDepositRules
     /// Decides whether to start a top-up. Returns either the event to persist or a refusal. Returns neither if the deposit is already high enough or the same
     /// top-up is in progress.
     /// </summary>
-    public static (PayerChannelEvents.TopUpBegun? Event, Refusal? Refusal) Decide(this PayerChannelState state, PayerChannelCommands.TopUp topUp) =>
-        topUp switch
+    public static (PayerChannelEvents.TopUpBegun? Event, Refusal? Refusal) Decide(this PayerChannelState state, PayerChannelCommands.TopUp topUp)
+    {
+        if (!state.IsOpenChannel(topUp.ChannelId) || state.IsClosing)
         {
-            _ when !state.IsOpenChannel(topUp.ChannelId) || state.IsClosing => (null, NotOpen),
-            _ when topUp.DepositMicro > Amount.MaxMicroUnits => (null, new Refusal(ErrorCodes.InvalidAmount, "The deposit exceeds the maximum amount.")),
-            { ExpectedDepositMicro: { } from } when state.ToppingUpMicro == 0 && from != state.DepositMicro => (
+            return (null, NotOpen);
+        }
+
+        if (topUp.DepositMicro > Amount.MaxMicroUnits)
+        {
+            return (null, new Refusal(ErrorCodes.InvalidAmount, "The deposit exceeds the maximum amount."));
+        }
+
+        if (topUp.ExpectedDepositMicro is { } from && state.ToppingUpMicro == 0 && from != state.DepositMicro)
+        {
+            return (
                 null,
                 new Refusal(
                     ErrorCodes.Conflict,
                     $"Another top-up has already increased the deposit to {state.ToAmount(state.DepositMicro)}. If that deposit is not enough, top up again."
                 )
-            ),
-            _ when state.ToppingUpMicro > 0 && (topUp.ExpectedDepositMicro is not null || state.ToppingUpMicro != topUp.DepositMicro) => (
+            );
+        }
+
+        if (state.ToppingUpMicro > 0 && (topUp.ExpectedDepositMicro is not null || state.ToppingUpMicro != topUp.DepositMicro))
+        {
+            return (
                 null,
                 new Refusal(ErrorCodes.Conflict, $"A top-up to {state.ToAmount(state.ToppingUpMicro)} is already in progress. Wait for it to complete.")
-            ),
-            _ when topUp.DepositMicro <= state.DepositMicro => (null, null),
-            _ => (state.ToppingUpMicro > 0 ? null : new PayerChannelEvents.TopUpBegun(topUp.DepositMicro), null),
-        };
+            );
+        }
+
+        var isNeeded = topUp.DepositMicro > state.DepositMicro && state.ToppingUpMicro == 0;
+        return (isNeeded ? new PayerChannelEvents.TopUpBegun(topUp.DepositMicro) : null, null);
+    }
 
     /// <summary>
     /// Decides whether to start closing the channel. Returns the event to persist or a refusal. Both are null if the channel is already closing.

@@ -42,22 +42,22 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
     private const int SnapshotEvery = 1000;
     private readonly FetchServices _services;
     private readonly IChains? _chains;
-    private readonly FetchTimeouts _times;
+    private readonly FetchTimeouts _timeouts;
     private readonly Dictionary<string, RunningFetch> _running = new(StringComparer.Ordinal);
     private readonly List<IActorRef> _checkWaiters = [];
     private readonly UnpaidFetches _unpaid = new();
     private FetchState _state = new();
 
-    public FetchActor(FetchServices services, IChains? chains, FetchTimeouts times)
+    public FetchActor(FetchServices services, IChains? chains, FetchTimeouts timeouts)
         : base("fetches", Journals.Payments)
     {
         _services = services;
         _chains = chains;
-        _times = times;
+        _timeouts = timeouts;
 
         Recover<SnapshotOffer>(offer => _state = ((FetchSnapshot)offer.Snapshot).ToState());
         Recover<IFetchEvent>(evt => _state = _state.Apply(evt));
-        Recover<RecoveryCompleted>(_ => Timers.StartPeriodicTimer(nameof(CheckAuthorizations), new CheckAuthorizations(), _times.SweepInterval));
+        Recover<RecoveryCompleted>(_ => Timers.StartPeriodicTimer(nameof(CheckAuthorizations), new CheckAuthorizations(), _timeouts.SweepInterval));
 
         Command<FetchCommands.Fetch>(Fetch);
         Command<FetchCommands.Resolve>(Resolve);
@@ -107,31 +107,35 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         }
         else
         {
-            var run = new FetchCall(_services, _services.Registry.Get<ActorKeys.Fetches>(), command, call!);
-            switch (_state.Decide(command.IdempotencyKey, fingerprint, _services.Time.GetUtcNow()))
-            {
-                case FetchDecision.Refuse refuse:
-                    Sender.Tell(refuse.Refusal);
-                    break;
-                case FetchDecision.Resend { Authorization: { Amount: var signed } }
-                    when signed.Currency != command.MaxPrice.Currency || signed > command.MaxPrice:
-                    Sender.Tell(
-                        new Refusal(
-                            ErrorCodes.PaymentPending,
-                            $"A payment of {signed} was already sent for this request, and its outcome is unknown. The payment cannot be resent "
-                                + $"under the current maximum price of {command.MaxPrice}. Set the maximum price to {signed} to resend the same payment."
-                        )
-                    );
-                    break;
-                case FetchDecision.Resend again:
-                    Run(run, fingerprint, run.ResendAsync(again.Authorization));
-                    break;
-                case FetchDecision.SendNew ask:
-                    Run(run, fingerprint, run.RunAsync(ask.Number));
-                    break;
-                default:
-                    throw new InvalidOperationException("Unexpected fetch decision.");
-            }
+            Start(new FetchCall(_services, _services.Registry.Get<ActorKeys.Fetches>(), command, call!), fingerprint);
+        }
+    }
+
+    private void Start(FetchCall call, string fingerprint)
+    {
+        var command = call.Command;
+        switch (_state.Decide(command.IdempotencyKey, fingerprint, _services.Time.GetUtcNow()))
+        {
+            case FetchDecision.Refuse refuse:
+                Sender.Tell(refuse.Refusal);
+                break;
+            case FetchDecision.Resend { Authorization: { Amount: var signed } } when signed.Currency != command.MaxPrice.Currency || signed > command.MaxPrice:
+                Sender.Tell(
+                    new Refusal(
+                        ErrorCodes.PaymentPending,
+                        $"A payment of {signed} was already sent for this request, and its outcome is unknown. The payment cannot be resent "
+                            + $"under the current maximum price of {command.MaxPrice}. Set the maximum price to {signed} to resend the same payment."
+                    )
+                );
+                break;
+            case FetchDecision.Resend again:
+                Track(call, fingerprint, call.ResendAsync(again.Authorization));
+                break;
+            case FetchDecision.SendNew ask:
+                Track(call, fingerprint, call.RunAsync(ask.Number));
+                break;
+            default:
+                throw new InvalidOperationException("Unexpected fetch decision.");
         }
     }
 
@@ -153,7 +157,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         }
     }
 
-    private void Run(FetchCall call, string fingerprint, Task<Reply<FetchResponse>> run)
+    private void Track(FetchCall call, string fingerprint, Task<Reply<FetchResponse>> run)
     {
         var key = call.Command.IdempotencyKey;
         _running.Add(key, new RunningFetch(call, fingerprint, [Sender]));
@@ -271,22 +275,13 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
 
     private async Task ResolveAuthorizationsAsync(IActorRef self, IEnumerable<Authorization> open, DateTimeOffset now)
     {
-        using var deadline = new CancellationTokenSource(_times.ChainTimeout, _services.Time);
+        using var deadline = new CancellationTokenSource(_timeouts.ChainTimeout, _services.Time);
         HttpRequestException? lastError = null;
         foreach (var authorization in open)
         {
             try
             {
-                if (
-                    await GetOutcomeAsync(authorization, hasExpired: now >= authorization.ExpiresAt + _times.ExpiryGracePeriod, deadline.Token)
-                        .ConfigureAwait(false)
-                        is { } evt
-                    && await self.AskAsync<object>(new PersistFetchEvent(evt), Timeout.InfiniteTimeSpan, deadline.Token).ConfigureAwait(false)
-                        is Authorization { IsOpen: false } known
-                )
-                {
-                    await ChargeSessionAsync(known).ConfigureAwait(false);
-                }
+                await ResolveAuthorizationAsync(self, authorization, now, deadline.Token).ConfigureAwait(false);
             }
             catch (HttpRequestException e)
             {
@@ -298,6 +293,21 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         if (lastError is not null)
         {
             throw lastError;
+        }
+    }
+
+    private async Task ResolveAuthorizationAsync(IActorRef self, Authorization authorization, DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        var hasExpired = now >= authorization.ExpiresAt + _timeouts.ExpiryGracePeriod;
+        if (await GetOutcomeAsync(authorization, hasExpired, cancellationToken).ConfigureAwait(false) is not { } outcome)
+        {
+            return;
+        }
+
+        var reply = await self.AskAsync<object>(new PersistFetchEvent(outcome), Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false);
+        if (reply is Authorization { IsOpen: false } resolved)
+        {
+            await SettleReservationAsync(resolved).ConfigureAwait(false);
         }
     }
 
@@ -336,7 +346,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         return null;
     }
 
-    private Task ChargeSessionAsync(Authorization known)
+    private Task SettleReservationAsync(Authorization known)
     {
         var signed = known.Signed;
         var startedAt = DateTimeOffset.FromUnixTimeMilliseconds(known.Signed.AtMs);

@@ -59,13 +59,13 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
     {
         lock (_gate)
         {
-            if (GetSpare() < units)
+            if (RefreshSpare() < units)
             {
                 return false;
             }
 
-            _spare = _spare - units;
-            _taken = _taken + units;
+            _spare -= units;
+            _taken += units;
             _isActive = true;
             return true;
         }
@@ -75,7 +75,7 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
     {
         lock (_gate)
         {
-            return GetSpare() >= units;
+            return RefreshSpare() >= units;
         }
     }
 
@@ -103,7 +103,7 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
         bool isOwn;
         lock (_gate)
         {
-            var spare = GetSpare();
+            var spare = RefreshSpare();
             if (spare >= units)
             {
                 return null;
@@ -132,10 +132,10 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
         lock (_gate)
         {
             // A small refund extends the lease, which saves a write. The leader credits any other refund, and never goes below zero.
-            var spare = GetSpare();
+            var spare = RefreshSpare();
             var local = _idleTimer is not null && units <= _taken && spare + units <= limit / BlocksPerLimit ? units : 0;
             _spare = spare + local;
-            _taken = _taken - Math.Min(units, _taken);
+            _taken -= Math.Min(units, _taken);
             Adjust(-(long)(units - local), day: null);
         }
     }
@@ -147,7 +147,7 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
     {
         lock (_gate)
         {
-            Adjust(-(long)GetSpare(), _leaseDay);
+            Adjust(-(long)RefreshSpare(), _leaseDay);
             _spare = 0;
         }
     }
@@ -159,7 +159,7 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
     {
         lock (_gate)
         {
-            return new QuotaView(leasedUnits - Math.Min(GetSpare(), leasedUnits), limit);
+            return new QuotaView(leasedUnits - Math.Min(RefreshSpare(), leasedUnits), limit);
         }
     }
 
@@ -180,7 +180,7 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
 
         lock (_gate)
         {
-            var spare = GetSpare();
+            var spare = RefreshSpare();
             if (localDay != _localDay)
             {
                 Adjust(-(long)lease.Units, lease.Day);
@@ -216,7 +216,8 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
         }
     }
 
-    private ulong GetSpare()
+    /// <summary>Discards the lease if its day has ended, and returns the unused units.</summary>
+    private ulong RefreshSpare()
     {
         var today = QuotaState.GetDay(time.GetUtcNow());
         if (today != _localDay)

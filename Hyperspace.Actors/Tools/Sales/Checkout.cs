@@ -55,7 +55,8 @@ internal sealed class Checkout(HttpShop shop, SaleRequest request, ChargeRoute? 
             var settlers = shop.Upto.GetAsync(route.Price.Currency);
             var batch = route.IsMetered ? [] : await shop.ListBatchOffersAsync(route.Price).ConfigureAwait(false);
             var upto = (await settlers.ConfigureAwait(false)).Select(offer => shop.Charges.CreateUptoOffer(route, offer.Chain, offer.Settler));
-            if (charge.X402 with { OtherAccepts = [.. batch, .. upto] } is not { Accepts: [], OtherAccepts: [] } and var x402)
+            var x402 = charge.X402 with { OtherAccepts = [.. batch, .. upto] };
+            if (x402 is not { Accepts: [], OtherAccepts: [] })
             {
                 return SaleResponses.PaymentRequired(problem, [.. charge.Mpp, .. mpp], x402);
             }
@@ -143,20 +144,7 @@ internal sealed class Checkout(HttpShop shop, SaleRequest request, ChargeRoute? 
         var opened = await Channels
             .AskChannelAsync<PayeeChannelView>(new PayeeChannelCommands.OpenOnChain(id, _credential.ChainId, _credential.Profile.Domain))
             .ConfigureAwait(false);
-        var refusal = opened.Value switch
-        {
-            null => opened.Refusal,
-
-            // A third party that has seen a peer's vouchers must not be able to spend its balance.
-            var channel when !channel.PayerPeerId.Value.StartsWith(OnChainPayerPrefix, StringComparison.Ordinal) => new Refusal(
-                ErrorCodes.ChannelRefused,
-                "This payment channel is reserved for calls over the peer-to-peer protocol. Open a separate channel to pay over HTTP."
-            ),
-            var channel when channel.Deposit.Currency != session!.UnitPrice.Currency => new(ErrorCodes.ChannelRefused, "The channel uses another currency."),
-            var channel => _credential.Action == SessionAction.Close && Channels.GetStreams(channel.PayerPeerId, id).Exists(s => s.IsInArrears)
-                ? PaidStreams.Busy
-                : null,
-        };
+        var refusal = opened.Value is { } channel ? ValidateChannel(channel) : opened.Refusal;
         if (refusal is not null)
         {
             return (null, false, refusal);
@@ -187,7 +175,28 @@ internal sealed class Checkout(HttpShop shop, SaleRequest request, ChargeRoute? 
         };
     }
 
-    private async Task<(PaidStream?, SaleResponse?)> StartAsync(PayeeChannelView channel, string product, Amount? upfront)
+    private Refusal? ValidateChannel(PayeeChannelView channel)
+    {
+        // A third party that has seen a peer's vouchers must not be able to spend its balance.
+        if (!channel.PayerPeerId.Value.StartsWith(OnChainPayerPrefix, StringComparison.Ordinal))
+        {
+            return new Refusal(
+                ErrorCodes.ChannelRefused,
+                "This payment channel is reserved for calls over the peer-to-peer protocol. Open a separate channel to pay over HTTP."
+            );
+        }
+
+        if (channel.Deposit.Currency != session!.UnitPrice.Currency)
+        {
+            return new(ErrorCodes.ChannelRefused, "The channel uses another currency.");
+        }
+
+        var closesWhileOwing =
+            _credential.Action == SessionAction.Close && Channels.GetStreams(channel.PayerPeerId, _credential.ChannelId).Exists(s => s.IsInArrears);
+        return closesWhileOwing ? PaidStreams.Busy : null;
+    }
+
+    private async Task<(PaidStream? Stream, SaleResponse? Response)> StartAsync(PayeeChannelView channel, string product, Amount? upfront)
     {
         var unlimited = channel.Deposit with { MicroUnits = Amount.MaxMicroUnits };
         var stream = new PaidStream(Channels, channel.PayerPeerId, Guid.NewGuid().ToString("N"), channel.ChannelId, product, unlimited)
@@ -198,15 +207,16 @@ internal sealed class Checkout(HttpShop shop, SaleRequest request, ChargeRoute? 
         // Another request may have changed the channel before the stream was registered.
         var read = Channels.Add(stream, isStranger: true)
             ?? await Channels.AskChannelAsync<PayeeChannelView>(new PayeeChannelCommands.Get(channel.ChannelId, null)).ConfigureAwait(false);
-        if (read.Value is not { Open: true } current || current.Spent + upfront > current.Accepted)
+        if (read.Value is not { Open: true } current)
         {
             stream.Dispose();
-            return (
-                null,
-                read.Value is { Open: true }
-                    ? await RequireVoucherAsync(read.Value, upfront!.Value).ConfigureAwait(false)
-                    : SaleResponses.Refused(read.Refusal ?? PaidStreams.Busy)
-            );
+            return (null, SaleResponses.Refused(read.Refusal ?? PaidStreams.Busy));
+        }
+
+        if (upfront is { } needed && current.Spent + needed > current.Accepted)
+        {
+            stream.Dispose();
+            return (null, await RequireVoucherAsync(current, needed).ConfigureAwait(false));
         }
 
         stream.Update(current);
