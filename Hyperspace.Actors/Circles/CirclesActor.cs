@@ -140,8 +140,9 @@ internal sealed class CirclesActor : JournaledActor
 
     private void Leave(string name)
     {
+        // A dry run finds the circle. The decision is repeated once the list of accepted records is published.
         var circle = State.Leave(name, "", _signer).Value is [.., CircleEvents.Left left] ? left.CircleId : null;
-        RunFirst(
+        RunThenContinue(
             circle is not null && _services.Exchange.CanWrite(Audience.ForCircle(circle)) ? [circle] : [],
             id => _services.Moderation.ListAcceptedAsync(id, _state.Self),
             lists => ExecuteAndAnnounce(name, State.Leave(name, lists.FirstOrDefault(""), _signer), GetList)
@@ -150,7 +151,8 @@ internal sealed class CirclesActor : JournaledActor
 
     private void Configure(CircleCommands.Configure set)
     {
-        if (State.Configure(set, _signer) is var decision && (decision.IsRefused || set.ReviewsLessons is null))
+        var decision = State.Configure(set, _signer);
+        if (decision.IsRefused || set.ReviewsLessons is null)
         {
             Execute(decision, () => GetView(set.Name));
             return;
@@ -159,7 +161,7 @@ internal sealed class CirclesActor : JournaledActor
         void Apply() => ExecuteAndAnnounce(set.Name, State.Configure(set, _signer), () => GetView(set.Name));
         if (set.ReviewsLessons == true && _state.FindByName(set.Name) is { Log.Roster.IsReviewed: false } circle)
         {
-            RunFirst([circle.Id], _services.Moderation.ApproveCurrentAsync, _ => Apply());
+            RunThenContinue([circle.Id], _services.Moderation.ApproveCurrentAsync, _ => Apply());
         }
         else
         {
@@ -222,7 +224,7 @@ internal sealed class CirclesActor : JournaledActor
             return;
         }
 
-        RunFirst(
+        RunThenContinue(
             [recover.From],
             address => _services.Joins.FetchLogAsync(address, recover.RecoveryKey),
             logs =>
@@ -258,7 +260,14 @@ internal sealed class CirclesActor : JournaledActor
         }
 
         var plan = RoleChange.Plan(set, circle.Log.Roster, _services.Circles.GetNames(circle), _state.Self, State.Now);
-        return plan.Value is { } change && State.SetRole(set.Name, change, change.Peers.Select(_ => ""), null, _signer).Refusal is { } refusal ? refusal : plan;
+        if (plan.Value is not { } change)
+        {
+            return plan;
+        }
+
+        // A dry run with empty record lists finds a refusal before anything is published.
+        var dryRun = State.SetRole(set.Name, change, change.Peers.Select(_ => ""), null, _signer);
+        return dryRun.Refusal is { } refusal ? refusal : plan;
     }
 
     private void SetRole(CircleCommands.SetRole set)
@@ -297,22 +306,29 @@ internal sealed class CirclesActor : JournaledActor
     }
 
     /// <summary>Preserves what a new role would void: the records of a peer that stops writing, and the decisions of an admin that becomes a member.</summary>
-    private void PrepareRole(LocalCircle circle, RoleChange change, Action<IEnumerable<string>> next)
-    {
-        async Task<Reply<string>> PublishAsync(string peer) =>
-            (circle.Log.Roster.Find(peer)?.WritingRole, change.Role) switch
-            {
-                (> CircleRole.None, < CircleRole.Member) => await _services.Moderation.ListAcceptedAsync(circle.Id, peer).ConfigureAwait(false),
-                (CircleRole.Admin, CircleRole.Member)
-                    when await _services.Moderation.RenewAsync(circle.Id, peer).ConfigureAwait(false) is { Refusal: { } refusal } => refusal,
-                _ => "",
-            };
+    private void PrepareRole(LocalCircle circle, RoleChange change, Action<IEnumerable<string>> next) =>
+        RunThenContinue([.. change.Peers], peer => PreserveAsync(circle, peer, change.Role), next);
 
-        RunFirst([.. change.Peers], PublishAsync, next);
+    private async Task<Reply<string>> PreserveAsync(LocalCircle circle, string peer, CircleRole newRole)
+    {
+        var oldRole = circle.Log.Roster.Find(peer)?.WritingRole;
+        var stopsWriting = oldRole > CircleRole.None && newRole < CircleRole.Member;
+        if (stopsWriting)
+        {
+            return await _services.Moderation.ListAcceptedAsync(circle.Id, peer).ConfigureAwait(false);
+        }
+
+        var stopsModerating = oldRole == CircleRole.Admin && newRole == CircleRole.Member;
+        if (stopsModerating && await _services.Moderation.RenewAsync(circle.Id, peer).ConfigureAwait(false) is { Refusal: { } refusal })
+        {
+            return refusal;
+        }
+
+        return "";
     }
 
     /// <summary>Runs an operation for each subject, and then continues in the actor.</summary>
-    private void RunFirst<T>(List<string> subjects, Func<string, Task<Reply<T>>> run, Action<IEnumerable<T>> next)
+    private void RunThenContinue<T>(List<string> subjects, Func<string, Task<Reply<T>>> run, Action<IEnumerable<T>> next)
         where T : class
     {
         Continue Refuse(Refusal refusal) => new(() => Sender.Tell(refusal));
@@ -350,8 +366,9 @@ internal sealed class CirclesActor : JournaledActor
     {
         var connected = _services.Network.ConnectedPeers.Union(_services.Network.LimitedPeers);
         var members = connected.Where(peer => _services.Circles.IsMember(circle, peer.ToString())).ToList();
-        var isInformed = await Task.WhenAll(members.Select(peer => AnnounceAsync(circle.Id, peer))).ConfigureAwait(false);
-        return members.Where((_, index) => isInformed[index]).Select(peer => peer.ToString());
+        var announcements = members.Select(async peer => (Peer: peer, IsInformed: await AnnounceAsync(circle.Id, peer).ConfigureAwait(false)));
+        var results = await Task.WhenAll(announcements).ConfigureAwait(false);
+        return results.Where(result => result.IsInformed).Select(result => result.Peer.ToString());
     }
 
     private async Task<bool> AnnounceAsync(string circleId, PeerId member)
@@ -388,16 +405,20 @@ internal sealed class CirclesActor : JournaledActor
                 evt => _state = _state.Apply(evt),
                 () =>
                 {
-                    var before = _services.Circles.State.Active.Select(circle => circle.Id).ToList();
-                    _services.Circles.Update(_state);
-                    foreach (var lost in _state.Circles.Where(circle => !circle.HasLeft && before.Contains(circle.Id) && !State.IsActive(circle)))
-                    {
-                        Log.Warning("{0} Ask an admin of the circle for a new ticket.", lost.DescribeEnd(_state.Self));
-                    }
-
+                    PublishState();
                     reply(replyTo);
                 }
             );
+        }
+    }
+
+    private void PublishState()
+    {
+        var before = _services.Circles.State.Active.Select(circle => circle.Id).ToList();
+        _services.Circles.Update(_state);
+        foreach (var lost in _state.Circles.Where(circle => !circle.HasLeft && before.Contains(circle.Id) && !State.IsActive(circle)))
+        {
+            Log.Warning("{0} Ask an admin of the circle for a new ticket.", lost.DescribeEnd(_state.Self));
         }
     }
 

@@ -84,7 +84,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         });
         Receive<SyncRequested>(requested => Sync(requested.Link, requested.PullBack));
         Receive<SyncCompleted>(OnSyncCompleted);
-        Receive<SyncDue>(_ => SyncWithRandomMembers());
+        Receive<SyncDue>(_ => OnSyncDue());
         Receive<PruneDue>(_ => Prune());
         Receive<JoinsDue>(due => RetryJoins(due.Delay));
         Receive<JoinsRetried>(retried =>
@@ -97,6 +97,8 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     private CirclesState State => _services.Circles.State;
+
+    private IEnumerable<PeerId> ReachablePeers => _services.Network.ConnectedPeers.Concat(_services.Network.LimitedPeers);
 
     protected override void PreStart()
     {
@@ -203,8 +205,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
     // A connected peer that misses the announcement of its removal would otherwise consider itself a member until its hourly sync.
     private bool IsOwedItsRemoval(Link link) =>
-        State.Find(link.CircleId)?.Log.Roster.FindEnd(link.Peer.ToString())?.Author == State.Self
-        && _services.Network.ConnectedPeers.Concat(_services.Network.LimitedPeers).Contains(link.Peer);
+        State.Find(link.CircleId)?.Log.Roster.FindEnd(link.Peer.ToString())?.Author == State.Self && ReachablePeers.Contains(link.Peer);
 
     private void ScheduleJoins(TimeSpan delay)
     {
@@ -235,21 +236,30 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         }
     }
 
-    private void DropGuests() =>
-        _services.Circles.DropGuests(id => _services.Network.ConnectedPeers.Concat(_services.Network.LimitedPeers).Contains(PeerId.Parse(id)));
+    private void DropGuests() => _services.Circles.DropGuests(id => ReachablePeers.Contains(PeerId.Parse(id)));
 
-    private void SyncWithRandomMembers()
+    private void OnSyncDue()
     {
         _services.Syncs.SaveDaily();
         DropGuests();
-        var connected = _services.Network.ConnectedPeers.Concat(_services.Network.LimitedPeers).ToHashSet();
+        var connected = ReachablePeers.ToHashSet();
+        RedialLostMembers(connected);
+        SyncWithRandomMembers(connected);
+        PublishProfile();
+        UpdateRendezvous();
+    }
 
+    private void RedialLostMembers(HashSet<PeerId> connected)
+    {
         // The end of a limited circuit is not reported, so no retry is scheduled for a member that was lost that way.
         foreach (var link in _links.Where(l => !connected.Contains(l.Key.Peer) && !l.Value.IsRunning && !Timers.IsTimerActive(l.Key)).ToList())
         {
             Sync(link.Key, pullBack: false);
         }
+    }
 
+    private void SyncWithRandomMembers(HashSet<PeerId> connected)
+    {
         foreach (var circle in _links.Keys.GroupBy(link => link.CircleId))
         {
             var links = circle.Where(link => connected.Contains(link.Peer)).ToList();
@@ -262,9 +272,6 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
                 Sync(links[_services.Random.Next(links.Count)], pullBack: false);
             }
         }
-
-        PublishProfile();
-        UpdateRendezvous();
     }
 
     private void UpdateRendezvous() => _services.Rendezvous.SetCircleTopics(CircleTopics.Create(State));
@@ -302,12 +309,12 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         _services.Network.AddAddresses(link.Peer, member is null ? [] : MemberProfiles.ParseAddresses(circles.GetProfile(circle, member).Addresses));
         await _services.Membership.ExchangeLogsAsync(link.CircleId, link.Peer, pullBack).ConfigureAwait(false);
 
-        // A guest reader is not in the log, and has no records of its own.
         if (circle.HasLeft)
         {
             return "No member has confirmed that this peer left.";
         }
 
+        // A guest reader is not in the log, and has no records of its own.
         if (State.Find(link.CircleId) is { Log.Roster.NeedsUpgrade: false } merged && State.IsActive(merged) && merged.Log.FindMember(id) is not null)
         {
             return await _services.Records.PullAsync(link.CircleId, link.Peer, _stopping.Token).ConfigureAwait(false)
@@ -355,13 +362,16 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         else
         {
             _log.Debug("Failed to sync a circle with {0}: {1}", completed.Link.Peer, completed.Error);
-            var network = _services.Network;
-            var peer = completed.Link.Peer;
-            var max = network.ConnectedPeers.Contains(peer) || network.LimitedPeers.Contains(peer) ? MaxBackoff : CircleLimits.MaxRedialDelay;
-            var delay = state.Backoff < max ? state.Backoff : max;
-            Timers.StartSingleTimer(completed.Link, new SyncRequested(completed.Link, PullBack: false), delay);
-            state.Backoff = delay * 2;
+            ScheduleRetry(completed.Link, state);
         }
+    }
+
+    private void ScheduleRetry(Link link, LinkState state)
+    {
+        var max = ReachablePeers.Contains(link.Peer) ? MaxBackoff : CircleLimits.MaxRedialDelay;
+        var delay = state.Backoff < max ? state.Backoff : max;
+        Timers.StartSingleTimer(link, new SyncRequested(link, PullBack: false), delay);
+        state.Backoff = delay * 2;
     }
 
     private void PublishProfile()

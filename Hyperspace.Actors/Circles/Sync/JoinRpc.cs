@@ -33,6 +33,7 @@ internal sealed class JoinRpc(
     private const int MaxContacts = 16;
     private const int EntriesPerReply = MembershipRpc.MaxBatchBytes / CircleLimits.MaxEntryBytes;
     private const int MaxReplies = 256;
+    private const int MaxErrorLength = 256;
     private static readonly TimeSpan NextContactDelay = TimeSpan.FromSeconds(2);
 
     /// <summary>Registers the RPC handler.</summary>
@@ -47,20 +48,22 @@ internal sealed class JoinRpc(
         var log = circle.Log;
         var offline = log.Roster.Members.Select(member => member.PeerId).Except([circles.State.Self, .. informed]);
         var known = offline.ToLookup(id => circle.CountKnownTo(id, syncs.FindEntry(circle.Id, id)));
-        var backlogs = known.OrderBy(members => members.Key).Select(members => TicketBacklog.Pack(log, members.Key, known)).ToList();
-        var bytes = 0;
+        var backlogs = known
+            .OrderBy(members => members.Key)
+            .Select(members => (Members: members, Packed: TicketBacklog.Pack(log, members.Key, known)))
+            .ToList();
         var contacts = GetContacts(circle, CircleRole.Reader).Prepend(ToContact(network.LocalPeer, network.ListenAddresses));
         var ticket = new CircleTicket
         {
-            Contacts = { contacts.TakeWhile(contact => (bytes += contact.CalculateSize()) <= CircleLimits.MaxTicketContactBytes) },
+            Contacts = { LimitToTicketSize(contacts) },
             Circle = MembershipLog.ToBytes(circle.Id[..(2 * Tickets.CircleIdBytes)]),
             CircleSuffix = MembershipLog.ToBytes(circle.Id[(2 * Tickets.CircleIdBytes)..]),
             Secret = secret,
-            Backlog = backlogs.Find(backlog => backlog is not null),
+            Backlog = backlogs.Select(backlog => backlog.Packed).FirstOrDefault(packed => packed is not null),
         };
         var terms = log.Entries[^1].Content.Ticket;
         var names = circles.GetNames(circle);
-        var outdated = known.OrderBy(members => members.Key).TakeWhile((_, index) => backlogs[index] is null).SelectMany(members => members);
+        var outdated = backlogs.TakeWhile(backlog => backlog.Packed is null).SelectMany(backlog => backlog.Members);
         return new(Tickets.Format(ticket), Tickets.ToTime(terms.ExpiresS), Tickets.GetId(terms.Key), [.. outdated.Select(id => names.GetName(id)!)]);
     }
 
@@ -129,18 +132,34 @@ internal sealed class JoinRpc(
             : result;
     }
 
+    private static IEnumerable<CircleContact> LimitToTicketSize(IEnumerable<CircleContact> contacts)
+    {
+        var bytes = 0;
+        foreach (var contact in contacts)
+        {
+            bytes += contact.CalculateSize();
+            if (bytes > CircleLimits.MaxTicketContactBytes)
+            {
+                yield break;
+            }
+
+            yield return contact;
+        }
+    }
+
     private static bool IsTemporary(Refusal? refusal) => refusal?.Code is ErrorCodes.PeerUnreachable or ErrorCodes.NotFound;
 
     private Reply<CircleView> ReportUnusedTicket(Reply<CircleView> joined, PendingJoin join)
     {
         var state = circles.State;
+        if (joined.Value is not { } view)
+        {
+            return joined;
+        }
+
+        var wasMember = state.Find(view.Id)?.Log.FindMember(state.Self) is { IsGuest: false } self && self.Admission.Ticket != join.Key;
         var unused = new CircleProblem(false, "This peer was already a member, so the ticket was not used.", "To use it, leave the circle first.");
-        return joined.Value is { } view && state.Find(view.Id)?.Log.FindMember(state.Self) is { IsGuest: false } self && self.Admission.Ticket != join.Key
-            ? view with
-            {
-                Problems = [.. view.Problems, unused],
-            }
-            : joined;
+        return wasMember ? view with { Problems = [.. view.Problems, unused] } : joined;
     }
 
     private async Task<Reply<CircleView>> DeferAsync(PendingJoin join, Refusal cause)
@@ -210,7 +229,8 @@ internal sealed class JoinRpc(
             }
         }
 
-        return failures.MinBy(failure => failure.Code == ErrorCodes.PeerUnreachable) ?? CirclesState.UnknownTicket;
+        // A member's refusal explains more than a failure to connect.
+        return failures.Find(failure => failure.Code != ErrorCodes.PeerUnreachable) ?? failures.FirstOrDefault() ?? CirclesState.UnknownTicket;
     }
 
     private async Task<Attempt> RedeemAsync(PendingJoin join, PeerAddresses contact)
@@ -260,7 +280,7 @@ internal sealed class JoinRpc(
         {
             // Any other error, such as a full disk, is that member's own.
             var code = reply.ErrorCode is ErrorCodes.TooLarge or ErrorCodes.OperationDenied ? reply.ErrorCode : ErrorCodes.NotFound;
-            return new(new Refusal(code, Truncation.ToLength(reply.ErrorMessage, 256)), ParseContacts(reply.Admins));
+            return new(new Refusal(code, Truncation.ToLength(reply.ErrorMessage, MaxErrorLength)), ParseContacts(reply.Admins));
         }
 
         if (entries is not [var first, ..] || !join.IsFor(first.Id))
