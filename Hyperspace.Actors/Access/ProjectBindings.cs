@@ -20,6 +20,7 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
     private const int MaxScannedFolders = 4_096;
     private const int MaxRepositories = 256;
     private const int MaxNesting = 4;
+    private const int IdBytes = 12;
     private static readonly ProjectScope Unbound = new(Audience.Private, ScopeKind.Unbound);
 
     /// <summary>Whether paths that differ only in case name the same folder.</summary>
@@ -52,7 +53,7 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
 
         // A folder that this peer cannot see, such as one in a container, could be a clone of a bound project.
         var repository = GitRepository.Find(path);
-        var scope = bindings.Count == 0 ? null : Find(path, 0);
+        var scope = bindings.Count == 0 ? null : Find(path, nesting: 0);
         scope ??= FindByListing(repository);
         scope ??= MayUseFallback(path, repository) ? fallback : Unbound;
         var ids = GetIds(path, repository);
@@ -299,7 +300,6 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
             var matches = bindings.Where(b => b.Folder.Equals(path, StringComparison.OrdinalIgnoreCase));
             if (matches.MaxBy(b => b.Folder == path) is { } binding)
             {
-                // Linux can mount a file system that ignores case, as WSL does.
                 var id = GetId(binding.Folder);
                 if (IgnoresCase || binding.Folder == path)
                 {
@@ -307,6 +307,7 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
                     return new ProjectScope(audience) { ProjectIds = [id], IsListed = true };
                 }
 
+                // The folder may still be the same, because Linux can mount a file system that ignores case, as WSL does.
                 return Unbound;
             }
         }
@@ -318,6 +319,6 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
     {
         var canonical = IgnoresCase ? location.ToLowerInvariant() : location;
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes(canonical));
-        return ProjectScope.ProjectPrefix + Convert.ToHexStringLower(hash, 0, 12);
+        return ProjectScope.ProjectPrefix + Convert.ToHexStringLower(hash, 0, IdBytes);
     }
 }

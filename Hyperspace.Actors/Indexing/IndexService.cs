@@ -28,7 +28,9 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
     private readonly ILogger _logger;
     private readonly KeyedRateLimiter<object> _requests = new(IndexLimits.RequestsPerMinute, IndexLimits.MaxTrackedCallers);
     private readonly CallerAllowances _allowances = new();
-    private readonly WakeSignal[] _wake = [new(), new(), new()];
+    private readonly WakeSignal _recordsDue = new();
+    private readonly WakeSignal _termListsDue = new();
+    private readonly WakeSignal _syncDue = new();
     private ImmutableList<Subscription> _subscriptions = [];
 
     public IndexService(IEnumerable<IndexKind> kinds, DhtIndexRouting routing, IRpc rpc, ISwitch network, TimeProvider time, ILogger<IndexService> logger)
@@ -55,7 +57,8 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
             ?? throw new ArgumentException($"The index does not accept this {record.Type} record: it is invalid, expired or not public.", nameof(record));
         if (_routing.IsEnabled && Locked(Add))
         {
-            _wake[entry.IsTermList ? 1 : 0].Set();
+            var signal = entry.IsTermList ? _termListsDue : _recordsDue;
+            signal.Set();
         }
 
         bool Add(DateTimeOffset now)
@@ -113,9 +116,9 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
     {
         using var observation = _network.Observe(this);
         await Task.WhenAll(
-                RunLoopAsync(_wake[0], () => WriteNextAsync(termLists: false, stoppingToken), stoppingToken),
-                RunLoopAsync(_wake[1], () => WriteNextAsync(termLists: true, stoppingToken), stoppingToken),
-                RunLoopAsync(_wake[2], () => SyncNextAsync(stoppingToken), stoppingToken)
+                RunLoopAsync(_recordsDue, () => WriteNextAsync(termLists: false, stoppingToken), stoppingToken),
+                RunLoopAsync(_termListsDue, () => WriteNextAsync(termLists: true, stoppingToken), stoppingToken),
+                RunLoopAsync(_syncDue, () => SyncNextAsync(stoppingToken), stoppingToken)
             )
             .ConfigureAwait(false);
     }
@@ -227,7 +230,12 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
         }
     }
 
-    private void WakeAll() => Array.ForEach(_wake, signal => signal.Set());
+    private void WakeAll()
+    {
+        _recordsDue.Set();
+        _termListsDue.Set();
+        _syncDue.Set();
+    }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "Index maintenance failed and will be retried.")]
     private static partial void LogFailure(ILogger logger, Exception exception);

@@ -11,6 +11,9 @@ internal sealed class IndexStore
     // Bounds the cost of a write, because each check scans the term lists of a prefix.
     private const int MaxCheckedTerms = 8;
 
+    // A full store frees one of this many equal parts.
+    private const int StoreParts = 16;
+
     private readonly Dictionary<ulong, Stored> _byId = [];
     private readonly Dictionary<(string, PeerId, IndexKey, string), Stored> _byIdentity = [];
     private readonly Dictionary<IndexKey, List<Stored>> _byKey = [];
@@ -157,7 +160,9 @@ internal sealed class IndexStore
             shares.Enqueue(new Queue<Stored>(share.OrderBy(stored => stored.Arrival)), -share.Sum(stored => (long)stored.Size));
         }
 
-        while (_bytes[added.Kind] > added.Kind.MaxStoreBytes / 16 * 15 && shares.TryDequeue(out var largest, out var rank))
+        // The queue returns the lowest rank first, so a share's rank is its negated size.
+        var targetBytes = added.Kind.MaxStoreBytes / StoreParts * (StoreParts - 1);
+        while (_bytes[added.Kind] > targetBytes && shares.TryDequeue(out var largest, out var rank))
         {
             var oldest = largest.Dequeue();
             Remove(oldest);

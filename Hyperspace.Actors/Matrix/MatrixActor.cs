@@ -54,8 +54,8 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         }
 
         var self = Self;
-        _onDirectoryChanged = () => self.Tell(Tick.DirectoryChanged);
-        _commits = new GroupCommit(store, () => self.Tell(Tick.Commit), WriteFailedRefusal);
+        _onDirectoryChanged = () => self.Tell(new DirectoryChanged());
+        _commits = new GroupCommit(store, () => self.Tell(new CommitDue()), WriteFailedRefusal);
 
         _comparison = Context.ActorOf(ActorProps.Create(() => new AuthorComparisonActor(self, registry, services)), "author-comparison");
 
@@ -76,16 +76,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         Receive<MatrixCommands.Feedback>(OnFeedback);
         Receive<MatrixCommands.Observe>(OnObserve);
         Receive<MatrixMessages.Offered>(OnOffered);
-        Receive<MatrixCommands.SetSkills>(set =>
-        {
-            _state.Index.Ids.Where(MatrixCommands.SetSkills.Owns).Except(set.Skills.Select(skill => skill.Id)).ToList().ForEach(_state.Index.Remove);
-            foreach (var skill in set.Skills)
-            {
-                _state.Index.Put(skill, long.MaxValue);
-            }
-
-            _commits.Schedule();
-        });
+        Receive<MatrixCommands.SetSkills>(OnSetSkills);
         Receive<MatrixMessages.Fetch>(fetch => Fetch(fetch.Capabilities));
         Receive<PublicSums>(OnPublicSums);
         Receive<RecordChanges>(changes =>
@@ -94,7 +85,9 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             _commits.Schedule();
             Sender.Tell(Akka.Done.Instance);
         });
-        Receive<Tick>(OnTick);
+        Receive<CommitDue>(_ => _commits.Commit());
+        Receive<MaintenanceDue>(_ => OnMaintenanceDue());
+        Receive<DirectoryChanged>(_ => OnDirectoryChanged());
         RegisterChildHandlers();
     }
 
@@ -113,11 +106,11 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 
     protected override void PreStart()
     {
-        Timers.StartPeriodicTimer(Tick.Expire, Tick.Expire, ExpiryInterval);
+        Timers.StartPeriodicTimer(nameof(MaintenanceDue), new MaintenanceDue(), ExpiryInterval);
         _services.Directory.Changed += _onDirectoryChanged;
         var self = Self;
         var stored = _services.Exchange.Records.Subscribe([EnvelopeTypes.MatrixDelta], self.DeliverAsync);
-        stored.WaitAsync().PipeTo(self, success: _ => Tick.Expire);
+        stored.WaitAsync().PipeTo(self, success: _ => new MaintenanceDue());
         _subscriptions =
         [
             stored,
@@ -154,6 +147,17 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         _state.Dispose();
     }
 
+    private void OnSetSkills(MatrixCommands.SetSkills set)
+    {
+        _state.Index.Ids.Where(MatrixCommands.SetSkills.Owns).Except(set.Skills.Select(skill => skill.Id)).ToList().ForEach(_state.Index.Remove);
+        foreach (var skill in set.Skills)
+        {
+            _state.Index.Put(skill, long.MaxValue);
+        }
+
+        _commits.Schedule();
+    }
+
     private void OnFeedback(MatrixCommands.Feedback vote)
     {
         // Redact first, because the query can leave this peer as hashed words in the sums.
@@ -172,7 +176,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
                 new Refusal(
                     ErrorCodes.TooLarge,
                     $"This peer already tracks outcomes for {MatrixModel.MaxCapabilities} capabilities (tools, skills and agents), which is the "
-                        + $"maximum. No more can be added."
+                        + "maximum. No more can be added."
                 )
             );
             return;
@@ -274,31 +278,24 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         _commits.Schedule();
     }
 
-    private void OnTick(Tick tick)
+    private void OnMaintenanceDue()
     {
-        if (ReferenceEquals(tick, Tick.Commit))
-        {
-            _commits.Commit();
-        }
-        else if (ReferenceEquals(tick, Tick.Expire))
-        {
-            _state.Index.Expire(_services.Time.GetUtcNow().ToUnixTimeMilliseconds());
-            var missed = Sign(_state.Unsigned);
-            _commits.Schedule(missed.Count == 0 ? null : () => missed.ForEach(record => PublishAsync([record]).LogFailure(_log, "publish tool statistics")));
-        }
-        else
-        {
-            _state.OnDirectoryChanged();
-            _commits.Schedule();
-        }
+        _state.Index.Expire(_services.Time.GetUtcNow().ToUnixTimeMilliseconds());
+        var missed = Sign(_state.Unsigned);
+        _commits.Schedule(missed.Count == 0 ? null : () => missed.ForEach(record => PublishAsync([record]).LogFailure(_log, "publish tool statistics")));
+    }
+
+    private void OnDirectoryChanged()
+    {
+        _state.OnDirectoryChanged();
+        _commits.Schedule();
     }
 
     private sealed record PublicSums(IReadOnlyList<SignedEnvelope> Records);
 
-    private sealed record Tick(string Name)
-    {
-        public static readonly Tick Commit = new("commit");
-        public static readonly Tick DirectoryChanged = new("directory-changed");
-        public static readonly Tick Expire = new("expire");
-    }
+    private sealed record CommitDue;
+
+    private sealed record MaintenanceDue;
+
+    private sealed record DirectoryChanged;
 }

@@ -247,14 +247,21 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
 
         PersistAllFor(Sender, events, Apply, () =>
         {
-            // A rating of a peer also judges the workers that this peer has used there.
-            var used = _outcomes.List(OutcomeKind.Worker).Where(worker => worker.Reporter == _state.Self && worker.Subject.Split('/')[0] == command.PeerId);
-            var score = (command.Value + 1) / 2;
-            _outcomes.Record(used.Select(worker => new Outcome(worker.Kind, worker.Subject, Outcome.ResultOf(score), worker.Audience) { Score = score }));
+            RecordWorkerOutcomes(command);
             UpdateTrust();
             Task.WhenAll(receipts.Select(receipt => TryPublishAsync(receipt, command.Value, time, ReputationState.GetScope(command))))
                 .PipeTo(Sender, success: shared => new PeersRated([.. events.Select(rating => rating.Ratee)], shared.Count(isShared => isShared)));
         });
+    }
+
+    private void RecordWorkerOutcomes(ReputationCommands.Rate command)
+    {
+        // A rating of a peer also judges the workers that this peer has used there.
+        var used = _outcomes.List(OutcomeKind.Worker).Where(worker => worker.Reporter == _state.Self && worker.Subject.Split('/')[0] == command.PeerId);
+
+        // Ratings range from -1 to 1, and scores from 0 to 1.
+        var score = (command.Value + 1) / 2;
+        _outcomes.Record(used.Select(worker => new Outcome(worker.Kind, worker.Subject, Outcome.ResultOf(score), worker.Audience) { Score = score }));
     }
 
     private void OnRatings(IEnumerable<VerifiedRating?> ratings, Action onMerged)

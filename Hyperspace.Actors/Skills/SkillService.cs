@@ -39,7 +39,7 @@ public sealed class SkillService(IServiceProvider services, PeerOptions options,
     private List<Skill>? _indexed;
 
     /// <summary>Returns the skills of a scope. A search that starts later finds them.</summary>
-    public Task<SkillSnapshot> ListAsync(ProjectScope scope) => InTurnAsync(() => Task.FromResult(TakeSnapshot(scope)));
+    public Task<SkillSnapshot> ListAsync(ProjectScope scope) => InTurnAsync(() => Task.FromResult(CreateSnapshot(UpdateIndex(), scope)));
 
     /// <summary>Adds a folder as a new version. It replaces this peer's versions, and the version that was installed in that folder.</summary>
     /// <param name="folder">The absolute path.</param>
@@ -152,9 +152,9 @@ public sealed class SkillService(IServiceProvider services, PeerOptions options,
         }
     }
 
-    private SkillSnapshot TakeSnapshot(ProjectScope scope)
+    private SkillSnapshot CreateSnapshot(List<Skill> all, ProjectScope scope)
     {
-        var visible = UpdateIndex().FindAll(skill => skill.Folder is not null || scope.Includes(skill.Audience, skill.Manifest.Project));
+        var visible = all.FindAll(skill => skill.Folder is not null || scope.Includes(skill.Audience, skill.Manifest.Project));
         var installed = _installer.Installations.Where(state => state.Files.Count > 0 && scope.CanCall(new Audience(state.Audience)));
         var followed = _installer.Followed.Where(state => scope.Includes(new Audience(state.Audience)));
         return new SkillSnapshot(RetireDrafts(visible), [.. installed], [.. followed], _installer.Problems);

@@ -70,7 +70,7 @@ internal sealed partial record SessionState
             return new IdempotencyLookupResult(Begun.Id, null, zero, zero, null, null);
         }
 
-        if ((known.Reserved.Operation, known.Reserved.InputHash) != (recall.Operation, recall.InputHash))
+        if (known.Reserved.Operation != recall.Operation || known.Reserved.InputHash != recall.InputHash)
         {
             return new Refusal(
                 ErrorCodes.Conflict,
@@ -175,7 +175,7 @@ internal sealed partial record SessionState
             var operation = keyed[oldest];
             cachedKeysByStep = cachedKeysByStep.Remove(at);
             keyed = keyed.SetItem(oldest, operation with { Answer = ToReceiptOnly(operation.Answer!) });
-            bytes = bytes - GetResultBytes(operation.Answer);
+            bytes -= GetResultBytes(operation.Answer);
         }
 
         return this with

@@ -89,6 +89,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<Terminated>(terminated => _subscribers.RemoveWatcher(terminated.ActorRef));
         Command<TaskListMessages.Acknowledged>(_ => { });
         Command<TrajectoryRecorded>(_ => { });
+        Command<BackgroundWorkEnded>(_ => { });
         Command<Refusal>(refusal => Log.Warning("Task {0}: {1} {2}", _id, refusal.Code, refusal.Message));
         Command<ExpireTask>(expire =>
             Expire<ITaskMessage>(expire, _execution.CanExpire, new Refusal(ErrorCodes.NotFound, $"Task '{_id}' was deleted after its retention period."))
@@ -200,9 +201,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                 WatchWorker(watch);
                 break;
             case TaskEffects.Abandon abandon:
-                _executor
-                    .AbandonAsync(_id, abandon, _stopping.Token)
-                    .PipeTo(Self, success: () => new TaskListMessages.Acknowledged(_id), failure: ReportUnlessCanceled);
+                _executor.AbandonAsync(_id, abandon, _stopping.Token).PipeTo(Self, success: () => new BackgroundWorkEnded(), failure: ReportUnlessCanceled);
                 break;
             case TaskEffects.ReportUnresponsive(var worker):
                 _executor.ReportUnresponsive(_id, worker);
@@ -294,12 +293,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
         if (write.Events[^1] is TaskEvents.Ended ended)
         {
-            _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.ReportEnded(_id, ended.Status, ended.At), Self);
-            _services.Outcomes.Record(WorkerCredit.GetOutcomes(_execution.State!, _execution.State!.Steps, _services.Outcomes.Self));
-            if (_execution.State.Begun.Request.Sharing.Reward is { } reward)
-            {
-                Rate(new TaskCommands.Rate(_id, reward), ActorRefs.Nobody);
-            }
+            ReportOutcome(_execution.State!, ended);
         }
 
         ReportQuestions();
@@ -310,6 +304,16 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         }
 
         Execute(_execution.OnPersisted(write, Now));
+    }
+
+    private void ReportOutcome(TaskState state, TaskEvents.Ended ended)
+    {
+        _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.ReportEnded(_id, ended.Status, ended.At), Self);
+        _services.Outcomes.Record(WorkerCredit.GetOutcomes(state, state.Steps, _services.Outcomes.Self));
+        if (state.Begun.Request.Sharing.Reward is { } reward)
+        {
+            Rate(new TaskCommands.Rate(_id, reward), ActorRefs.Nobody);
+        }
     }
 
     private async Task<Refusal?> FundAsync(TaskEvents.Begun begun)
@@ -345,16 +349,13 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     {
         if (!_heartbeats.TryGetValue((watch.StepId, watch.Attempt), out var stop))
         {
-            _heartbeats[(watch.StepId, watch.Attempt)] = stop = new CancellationTokenSource();
+            stop = new CancellationTokenSource();
+            _heartbeats[(watch.StepId, watch.Attempt)] = stop;
         }
 
         _executor
             .WaitUntilLostAsync(watch.Worker, watch.Age, stop.Token)
-            .PipeTo(
-                Self,
-                success: isLost => isLost ? new WorkerLost(watch.StepId, watch.Attempt) : new TaskListMessages.Acknowledged(_id),
-                failure: ReportUnlessCanceled
-            );
+            .PipeTo(Self, success: isLost => isLost ? new WorkerLost(watch.StepId, watch.Attempt) : new BackgroundWorkEnded(), failure: ReportUnlessCanceled);
     }
 
     private void StopHeartbeats(Func<(string StepId, int Attempt), bool> hasEnded)
@@ -367,7 +368,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         }
     }
 
-    private object ReportUnlessCanceled(Exception e) => e is OperationCanceledException ? new TaskListMessages.Acknowledged(_id) : ReportException(e);
+    private object ReportUnlessCanceled(Exception e) => e is OperationCanceledException ? new BackgroundWorkEnded() : ReportException(e);
 
     private void CancelSteps(IEnumerable<StepState> steps)
     {
@@ -375,7 +376,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         {
             _executor
                 .CancelAsync(_execution.State!, step, _stopping.Token)
-                .PipeTo(Self, success: () => new TaskListMessages.Acknowledged(_id), failure: ReportUnlessCanceled);
+                .PipeTo(Self, success: () => new BackgroundWorkEnded(), failure: ReportUnlessCanceled);
         }
 
         _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.CancelAll(TaskServices.GetSessionId(_id)), ActorRefs.NoSender);
@@ -482,4 +483,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     private sealed record ContinueDue : INotInfluenceReceiveTimeout;
 
     private sealed record DeadlinePassed;
+
+    /// <summary>The result of a piped operation that requires no action.</summary>
+    private sealed record BackgroundWorkEnded;
 }

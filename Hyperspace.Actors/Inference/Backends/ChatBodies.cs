@@ -8,13 +8,24 @@ namespace Hyperspace.Actors.Inference.Backends;
 /// <summary>Builds the body that a backend receives from a buyer's untrusted request.</summary>
 internal static class ChatBodies
 {
+    private const int MaxTopLogprobs = 20;
+
     private static readonly string[] Samplers = ["temperature", "top_p", "top_k", "min_p", "seed", "presence_penalty", "frequency_penalty", "repeat_penalty"];
 
     // Servers have further fields that override the token limit, select a slot or load an adapter.
     private static readonly HashSet<string> AllowedFields =
     [
         .. Samplers,
-        .. "messages tools tool_choice parallel_tool_calls response_format stop logprobs top_logprobs logit_bias reasoning_effort".Split(' '),
+        "messages",
+        "tools",
+        "tool_choice",
+        "parallel_tool_calls",
+        "response_format",
+        "stop",
+        "logprobs",
+        "top_logprobs",
+        "logit_bias",
+        "reasoning_effort",
     ];
 
     // Some servers fetch a URL from a field that others ignore, such as audio_url.
@@ -69,7 +80,7 @@ internal static class ChatBodies
 
         if (body["top_logprobs"] is { } top && !IsLogprobCount(top))
         {
-            return "Invalid top_logprobs: expected 0 to 20.";
+            return $"Invalid top_logprobs: expected 0 to {MaxTopLogprobs}.";
         }
 
         var schemas = GetObjects(body["tools"]).Concat(GetObjects(body["response_format"]));
@@ -81,7 +92,7 @@ internal static class ChatBodies
         return null;
     }
 
-    private static bool IsLogprobCount(JsonNode node) => node is JsonValue value && value.TryGetValue(out int count) && count is >= 0 and <= 20;
+    private static bool IsLogprobCount(JsonNode node) => node is JsonValue value && value.TryGetValue(out int count) && count is >= 0 and <= MaxTopLogprobs;
 
     private static bool HasExternalReference(JsonObject schema) => schema["$ref"].Text() is { } reference && !reference.StartsWith('#');
 

@@ -88,7 +88,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             _attempts = loaded.Attempts;
 
             // Send this even if there are no runs, because the parent waits for it.
-            Context.Parent.Tell(new TrajectoryMessages.WorkingSetChanged(_state.BestFirst, _state.EstimatedBytes + _attempts.EstimatedBytes));
+            ReportWorkingSet();
             Resume(loaded.Unfinished);
             ScheduleAuthorComparison();
             Become(Running);
@@ -229,12 +229,23 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
 
             var awaitsMembers = command.AwaitsMembers && sharing.Audience.CircleId is not null;
             var recorded = new TrajectoryRecorded(local.Run.Id, sharing.Audience, sharing.HasOutline, local.Redacted);
-            var members = awaitsMembers ? outcome.Value.Confirmations.WaitAsync(ConfirmationTimeout, _services.Time) : Task.FromResult(1);
-            members.PipeTo(Sender, Self, count => recorded with { IsWaiting = count == 0 }, _ => recorded with { IsWaiting = true });
+            if (awaitsMembers)
+            {
+                ReplyAfterConfirmation(recorded, outcome.Value);
+            }
+            else
+            {
+                Sender.Tell(recorded with { IsWaiting = false }, Self);
+            }
         }
 
         StopWhenDone();
     }
+
+    private void ReplyAfterConfirmation(TrajectoryRecorded recorded, Publication publication) =>
+        publication
+            .Confirmations.WaitAsync(ConfirmationTimeout, _services.Time)
+            .PipeTo(Sender, Self, count => recorded with { IsWaiting = count == 0 }, _ => recorded with { IsWaiting = true });
 
     private async Task<Reply<Retracted>> RetractAsync(TrajectoryCommands.Retract command)
     {
@@ -310,10 +321,13 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         if (!ReferenceEquals(next, _state))
         {
             _state = next;
-            Context.Parent.Tell(new TrajectoryMessages.WorkingSetChanged(_state.BestFirst, _state.EstimatedBytes + _attempts.EstimatedBytes));
+            ReportWorkingSet();
             ScheduleAuthorComparison();
         }
     }
+
+    private void ReportWorkingSet() =>
+        Context.Parent.Tell(new TrajectoryMessages.WorkingSetChanged(_state.BestFirst, _state.EstimatedBytes + _attempts.EstimatedBytes));
 
     private sealed record Loaded(IReadOnlyList<SignedEnvelope> Envelopes, IReadOnlyList<UnfinishedRun> Unfinished, GoalAttempts Attempts);
 

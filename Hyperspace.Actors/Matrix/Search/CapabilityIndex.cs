@@ -30,6 +30,9 @@ internal sealed class CapabilityIndex
     // Peers renew their offers every minute, and not every renewal is persisted. After a restart, a capability may expire up to this much too early.
     private const long MaxUnpersistedRenewalMs = 5 * 60 * 1000;
 
+    private const int BytesPerEntry = 900;
+    private const int BytesPerIdCharacter = 3;
+    private const int BytesPerTextByte = 6;
     private const string Select = "SELECT id, type, name, description, tags, peer, audience, expires_ms FROM capabilities";
 
     private readonly MatrixStore _store;
@@ -104,13 +107,7 @@ internal sealed class CapabilityIndex
         var id = capability.Id;
         if (_entries.TryGetValue(id, out var known) && known.Audience == capability.Audience && known.Digest == ComputeDigest(capability))
         {
-            var isDue = expiresMs - known.WrittenMs is < 0 or > MaxUnpersistedRenewalMs;
-            _entries[id] = known with { ExpiresMs = expiresMs, WrittenMs = isDue ? expiresMs : known.WrittenMs };
-            if (isDue)
-            {
-                _store.Write("UPDATE capabilities SET expires_ms = $expires WHERE id = $id", ("$expires", expiresMs), ("$id", id));
-            }
-
+            Renew(id, known, expiresMs);
             return true;
         }
 
@@ -126,19 +123,13 @@ internal sealed class CapabilityIndex
             return false;
         }
 
-        _store.Write(
-            "INSERT INTO capabilities VALUES ($id, $type, $name, $description, $tags, $peer, $audience, $expires)",
-            ("$id", id),
-            ("$type", capability.Type),
-            ("$name", capability.Name),
-            ("$description", capability.Description),
-            ("$tags", string.Join(' ', capability.Tags)),
-            ("$peer", capability.PeerId),
-            ("$audience", capability.Audience.Value),
-            ("$expires", expiresMs)
-        );
+        InsertRow(capability, expiresMs);
         Add(capability, expiresMs);
-        CountStranger(id, isStranger ? 1 : 0);
+        if (isStranger)
+        {
+            CountStranger(id, 1);
+        }
+
         return true;
     }
 
@@ -148,7 +139,11 @@ internal sealed class CapabilityIndex
         if (Contains(id))
         {
             CountWords(GetText(Find(id)!), -1);
-            CountStranger(id, _strangerBytes.ContainsKey(CapabilityIndexEviction.GetProvider(id)) ? -1 : 0);
+            if (_strangerBytes.ContainsKey(CapabilityIndexEviction.GetProvider(id)))
+            {
+                CountStranger(id, -1);
+            }
+
             _store.Write("DELETE FROM capabilities WHERE id = $id", ("$id", id));
             _vectors?.Remove(VectorKind.Capability, id);
             _words.Remove(id);
@@ -185,10 +180,9 @@ internal sealed class CapabilityIndex
             .Distinct()
             .Take(SearchTokenizer.MaxTerms)
             .Where(word => !_vocabulary.ContainsKey(word))
-            .SelectMany(word =>
-                _vocabulary.Where(known => QueryRelevance.AreSimilar(word, known.Key)).OrderByDescending(known => (known.Value, known.Key)).Take(1)
-            );
-        var terms = new SearchQuery(query) { Guesses = [.. corrections.Select(known => Fnv1a.Hash(known.Key))] };
+            .Select(FindCorrection)
+            .OfType<string>();
+        var terms = new SearchQuery(query) { Guesses = [.. corrections.Select(word => Fnv1a.Hash(word))] };
         return Order(_words.Search(terms, HitLimit).Select(hit => new Scored(hit.Key, hit.Match.Lexical)));
     }
 
@@ -197,6 +191,14 @@ internal sealed class CapabilityIndex
         _vectors?.Compare(VectorKind.Capability, query) is { Count: > 0 } cosines
             ? Order(_words.Search(new SearchQuery(query), HitLimit, cosines).Select(hit => new Scored(hit.Key, hit.Match.Similarity)))
             : [];
+
+    private string? FindCorrection(string word) =>
+        _vocabulary
+            .Where(known => QueryRelevance.AreSimilar(word, known.Key))
+            .OrderByDescending(known => known.Value)
+            .ThenByDescending(known => known.Key)
+            .Select(known => known.Key)
+            .FirstOrDefault();
 
     private static List<Scored> Order(IEnumerable<Scored> hits) =>
         [.. hits.OrderByDescending(hit => hit.Score).ThenBy(hit => hit.Capability, StringComparer.Ordinal)];
@@ -223,15 +225,41 @@ internal sealed class CapabilityIndex
         );
 
     // Includes the postings and part of the embedding, so that the quota also bounds memory and the model's work.
-    private static int EstimateBytes(Capability capability) => 900 + (3 * capability.Id.Length) + (6 * Encoding.UTF8.GetByteCount(GetText(capability)));
+    private static int EstimateBytes(Capability capability) =>
+        BytesPerEntry + (BytesPerIdCharacter * capability.Id.Length) + (BytesPerTextByte * Encoding.UTF8.GetByteCount(GetText(capability)));
 
     private static void Increase(Dictionary<string, long> counts, string key, long amount)
     {
-        if ((CollectionsMarshal.GetValueRefOrAddDefault(counts, key, out _) += amount) <= 0)
+        ref var count = ref CollectionsMarshal.GetValueRefOrAddDefault(counts, key, out _);
+        count += amount;
+        if (count <= 0)
         {
             counts.Remove(key);
         }
     }
+
+    private void Renew(string id, Entry known, long expiresMs)
+    {
+        var isDue = expiresMs - known.WrittenMs is < 0 or > MaxUnpersistedRenewalMs;
+        _entries[id] = known with { ExpiresMs = expiresMs, WrittenMs = isDue ? expiresMs : known.WrittenMs };
+        if (isDue)
+        {
+            _store.Write("UPDATE capabilities SET expires_ms = $expires WHERE id = $id", ("$expires", expiresMs), ("$id", id));
+        }
+    }
+
+    private void InsertRow(Capability capability, long expiresMs) =>
+        _store.Write(
+            "INSERT INTO capabilities VALUES ($id, $type, $name, $description, $tags, $peer, $audience, $expires)",
+            ("$id", capability.Id),
+            ("$type", capability.Type),
+            ("$name", capability.Name),
+            ("$description", capability.Description),
+            ("$tags", string.Join(' ', capability.Tags)),
+            ("$peer", capability.PeerId),
+            ("$audience", capability.Audience.Value),
+            ("$expires", expiresMs)
+        );
 
     private void Add(Capability capability, long expiresMs)
     {

@@ -42,7 +42,9 @@ internal sealed class OutcomeRanker
     // The number of imaginary neutral outcomes in a capability's balance, so that a single outcome moves it only a little.
     private const double NeutralPseudoCount = 2;
 
+    // The fixed-point representation of one query with full weight.
     private const long Unit = 1 << 16;
+    private const int TrustSteps = 256;
 
     private readonly MatrixModel _model;
     private readonly string _localPeerId;
@@ -136,7 +138,9 @@ internal sealed class OutcomeRanker
 
     private void Invalidate(string author, string capability)
     {
-        (CollectionsMarshal.GetValueRefOrAddDefault(_profiles, capability, out _) ??= new(new(StringComparer.Ordinal), [], 0, 0)).Authors.Add(author);
+        ref var profile = ref CollectionsMarshal.GetValueRefOrAddDefault(_profiles, capability, out _);
+        profile ??= new Profile(new(StringComparer.Ordinal), Terms: [], Queries: 0, Balance: 0);
+        profile.Authors.Add(author);
         _changedCapabilities.Add(capability);
     }
 
@@ -144,37 +148,49 @@ internal sealed class OutcomeRanker
     {
         foreach (var author in _changedAuthors)
         {
-            // Both parts change in steps, so that a small change does not invalidate all of the author's capabilities.
-            var outcomes = _model.GetOutcomeCount(author);
-            var shift = Math.Max(0, BitOperations.Log2(outcomes) - BitOperations.Log2(MaxOutcomesForRarity) + 1);
-            var weight = IsSelf(author) ? (1, 0) : (Math.Floor(Math.Clamp(_weightOf(author), 0, 1) * 256) / 256, shift);
-            if (!_weights.Remove(author, out var before) || before != weight)
-            {
-                foreach (var capability in _model.GetSums(author).Keys.ToList())
-                {
-                    Invalidate(author, capability);
-                }
-            }
-
-            if (outcomes > 0)
-            {
-                _weights[author] = weight;
-            }
+            RefreshWeight(author);
         }
 
         foreach (var capability in _changedCapabilities)
         {
-            _profiles.Remove(capability, out var old);
-            CountQueries(old!, -1);
-            old!.Authors.RemoveWhere(author => _model.Find(author, capability).Outcomes == 0);
-            if (old.Authors.Count > 0)
-            {
-                CountQueries(_profiles[capability] = Sum(capability, old.Authors), 1);
-            }
+            RefreshProfile(capability);
         }
 
         _changedAuthors.Clear();
         _changedCapabilities.Clear();
+    }
+
+    private void RefreshWeight(string author)
+    {
+        // Both parts change in steps, so that a small change does not invalidate all of the author's capabilities.
+        var outcomes = _model.GetOutcomeCount(author);
+        var shift = Math.Max(0, BitOperations.Log2(outcomes) - BitOperations.Log2(MaxOutcomesForRarity) + 1);
+        var weight = IsSelf(author) ? (1, 0) : (Math.Floor(Math.Clamp(_weightOf(author), 0, 1) * TrustSteps) / TrustSteps, shift);
+        if (!_weights.Remove(author, out var before) || before != weight)
+        {
+            foreach (var capability in _model.GetSums(author).Keys.ToList())
+            {
+                Invalidate(author, capability);
+            }
+        }
+
+        if (outcomes > 0)
+        {
+            _weights[author] = weight;
+        }
+    }
+
+    private void RefreshProfile(string capability)
+    {
+        _profiles.Remove(capability, out var old);
+        CountQueries(old!, -1);
+        old!.Authors.RemoveWhere(author => _model.Find(author, capability).Outcomes == 0);
+        if (old.Authors.Count > 0)
+        {
+            var profile = Sum(capability, old.Authors);
+            _profiles[capability] = profile;
+            CountQueries(profile, 1);
+        }
     }
 
     private void CountQueries(Profile profile, int sign)
@@ -182,7 +198,9 @@ internal sealed class OutcomeRanker
         _queries += sign * profile.Queries;
         foreach (var (term, (_, queries)) in profile.Terms)
         {
-            if ((CollectionsMarshal.GetValueRefOrAddDefault(_queriesWith, term, out _) += sign * queries) == 0)
+            ref var count = ref CollectionsMarshal.GetValueRefOrAddDefault(_queriesWith, term, out _);
+            count += sign * queries;
+            if (count == 0)
             {
                 _queriesWith.Remove(term);
             }
@@ -196,7 +214,7 @@ internal sealed class OutcomeRanker
             let sums = _model.Find(author, capability)
             let weight = IsSelf(author) ? 1 : _weights[author].Trust * Math.Min(1, MaxFullWeightOutcomes / (double)sums.Outcomes)
             where weight > 0
-            select (Author: author, Sums: sums, Weight: weight, Count: IsSelf(author) ? 0 : weight * sums.Outcomes)
+            select new WeightedSums(author, sums, weight, Count: IsSelf(author) ? 0 : weight * sums.Outcomes)
         ).ToLookup(source => source.Sums.Terms.IsEmpty);
         var worded = sources[false];
         var wordless = sources[true];
@@ -220,14 +238,21 @@ internal sealed class OutcomeRanker
         var goodScale = 1 / (Math.Sqrt(counts.Values.Sum(count => count.Good)) + LengthSmoothing);
         var badScale = FailureWeight / (Math.Sqrt(counts.Values.Sum(count => count.Bad)) + LengthSmoothing);
         var terms = counts.ToDictionary(t => t.Key, t => ((goodScale * Math.Sqrt(t.Value.Good)) - (badScale * Math.Sqrt(t.Value.Bad)), t.Value.Queries));
+        return new(authors, terms, queries, ComputeBalance([.. wordless], worded));
+    }
 
+    private static double ComputeBalance(List<WeightedSums> wordless, IEnumerable<WeightedSums> worded)
+    {
         // The balance fades as members' counts with words arrive, because members also publish those outcomes without words. Public counts with words
         // have no effect. A stranger could otherwise erase the balance with invented words, which no trust check can contradict.
         var all = wordless.Sum(source => source.Count);
         var inCircles = worded.Sum(source => OutcomeSource.IsPublic(source.Author) ? 0 : source.Count);
         var successes = wordless.Sum(source => source.Count * source.Sums.Good / source.Sums.Outcomes);
-        return new(authors, terms, queries, all <= inCircles ? 0 : ((2 * successes) - all) / (all + NeutralPseudoCount) * (1 - (inCircles / all)));
+        return all <= inCircles ? 0 : ((2 * successes) - all) / (all + NeutralPseudoCount) * (1 - (inCircles / all));
     }
+
+    /// <summary>One author's sums. <paramref name="Count"/> is the weighted number of outcomes, or 0 for this peer.</summary>
+    private readonly record struct WeightedSums(string Author, OutcomeSums Sums, double Weight, double Count);
 
     /// <summary>The weighted sum of all authors' counts for one capability.</summary>
     private sealed record Profile(SortedSet<string> Authors, Dictionary<uint, (double Weight, long Queries)> Terms, long Queries, double Balance);

@@ -104,7 +104,8 @@ internal sealed partial class MemoryIndex
             _vnodes[number] = RemovedVnode;
             Link(entry.Previous, entry.Next);
             UpdateAdjacentContextLengths(entry.Previous, entry.Next);
-            if (++_removed > Math.Max(MinRemovedForCompaction, _numbers.Count))
+            _removed++;
+            if (_removed > Math.Max(MinRemovedForCompaction, _numbers.Count))
             {
                 Compact();
             }
@@ -131,7 +132,8 @@ internal sealed partial class MemoryIndex
     {
         if (!_scopes.TryGetValue(key, out var scope))
         {
-            _scopes[key] = scope = new Scope((short)key.Vnode) { Number = _scopesByNumber.Count };
+            scope = new Scope((short)key.Vnode) { Number = _scopesByNumber.Count };
+            _scopes[key] = scope;
             _scopesByNumber.Add(scope);
             _scopeLengths.Add(0);
         }
@@ -144,8 +146,17 @@ internal sealed partial class MemoryIndex
         ref var totals = ref _totals[scope.Vnode];
         totals.Notes += notes;
         totals.Length += length;
-        totals.Scopes += scope.Numbers.Count == Math.Max(0, notes) ? notes : 0;
         _scopeLengths[scope.Number] += length;
+
+        // A scope counts only while it has notes.
+        if (notes > 0 && scope.Numbers.Count == notes)
+        {
+            totals.Scopes++;
+        }
+        else if (scope.Numbers.Count == 0)
+        {
+            totals.Scopes--;
+        }
     }
 
     private void Link(int previous, int next)
@@ -198,6 +209,13 @@ internal sealed partial class MemoryIndex
         }
 
         _postings.Renumber(numbers);
+        CompactNotes(numbers, count);
+        CompactScopes(numbers);
+        _removed = 0;
+    }
+
+    private void CompactNotes(int[] numbers, int count)
+    {
         for (var old = 0; old < numbers.Length; old++)
         {
             if (_notes[old] is { } note)
@@ -217,7 +235,10 @@ internal sealed partial class MemoryIndex
         _vnodes.RemoveRange(count, numbers.Length - count);
         _notes.RemoveRange(count, numbers.Length - count);
         _contextLengths.RemoveRange(count, numbers.Length - count);
-        _removed = 0;
+    }
+
+    private void CompactScopes(int[] numbers)
+    {
         int[] lengths = [.. _scopeLengths];
         _scopesByNumber.Clear();
         _scopeLengths.Clear();

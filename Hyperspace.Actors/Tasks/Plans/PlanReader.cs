@@ -12,6 +12,9 @@ namespace Hyperspace.Actors.Tasks.Plans;
 /// <summary>Parses and validates a plan, so that an invalid plan is rejected before anything is spent.</summary>
 internal static class PlanReader
 {
+    private const int MaxIdLength = 64;
+    private const int MaxStringLength = 512;
+
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
     private static readonly string[] PlanFields = ["steps"];
     private static readonly string[] BudgetFields = ["max", "currency"];
@@ -62,9 +65,9 @@ internal static class PlanReader
         var step = node as JsonObject ?? throw new JsonException($"{path} must be an object.");
         RejectUnknownFields(step, StepFields, path);
         var id = ReadString(step, "id", path) ?? throw new JsonException($"{path}.id is missing. Give each step an id, such as \"find\".");
-        if (id.Length > 64 || id == StepInput.TaskInputId || !id.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-'))
+        if (id.Length > MaxIdLength || id == StepInput.TaskInputId || !id.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-'))
         {
-            throw new JsonException($"{path}.id must have 1 to 64 characters from A-Z a-z 0-9 _ - and must not be \"{StepInput.TaskInputId}\".");
+            throw new JsonException($"{path}.id must have 1 to {MaxIdLength} characters from A-Z a-z 0-9 _ - and must not be \"{StepInput.TaskInputId}\".");
         }
 
         var (kind, work) = ReadTarget(step, currency, depth, path);
@@ -161,7 +164,11 @@ internal static class PlanReader
 
         // Repeatedly remove the steps that depend on no remaining step. Steps in a cycle are never removed.
         var remaining = steps.ToList();
-        while (remaining.RemoveAll(step => !step.After.Any(id => remaining.Exists(other => other.Id == id))) > 0) { }
+        int removed;
+        do
+        {
+            removed = remaining.RemoveAll(step => !step.After.Any(id => remaining.Exists(other => other.Id == id)));
+        } while (removed > 0);
 
         if (remaining.Count > 0)
         {
@@ -181,8 +188,8 @@ internal static class PlanReader
         step[name] switch
         {
             null => null,
-            JsonValue value when value.TryGetValue<string>(out var text) && text.Length is >= 1 and <= 512 => text,
-            _ => throw new JsonException($"{path}.{name} must be a string of 1 to 512 characters."),
+            JsonValue value when value.TryGetValue<string>(out var text) && text.Length is >= 1 and <= MaxStringLength => text,
+            _ => throw new JsonException($"{path}.{name} must be a string of 1 to {MaxStringLength} characters."),
         };
 
     private static int? ReadInteger(JsonObject step, string name, int min, int max, string path) =>

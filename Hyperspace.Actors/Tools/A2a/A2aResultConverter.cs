@@ -73,18 +73,17 @@ internal static class A2aResultConverter
     }
 
     private static ToolRunResult CreateFailure(A2aAgentResponse response, string reason, ToolRunResult artifacts) =>
-        ToolRunResult.Failure(
-            ErrorCodes.ToolFailed,
-            (response.State, reason.Length) switch
-            {
-                ("auth-required", _) => $"The agent requires authorization from its owner. {reason}",
-                (_, > 0) => reason,
-                _ => $"The agent's task ended in state {response.State} without an error message.",
-            },
-            artifacts.Content,
-            artifacts.Structured,
-            artifacts.Blocks
-        );
+        ToolRunResult.Failure(ErrorCodes.ToolFailed, DescribeFailure(response, reason), artifacts.Content, artifacts.Structured, artifacts.Blocks);
+
+    private static string DescribeFailure(A2aAgentResponse response, string reason)
+    {
+        if (response.State == "auth-required")
+        {
+            return $"The agent requires authorization from its owner. {reason}";
+        }
+
+        return reason.Length > 0 ? reason : $"The agent's task ended in state {response.State} without an error message.";
+    }
 
     // A2A does not mark a message as a chunk. Unlike whole messages, chunks share an id, or some of them start or end with a space.
     private static List<Part> JoinMessages(IReadOnlyList<JsonElement> messages)
@@ -100,7 +99,8 @@ internal static class A2aResultConverter
     // An agent stores each streamed chunk as another part of the artifact, so a chunk cannot be distinguished from a part that was sent whole.
     private static IEnumerable<Part> JoinChunks(List<Part> parts)
     {
-        for (var start = 0; start < parts.Count; )
+        var start = 0;
+        while (start < parts.Count)
         {
             var first = parts[start];
             var count = 1 + parts.Skip(start + 1).TakeWhile(first.IsContinuedBy).Count();
@@ -264,6 +264,6 @@ internal static class A2aResultConverter
                 && (next.Name.Length > 0 ? next.Name == Name : next.MediaType.Length == 0 && MediaType.Length > 0);
         }
 
-        public bool HasSameContent(Part other) => (Text, Data, Url) == (other.Text, other.Data, other.Url) && Bytes.AsSpan().SequenceEqual(other.Bytes);
+        public bool HasSameContent(Part other) => Text == other.Text && Data == other.Data && Url == other.Url && Bytes.AsSpan().SequenceEqual(other.Bytes);
     }
 }

@@ -291,23 +291,27 @@ internal sealed class McpServer(
         }
         catch (Exception e) when (McpServerPool.IsServerFailure(e))
         {
-            lock (_gate)
-            {
-                _lastError = Redact(
-                    limit.IsCancellationRequested ? $"The server did not respond within {McpServerSpec.StartupTimeout.TotalMinutes:0} minutes." : e.Message
-                );
-                _requiresCredentials = e.InnerException is { } last && McpServerHandshake.IsAuthenticationFailure(last);
-                _retryAt = time.GetUtcNow() + TimeSpan.FromSeconds(Math.Min(MaxBackoff.TotalSeconds, Math.Pow(2, _failures++)));
-            }
+            OnOpenFailed(e, hasTimedOut: limit.IsCancellationRequested);
+        }
+    }
 
-            if (!_stopping.IsCancellationRequested)
-            {
-                warn(
-                    spec.Buyer is null || _requiresCredentials
-                        ? $"MCP server {spec.Label} is unavailable: {_lastError}"
-                        : $"A buyer's instance of MCP server {spec.Label} did not start. If it cannot run twice, import it with --stateless. {_lastError}"
-                );
-            }
+    private void OnOpenFailed(Exception e, bool hasTimedOut)
+    {
+        lock (_gate)
+        {
+            _lastError = Redact(hasTimedOut ? $"The server did not respond within {McpServerSpec.StartupTimeout.TotalMinutes:0} minutes." : e.Message);
+            _requiresCredentials = e.InnerException is { } last && McpServerHandshake.IsAuthenticationFailure(last);
+            _retryAt = time.GetUtcNow() + TimeSpan.FromSeconds(Math.Min(MaxBackoff.TotalSeconds, Math.Pow(2, _failures)));
+            _failures++;
+        }
+
+        if (!_stopping.IsCancellationRequested)
+        {
+            warn(
+                spec.Buyer is null || _requiresCredentials
+                    ? $"MCP server {spec.Label} is unavailable: {_lastError}"
+                    : $"A buyer's instance of MCP server {spec.Label} did not start. If it cannot run twice, import it with --stateless. {_lastError}"
+            );
         }
     }
 }

@@ -265,7 +265,7 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
         var reasons = skipped.Count > 0 ? $": {string.Join("; ", skipped.Take(MaxListedSkips))}" : "";
         return ToolRunResult.Failure(
             ErrorCodes.ToolFailed,
-            $"No files were reviewed{reasons}. " + $"Supported linters, if installed: {string.Join(", ", Linter.All.Select(linter => linter.Name))}."
+            $"No files were reviewed{reasons}. Supported linters, if installed: {string.Join(", ", Linter.All.Select(linter => linter.Name))}."
         );
     }
 
