@@ -173,7 +173,7 @@ internal sealed class ApiClient : IDisposable
             {
                 throw new CommandException(
                     $"No peer is running on {dataDirectory}. Start one with 'hyperspace start --data {dataDirectory}', or specify another directory "
-                        + $"with --data."
+                        + "with --data."
                 );
             }
 
@@ -182,8 +182,7 @@ internal sealed class ApiClient : IDisposable
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
             throw new CommandException(
-                $"Cannot read the peer's API address and token ({PeerLocation.UrlFileName} and {PeerLocation.TokenFileName} in {dataDirectory}): "
-                    + $"{e.Message}"
+                $"Cannot read the peer's API address and token ({PeerLocation.UrlFileName} and {PeerLocation.TokenFileName} in {dataDirectory}): {e.Message}"
             );
         }
     }
@@ -228,18 +227,25 @@ internal sealed class ApiClient : IDisposable
 
     private async Task<JsonDocument> SendAsync(string method, string parameters, CancellationToken cancellationToken)
     {
-        JsonDocument reply;
+        var reply = await PostAsync(method, parameters, cancellationToken);
+        await PrintNoticesAsync(reply.RootElement, parameters);
+        return reply;
+    }
+
+    private async Task<JsonDocument> PostAsync(string method, string parameters, CancellationToken cancellationToken)
+    {
         try
         {
             // JsonContent has no content length, so the request would be chunked and the final chunk would need an extra packet.
             using var content = new StringContent(FormatCall(method, parameters), new MediaTypeHeaderValue("application/json"));
             using var response = await _http.PostAsync("rpc", content, cancellationToken);
-            reply = response.IsSuccessStatusCode
-                ? StrictJson.Parse(await response.Content.ReadAsByteArrayAsync(cancellationToken))
-                : throw new CommandException(
-                    $"The peer at {_http.BaseAddress} returned HTTP {(int)response.StatusCode}: "
-                        + $"{await response.Content.ReadAsStringAsync(cancellationToken)}"
-                );
+            if (!response.IsSuccessStatusCode)
+            {
+                var body = await response.Content.ReadAsStringAsync(cancellationToken);
+                throw new CommandException($"The peer at {_http.BaseAddress} returned HTTP {(int)response.StatusCode}: {body}");
+            }
+
+            return StrictJson.Parse(await response.Content.ReadAsByteArrayAsync(cancellationToken));
         }
         catch (Exception e) when (e is HttpRequestException or SocketException or JsonException)
         {
@@ -252,8 +258,11 @@ internal sealed class ApiClient : IDisposable
                 $"The peer at {_http.BaseAddress} did not respond to {method} within {_http.Timeout.TotalMinutes:0.##} min. Check the peer's log."
             );
         }
+    }
 
-        if (ScopeHeaders.Count > 0 && reply.RootElement.FindString("notice") is { } notice && CommandEnvironment.Current.LastNotice != notice)
+    private static async Task PrintNoticesAsync(JsonElement reply, string parameters)
+    {
+        if (ScopeHeaders.Count > 0 && reply.FindString("notice") is { } notice && CommandEnvironment.Current.LastNotice != notice)
         {
             CommandEnvironment.Current.LastNotice = notice;
             await Terminal.Error.WriteLineAsync(notice);
@@ -261,14 +270,12 @@ internal sealed class ApiClient : IDisposable
 
         // Printed here, so that no command can omit the report. A preview shows the redacted text itself.
         if (
-            reply.RootElement.FindMember("result")?.FindString("redacted") is { } report
+            reply.FindMember("result")?.FindString("redacted") is { } report
             && StrictJson.ParseNode(parameters)!["preview"]?.GetValueKind() != JsonValueKind.True
         )
         {
             await Terminal.Error.WriteLineAsync(report);
         }
-
-        return reply;
     }
 
     /// <summary>

@@ -48,7 +48,11 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     /// <param name="hasTermEnded">Whether the leader whose cluster this member joined is known to have lost its leadership.</param>
     public async Task StopAsync(bool hasTermEnded)
     {
-        _status.LeaderGateway = hasTermEnded ? null : _status.LeaderGateway;
+        if (hasTermEnded)
+        {
+            _status.LeaderGateway = null;
+        }
+
         await _stop.CancelAsync();
         await _running;
     }
@@ -135,6 +139,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
             lastProblem = problem;
             if (RealTime.Clock.GetElapsedTime(started) > MaxBackoff)
             {
+                // A long membership resets the backoff. The next round doubles this value.
                 delay = InitialBackoff / 2;
             }
         }
@@ -206,7 +211,9 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         var joining = JoinAsync(host.Services);
         while (!system.WhenTerminated.IsCompleted && !joining.IsFaulted && !joining.IsCanceled && await DelayAsync(PollInterval, gateway))
         {
-            (Services, _status.IsMember) = joining.IsCompletedSuccessfully ? (host.Services, true) : (null, false);
+            var hasJoined = joining.IsCompletedSuccessfully;
+            Services = hasJoined ? host.Services : null;
+            _status.IsMember = hasJoined;
         }
 
         Services = null;
@@ -217,6 +224,18 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
             host.Services.GetRequiredService<MemberToolSales>().OnServerStopped();
         }
 
+        await LeaveAsync(system, gateway);
+        await host.StopAsync(CancellationToken.None);
+
+        // Rethrows the failure of the join, if any.
+        if (await joining is { } server)
+        {
+            await server.DisposeAsync();
+        }
+    }
+
+    private async Task LeaveAsync(ActorSystem system, GatewayEntry gateway)
+    {
         if (_status.LeaderGateway != gateway && CoordinatedShutdown.Get(system).ShutdownReason is null)
         {
             // No node is left to receive the shards, so a graceful leave would keep waiting for the handover.
@@ -224,8 +243,6 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         }
 
         await CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ClrExitReason.Instance);
-        await host.StopAsync(CancellationToken.None);
-        await using var pay = await joining;
     }
 
     /// <summary>Joins the cluster. Returns the member's HTTP 402 server, or null if the member does not sell over HTTP.</summary>

@@ -36,9 +36,9 @@ internal static class NetworkFindings
         var offset = $"This machine's clock is {FormatDuration(skew.Duration())} {direction}";
         var problem =
             offsets.Count == 1
-                ? $"{offset} the clock of the only connected peer. " + $"As a result, the two peers reject each other's signed messages or treat them as stale."
+                ? $"{offset} the clock of the only connected peer. As a result, the two peers reject each other's signed messages or treat them as stale."
                 : $"{offset} the clocks of {offsets.Count} connected peers. "
-                    + $"As a result, those peers reject this peer's signed messages or treat the messages as stale.";
+                    + "As a result, those peers reject this peer's signed messages or treat the messages as stale.";
         return Findings.Broken("clock", problem, "Enable network time synchronization (on Linux: 'timedatectl set-ntp true'), then restart the peer.");
     }
 

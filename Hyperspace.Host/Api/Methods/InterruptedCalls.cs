@@ -247,7 +247,7 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
         public ToolCommands.Invoke Command => command;
 
         /// <summary>The session and the key by which the client knows the call.</summary>
-        public (SessionId, string) Id => (command.SessionId, command.CallId ?? command.IdempotencyKey!);
+        public (SessionId Session, string Key) Id => (command.SessionId, command.CallId ?? command.IdempotencyKey!);
 
         public Task<InvocationResult>? Result => result;
 
@@ -255,7 +255,10 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
         public TaskCompletionSource Removed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public bool IsRepeatedBy(ToolCommands.Invoke other) =>
-            (command.SessionId, command.IdempotencyKey, command.ToolId, command.Params, command.Folder)
-            == (other.SessionId, other.IdempotencyKey, other.ToolId, other.Params, other.Folder);
+            command.SessionId == other.SessionId
+            && command.IdempotencyKey == other.IdempotencyKey
+            && command.ToolId == other.ToolId
+            && command.Params == other.Params
+            && command.Folder == other.Folder;
     }
 }

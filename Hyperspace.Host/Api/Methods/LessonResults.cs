@@ -23,6 +23,7 @@ internal sealed class LessonResults(
 {
     private const int MinPrefixLength = 6;
     private const int MaxListedMatches = 5;
+    private const double NeutralScore = 0.5;
 
     public IEnumerable<ApiMethod> All() =>
         [
@@ -146,21 +147,21 @@ internal sealed class LessonResults(
     private bool HasEvidence(LessonEntry entry, string? evidence) =>
         evidence switch
         {
-            "helpful" => entry.Lesson.Score > 0.5,
-            "failing" => entry.Lesson.Score < 0.5,
+            "helpful" => entry.Lesson.Score > NeutralScore,
+            "failing" => entry.Lesson.Score < NeutralScore,
             "unused" => Count(entry).Shown == 0,
             _ => true,
         };
 
-    private IComparable GetSortKey(LessonEntry entry, string? sort) =>
+    private IOrderedEnumerable<LessonEntry> Sort(List<LessonEntry> entries, string? sort) =>
         sort switch
         {
-            "useful" => (-entry.Lesson.Score, entry.Lesson.Observed.Repeated - entry.Lesson.Observed.Changed),
-            "failing" => entry.Lesson.Score,
-            "shown" => -Count(entry).Shown,
-            "author" => directory.GetDisplayName(entry.Author) ?? entry.Author,
-            "audience" => directory.GetAudienceName(entry.Audience),
-            _ => 0,
+            "useful" => entries.OrderByDescending(entry => entry.Lesson.Score).ThenBy(entry => entry.Lesson.Observed.Repeated - entry.Lesson.Observed.Changed),
+            "failing" => entries.OrderBy(entry => entry.Lesson.Score),
+            "shown" => entries.OrderByDescending(entry => Count(entry).Shown),
+            "author" => entries.OrderBy(entry => directory.GetDisplayName(entry.Author) ?? entry.Author),
+            "audience" => entries.OrderBy(entry => directory.GetAudienceName(entry.Audience)),
+            _ => entries.OrderByDescending(entry => entry.CreatedAt),
         };
 
     private async Task<List<LessonEntry>> SelectForExportAsync(string? taskType, CancellationToken cancellationToken)
@@ -186,8 +187,7 @@ internal sealed class LessonResults(
             matches = conflicts.Select(matches, directory.GetRequestScope());
         }
 
-        var page = matches
-            .OrderBy(entry => GetSortKey(entry, request.Sort))
+        var page = Sort(matches, request.Sort)
             .ThenByDescending(entry => entry.CreatedAt)
             .ThenBy(entry => entry.Id, StringComparer.Ordinal)
             .Skip(request.Offset)

@@ -105,13 +105,7 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
                 if (message["params"]?["requestId"] is { } cancelled)
                 {
                     lists.Unsubscribe(cancelled);
-                    var forwarded = _cancellations = ForwardCancellationAsync(cancelled, _cancellations, stopping);
-                    if (_inFlight.TryGetValue(cancelled.ToJsonString(), out var call))
-                    {
-                        await call.CancelAsync();
-                    }
-
-                    await forwarded;
+                    await CancelAsync(cancelled, stopping);
                 }
 
                 return;
@@ -120,6 +114,18 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
         }
 
         await ForwardAsync(message, method, id, lists, stopping);
+    }
+
+    private async Task CancelAsync(JsonNode requestId, CancellationToken stopping)
+    {
+        var forwarded = ForwardCancellationAsync(requestId, _cancellations, stopping);
+        _cancellations = forwarded;
+        if (_inFlight.TryGetValue(requestId.ToJsonString(), out var call))
+        {
+            await call.CancelAsync();
+        }
+
+        await forwarded;
     }
 
     private async Task ForwardAsync(JsonObject message, string method, JsonNode? id, McpListResponder lists, CancellationToken stopping)

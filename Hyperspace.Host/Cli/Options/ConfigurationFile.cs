@@ -58,21 +58,7 @@ internal sealed class ConfigurationFile
             throw CommandException.Usage($"{FilePath} is missing. Restore it from a backup, or create it with the content {{}} to use the defaults.");
         }
 
-        var values =
-            Parse(text ?? "{}", Name) as JsonObject ?? throw CommandException.Usage($"{FilePath}: expected a JSON object, such as {{\"profile\": \"light\"}}.");
-        var names = values
-            .Select(value => value.Key)
-            .Except(PeerSettings.All.Select(setting => setting.Variable).Concat(RemovedSettings).Concat(RemovedSettings.Select(Setting.ToVariable)));
-        if (NameSuggestions.Validate(names, [.. PeerSettings.All.Select(setting => setting.Name)], "setting") is { } unknown)
-        {
-            throw CommandException.Usage($"{FilePath}: {unknown}");
-        }
-
-        foreach (var (key, value) in values)
-        {
-            _ = Format(value, key);
-        }
-
+        Validate(text ?? "{}");
         _editor = new JsoncEditor(FilePath, text ?? "");
     }
 
@@ -119,6 +105,8 @@ internal sealed class ConfigurationFile
             var target = File.Exists(file.FilePath) ? File.ResolveLinkTarget(file.FilePath, returnFinalTarget: true)?.FullName : null;
             var content = file._editor.IsEmpty ? "{}\n" : file._editor.Text;
             PrivateFiles.Write(target ?? file.FilePath, Encoding.UTF8.GetBytes(content));
+
+            // A lock file with content marks the settings as written, so that their loss is detected.
             writeLock.SetLength(1);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -176,6 +164,25 @@ internal sealed class ConfigurationFile
     }
 
     private bool NeedsNetworkMode => !_hasKeys && Find(PeerSettings.Network) is null;
+
+    private void Validate(string text)
+    {
+        var values =
+            Parse(text, Name) as JsonObject ?? throw CommandException.Usage($"{FilePath}: expected a JSON object, such as {{\"profile\": \"light\"}}.");
+        var names = values
+            .Select(value => value.Key)
+            .Except(PeerSettings.All.Select(setting => setting.Variable).Concat(RemovedSettings).Concat(RemovedSettings.Select(Setting.ToVariable)));
+        if (NameSuggestions.Validate(names, [.. PeerSettings.All.Select(setting => setting.Name)], "setting") is { } unknown)
+        {
+            throw CommandException.Usage($"{FilePath}: {unknown}");
+        }
+
+        foreach (var (key, value) in values)
+        {
+            // Throws if the value has an unsupported type.
+            _ = Format(value, key);
+        }
+    }
 
     private static FileStream Lock(string path)
     {

@@ -147,12 +147,7 @@ internal sealed class PracticeLoop(
             .Zip(results, (asked, result) => new Rollout(asked.Task!, asked.Prompt, result))
             .Where(run => run.Result.Passed is not null)
             .ToLookup(run => run.Task);
-        foreach (var run in groups.SelectMany(group => group))
-        {
-            var rewards = groups[run.Task].Select(other => other.Reward).ToList();
-            var advantage = PracticeRules.GetAdvantage(run.Reward, rewards) * PracticeRules.GetAdpoScale(rewards.Average());
-            Export("solver", run.Prompt, run.Result.Answer, run.Reward, advantage, rewards.Average());
-        }
+        ExportRollouts(groups);
 
         var rated = (
             from task in proposed
@@ -175,6 +170,16 @@ internal sealed class PracticeLoop(
             || (_heldOut.IntersectBy(GetSimilar(task), other => other.Text).Any() && !_training.IntersectBy(GetSimilar(task), other => other.Text).Any());
     }
 
+    private void ExportRollouts(ILookup<PracticeTask, Rollout> groups)
+    {
+        foreach (var run in groups.SelectMany(group => group))
+        {
+            var rewards = groups[run.Task].Select(other => other.Reward).ToList();
+            var advantage = PracticeRules.GetAdvantage(run.Reward, rewards) * PracticeRules.GetAdpoScale(rewards.Average());
+            Export("solver", run.Prompt, run.Result.Answer, run.Reward, advantage, rewards.Average());
+        }
+    }
+
     /// <summary>Repairs failures, and tests a lesson and a set of examples against the current guidance. Returns the score of the resulting guidance.</summary>
     private async Task<HeldOutScore> ImproveAsync(List<IGrouping<PracticeTask, Rollout>> groups, HeldOutScore current)
     {
@@ -187,58 +192,77 @@ internal sealed class PracticeLoop(
             Export("repair", run.Prompt, run.Result.Answer, run.Reward, advantage: null, successRate: null);
         }
 
-        if (!new HeldOutScore(_heldOut.ConvertAll(_ => true)).Beats(current))
+        var perfect = new HeldOutScore(_heldOut.ConvertAll(_ => true));
+        if (!perfect.Beats(current))
         {
             Print.Notices("Too few held-out tasks fail to show a gain. To learn more, add harder tasks.");
             return current;
         }
 
         var kept = new List<string>();
-        if (
-            failed.Count > 0
-            && await ReflectAsync(failed.Zip(retries, PracticePrompts.ToRun)) is { } text
-            && await TryAsync("the lesson", [PracticePrompts.Lesson(text)]) is { } score
-        )
+        if (failed.Count > 0 && await ReflectAsync(failed.Zip(retries, PracticePrompts.ToRun)) is { } text)
         {
-            var lesson = await api.CallAsync(new LessonsAdd(text, tag), cancellationToken);
-            await api.CallAsync(new LessonsRecordTest(lesson.Id, score.Tasks, score.Passed, current.Passed), cancellationToken);
-            Print.Notices($"Saved lesson {lesson.Id} (audience: {lesson.Audience}).");
-            _lessons.Add(lesson.Id);
-            _known.Add(new(lesson.Id, text, IsGenerated: true));
+            kept.AddRange(await KeepLessonIfBetterAsync(text, current));
         }
 
         var solved = repaired.Concat(groups.SelectMany(group => group)).Where(run => run.Reward > 0);
-        var examples = solved.ExceptBy(_examples.Select(example => example.Run.Task), run => run.Task).Take(BatchSize).ToList();
-        var examplePrompts = examples.ConvertAll(run => PracticePrompts.Example(run.Task.Text, run.Result.Answer));
-        if (examples.Count > 0 && await TryAsync("the examples", examplePrompts) is { } set)
-        {
-            var evidence = $"{set.Passed} of {set.Tasks} held-out tasks passed with this set of examples and {current.Passed} without.";
-            _examples.AddRange(examples.Select(run => (run, evidence)));
-        }
-
-        // This needs new runs only if both candidates were kept.
-        _guidance.AddRange(kept);
+        kept.AddRange(await KeepExamplesIfBetterAsync(solved, current));
         if (kept.Count == 0)
         {
             return current;
         }
 
+        _guidance.AddRange(kept);
+
+        // This needs new runs only if both candidates were kept.
         return await EvaluateAsync($"after round {_round}", []);
+    }
 
-        async Task<HeldOutScore?> TryAsync(string name, List<string> candidate)
+    /// <summary>Saves a lesson if it beats the current score. Returns the guidance to add.</summary>
+    private async Task<List<string>> KeepLessonIfBetterAsync(string text, HeldOutScore current)
+    {
+        List<string> guidance = [PracticePrompts.Lesson(text)];
+        if (await TestCandidateAsync("the lesson", guidance, current) is not { } score)
         {
-            var result = await EvaluateAsync($"with {name}", candidate);
-            var summary = $"{name}: {result.Passed} of {result.Tasks} passed, against {current.Passed}.";
-            if (!result.Beats(current))
-            {
-                Print.Notices($"Discarding {summary}");
-                return null;
-            }
-
-            Print.Notices($"Keeping {summary}");
-            kept.AddRange(candidate);
-            return result;
+            return [];
         }
+
+        var lesson = await api.CallAsync(new LessonsAdd(text, tag), cancellationToken);
+        await api.CallAsync(new LessonsRecordTest(lesson.Id, score.Tasks, score.Passed, current.Passed), cancellationToken);
+        Print.Notices($"Saved lesson {lesson.Id} (audience: {lesson.Audience}).");
+        _lessons.Add(lesson.Id);
+        _known.Add(new(lesson.Id, text, IsGenerated: true));
+        return guidance;
+    }
+
+    /// <summary>Keeps a batch of new examples if it beats the current score. Returns the guidance to add.</summary>
+    private async Task<List<string>> KeepExamplesIfBetterAsync(IEnumerable<Rollout> solved, HeldOutScore current)
+    {
+        var examples = solved.ExceptBy(_examples.Select(example => example.Run.Task), run => run.Task).Take(BatchSize).ToList();
+        var guidance = examples.ConvertAll(run => PracticePrompts.Example(run.Task.Text, run.Result.Answer));
+        if (examples.Count == 0 || await TestCandidateAsync("the examples", guidance, current) is not { } set)
+        {
+            return [];
+        }
+
+        var evidence = $"{set.Passed} of {set.Tasks} held-out tasks passed with this set of examples and {current.Passed} without.";
+        _examples.AddRange(examples.Select(run => (run, evidence)));
+        return guidance;
+    }
+
+    /// <summary>Returns the score with a candidate, or null if it does not beat the current score.</summary>
+    private async Task<HeldOutScore?> TestCandidateAsync(string name, List<string> candidate, HeldOutScore current)
+    {
+        var result = await EvaluateAsync($"with {name}", candidate);
+        var summary = $"{name}: {result.Passed} of {result.Tasks} passed, against {current.Passed}.";
+        if (!result.Beats(current))
+        {
+            Print.Notices($"Discarding {summary}");
+            return null;
+        }
+
+        Print.Notices($"Keeping {summary}");
+        return result;
     }
 
     /// <summary>Returns the rules that the curator accepts as one lesson, because each test costs a run of every held-out task.</summary>

@@ -49,27 +49,27 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             Refresh,
         }
             .WithSettings(PeerSettings.All, isHidden: true)
-            .WithHandler(
-                (parsed, cancellationToken) =>
-                {
-                    if (parsed.GetValue(CommonOptions.Json))
-                    {
-                        throw CommandException.Usage("setup prints no JSON. Check its exit code, or run 'hyperspace doctor --json'.");
-                    }
+            .WithHandler(HandleAsync);
 
-                    if (!parsed.GetValue(Refresh))
-                    {
-                        return new SetupCommand(parsed, parsed.GetValue(CommonOptions.Data)!.FullName, cancellationToken).RunAsync();
-                    }
+    private static Task<int> HandleAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        if (parsed.GetValue(CommonOptions.Json))
+        {
+            throw CommandException.Usage("setup prints no JSON. Check its exit code, or run 'hyperspace doctor --json'.");
+        }
 
-                    if (UserService.DataDirectory is { } data)
-                    {
-                        return new SetupCommand(parsed, data, cancellationToken).RefreshAsync();
-                    }
+        if (!parsed.GetValue(Refresh))
+        {
+            return new SetupCommand(parsed, parsed.GetValue(CommonOptions.Data)!.FullName, cancellationToken).RunAsync();
+        }
 
-                    return Task.FromResult(0);
-                }
-            );
+        if (UserService.DataDirectory is { } data)
+        {
+            return new SetupCommand(parsed, data, cancellationToken).RefreshAsync();
+        }
+
+        return Task.FromResult(0);
+    }
 
     private async Task<int> RunAsync()
     {
@@ -88,16 +88,18 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             return await SetUpServerAsync(ticket);
         }
 
+        return await SetUpWorkstationAsync(ticket);
+    }
+
+    private async Task<int> SetUpWorkstationAsync(string? ticket)
+    {
         var options = ReadUnattended(Settings.For(parsed));
         var service = UserService.For(data);
         var clients = ClientPlan.ForDetected(data, allowsReading: !parsed.GetValue(NoAllow));
         var hasManager = await UserService.RunAsync(service.Probe, cancellationToken) is null;
         var managedService = hasManager ? service : null;
         PrintPlan(options, managedService, clients, isJoining: ticket is not null);
-        if (!parsed.GetValue(Yes))
-        {
-            await Confirmation.ConfirmAsync("Continue?", "Nothing was changed.", "make these changes", cancellationToken);
-        }
+        await ConfirmAsync();
 
         await StartAsync(managedService);
         var failedClients = clients.FindAll(client => !client.TryApply());
@@ -114,25 +116,41 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             importCode = await InvokeAsync("lessons", "import", $"--yes={parsed.GetValue(Yes)}");
         }
 
+        var (isPeerBroken, isSetupBroken) = await DiagnoseAsync(api);
+
+        // Repeating setup cannot fix the peer's own findings, such as a missing internet connection.
+        var code = failedClients.Count > 0 || isSetupBroken ? 1 : importCode;
+        Print.Lines(code == 0 ? "\nSetup is complete. Restart your coding agents." : "\nFix the problems above, then run 'hyperspace setup' again.");
+        if (circle is { Role: "admin", Members: 1 })
+        {
+            await InviteAsync(api, circle.Name, options, expectsRelay: options.JoinsNetwork && !isPeerBroken);
+        }
+
+        return code;
+    }
+
+    private async Task ConfirmAsync()
+    {
+        if (!parsed.GetValue(Yes))
+        {
+            await Confirmation.ConfirmAsync("Continue?", "Nothing was changed.", "make these changes", cancellationToken);
+        }
+    }
+
+    private async Task<(bool IsPeerBroken, bool IsSetupBroken)> DiagnoseAsync(ApiClient api)
+    {
         Print.Lines("\nChecking the peer, and sending a test lesson through the hook:");
         var peer = await api.CallAsync(new NodeDiagnose(), cancellationToken);
         var diagnosis = await SetupDiagnosis.ExtendAsync(peer, data, isRunning: true, cancellationToken);
         DoctorCommand.PrintDiagnosis(diagnosis);
 
-        if (peer.Findings.Any(Findings.IsBroken))
+        var isPeerBroken = peer.Findings.Any(Findings.IsBroken);
+        if (isPeerBroken)
         {
             Print.Lines("Setup continues despite the peer's problems above. Without internet access, teammates can join only from your own network.");
         }
 
-        // Repeating setup cannot fix the peer's own findings, such as a missing internet connection.
-        var code = failedClients.Count > 0 || diagnosis.Findings.Except(peer.Findings).Any(Findings.IsBroken) ? 1 : importCode;
-        Print.Lines(code == 0 ? "\nSetup is complete. Restart your coding agents." : "\nFix the problems above, then run 'hyperspace setup' again.");
-        if (circle is { Role: "admin", Members: 1 })
-        {
-            await InviteAsync(api, circle.Name, options, expectsRelay: options.JoinsNetwork && !peer.Findings.Any(Findings.IsBroken));
-        }
-
-        return code;
+        return (isPeerBroken, diagnosis.Findings.Except(peer.Findings).Any(Findings.IsBroken));
     }
 
     private async Task<int> RefreshAsync()
@@ -143,7 +161,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         // A service that the user has disabled stays disabled. The installer's shell may lack the user's variables.
         var service = UserService.For(data);
         var isOutdated = File.Exists(service.DefinitionFile) && !service.IsCurrent && await UserService.RunAsync(service.Query, cancellationToken) is null;
-        await StopIfAsync(isOutdated);
+        await StopIfStaleAsync(isOutdated);
         if (isOutdated)
         {
             await RegisterAsync(service.WithInstalledVariables());
@@ -254,7 +272,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         var settings = Settings.For(parsed);
         Print.Notices(settings.Warnings);
         var isServiceNew = service is not null && !await IsRegisteredAsync(service);
-        await StopIfAsync(isServiceNew || settings.HasUnsavedValues || SavedVariables.FindUnsaved(data).Count > 0);
+        await StopIfStaleAsync(isServiceNew || settings.HasUnsavedValues || SavedVariables.FindUnsaved(data).Count > 0);
 
         // The service starts without this command's options and variables.
         PrivateFiles.CreateDirectory(data);
@@ -296,7 +314,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
     }
 
     /// <summary>Stops a running peer whose configuration has changed or whose program is out of date.</summary>
-    private async Task StopIfAsync(bool isChanged)
+    private async Task StopIfStaleAsync(bool isChanged)
     {
         if (DataDirectoryLock.IsHeld(data))
         {
@@ -331,10 +349,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         var service = UserService.For(data);
         Print.Lines($"Setup will run a peer as a {service.Title}, also while you are logged out, and store all of the circle's records in {data}.");
         Print.Notices(new NetworkNotice(data).Describe(options.JoinsNetwork ? options.Network : NetworkMode.Off));
-        if (!parsed.GetValue(Yes))
-        {
-            await Confirmation.ConfirmAsync("Continue?", "Nothing was changed.", "make these changes", cancellationToken);
-        }
+        await ConfirmAsync();
 
         var hasManager = await UserService.RunAsync(service.Probe, cancellationToken) is null;
         await StartAsync(hasManager ? service : null);

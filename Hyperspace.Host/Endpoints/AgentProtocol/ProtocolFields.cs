@@ -211,7 +211,8 @@ internal static class ProtocolFields
         AnyObject(value, path);
         foreach (var field in value.EnumerateObject().Where(f => f.Name != "thread_id" && f.Value.ValueKind != JsonValueKind.Null))
         {
-            (field.Name == "checkpoint_id" ? NoFork : NoSettings)(field.Value, $"{path}.{field.Name}");
+            var rule = field.Name == "checkpoint_id" ? NoFork : NoSettings;
+            rule(field.Value, $"{path}.{field.Name}");
         }
     }
 

@@ -22,6 +22,8 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
     // A note can have 16 tags, and one tag marks the root namespace of all items.
     private const int MaxDepth = 15;
     private const int MaxQueryResults = 100;
+    private const int DefaultNamespaceLimit = 100;
+    private const int HashBytes = 16;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
     private readonly StripedLock _itemLocks = new();
 
@@ -88,7 +90,7 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
         var suffix = ParseNamespace(body.FindMember("suffix"));
         var depth = A2aTaskService.ReadInteger(body, "max_depth") ?? MaxDepth;
         var offset = A2aTaskService.ReadInteger(body, "offset") ?? 0;
-        var limit = A2aTaskService.ReadInteger(body, "limit") ?? 100;
+        var limit = A2aTaskService.ReadInteger(body, "limit") ?? DefaultNamespaceLimit;
         var notes = await ScanAsync(GetTag(prefix.TakeWhile(name => name != "*")), cancellationToken);
         if (notes.Count >= ThreadLimits.MaxScannedNotes)
         {
@@ -125,7 +127,8 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
 
     private static string GetTag(IEnumerable<string> space) => "items-" + ComputeHash([.. space]);
 
-    private static string ComputeHash(string[] names) => Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(names)).AsSpan(0, 16));
+    private static string ComputeHash(string[] names) =>
+        Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(names)).AsSpan(0, HashBytes));
 
     private static AgentProtocolException CreateScanError(int maxNotes) =>
         AgentProtocolException.Invalid($"The result would be incomplete: a search reads at most {maxNotes} items. Use a longer prefix or a narrower query.");

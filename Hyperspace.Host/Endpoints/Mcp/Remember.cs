@@ -21,6 +21,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, caller)
 {
     private const int MaxLessonIdLength = 64;
+    private const int MaxNoteIdLength = 67;
 
     public static readonly Tool Definition = Define(
         "remember",
@@ -100,18 +101,30 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
             Audience: Caller.Directory.GetAudienceName(audience)
         );
         var stored = await run.Api.CallAsync(note, cancellationToken);
-        var peers = stored.Copies == 1 ? "1 trusted peer" : $"{stored.Copies} trusted peers";
-        var result = audience.IsPrivate switch
-        {
-            _ when stored.Notice == OutsideText.HeldNotice => $"Stored the note. {stored.Notice}",
-            false when stored.Copies == 1 => $"Saved the note for the circle '{stored.Audience}', and waiting for a member to come online.",
-            false => $"Shared the note with the circle '{stored.Audience}'. It is stored on {peers}.",
-            true when isShared => $"Stored a private note, encrypted, on {peers}. It was not shared. {RequestScope.ExplainPrivate(Caller.Scope)}",
-            true => $"Stored a private note for this user's agents, encrypted, on {peers}.",
-        };
+        var result = DescribeStorage(stored, audience, isShared);
         var redaction = stored.Redacted is null ? "" : $" {stored.Redacted}";
         var replacement = replaced is null ? "" : $" It replaces note {LessonText.Shorten(replaced.Id)}.";
         return $"{result}{redaction} Its ID is {LessonText.Shorten(stored.Id)}.{replacement}";
+    }
+
+    private string DescribeStorage(StoredMemory stored, Audience audience, bool wasSharingRequested)
+    {
+        if (stored.Notice == OutsideText.HeldNotice)
+        {
+            return $"Stored the note. {stored.Notice}";
+        }
+
+        var peers = stored.Copies == 1 ? "1 trusted peer" : $"{stored.Copies} trusted peers";
+        if (audience.IsPrivate)
+        {
+            return wasSharingRequested
+                ? $"Stored a private note, encrypted, on {peers}. It was not shared. {RequestScope.ExplainPrivate(Caller.Scope)}"
+                : $"Stored a private note for this user's agents, encrypted, on {peers}.";
+        }
+
+        return stored.Copies == 1
+            ? $"Saved the note for the circle '{stored.Audience}', and waiting for a member to come online."
+            : $"Shared the note with the circle '{stored.Audience}'. It is stored on {peers}.";
     }
 
     private async Task<string> ReplaceAsync(AgentRun run, string id, string text, Arguments args, CancellationToken cancellationToken)
@@ -205,8 +218,8 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         string? Note = null,
         IReadOnlyList<LessonTrigger>? Before = null,
         bool? Shared = null,
-        [MaxLength(67)] string? Replaces = null,
-        [MaxLength(67)] string? Forget = null,
+        [MaxLength(MaxNoteIdLength)] string? Replaces = null,
+        [MaxLength(MaxNoteIdLength)] string? Forget = null,
         string? Confirm = null
     );
 }

@@ -83,7 +83,8 @@ internal sealed class PayServer : IAsyncDisposable
         bool hasMembers = false
     ) =>
         StartAsync(
-            hasMembers ? [socket, new ClusterEndpoint("127.0.0.1", 0).Bind()] : [socket],
+            socket,
+            hasMembers ? new ClusterEndpoint("127.0.0.1", 0).Bind() : null,
             options,
             loggers,
             _ => { },
@@ -97,7 +98,8 @@ internal sealed class PayServer : IAsyncDisposable
     /// <summary>Starts a cluster member's server, which forwards the requests that it cannot serve to the leader.</summary>
     public static Task<PayServer> StartMemberAsync(Socket socket, PayOptions options, MemberToolSales sales, ILoggerFactory loggers) =>
         StartAsync(
-            [socket],
+            socket,
+            forwardedSocket: null,
             options,
             loggers,
             services => services.AddHttpForwarder().AddSingleton(sales).AddSingleton<PayForwarder>(),
@@ -117,7 +119,8 @@ internal sealed class PayServer : IAsyncDisposable
     }
 
     private static async Task<PayServer> StartAsync(
-        Socket[] sockets,
+        Socket publicSocket,
+        Socket? forwardedSocket,
         PayOptions options,
         ILoggerFactory loggers,
         Action<IServiceCollection> configure,
@@ -130,13 +133,16 @@ internal sealed class PayServer : IAsyncDisposable
         builder.Services.AddSingleton(loggers);
         builder.Services.AddCors();
         configure(builder.Services);
+        Socket[] sockets = forwardedSocket is null ? [publicSocket] : [publicSocket, forwardedSocket];
         builder.WebHost.UseUrls([.. sockets.Select(socket => $"http://{socket.LocalEndPoint}")]);
-        builder.WebHost.UseSockets(o => o.CreateBoundListenSocket = endpoint => endpoint.Equals(sockets[^1].LocalEndPoint) ? sockets[^1] : sockets[0]);
+        builder.WebHost.UseSockets(o =>
+            o.CreateBoundListenSocket = endpoint => endpoint.Equals(forwardedSocket?.LocalEndPoint) ? forwardedSocket : publicSocket
+        );
         builder.WebHost.ConfigureKestrel(ConfigureLimits);
         var app = builder.Build();
         var server = new PayServer(app, new PayRateLimiter(options.RequestsPerSecond, PayLimits.MaxConcurrentRequests))
         {
-            ForwardedEndpoint = (IPEndPoint?)sockets.ElementAtOrDefault(1)?.LocalEndPoint,
+            ForwardedEndpoint = (IPEndPoint?)forwardedSocket?.LocalEndPoint,
         };
         try
         {
@@ -224,6 +230,11 @@ internal sealed class PayServer : IAsyncDisposable
             return;
         }
 
+        await ServeToolAsync(context, handlers, tool);
+    }
+
+    private static async Task ServeToolAsync(HttpContext context, Handlers handlers, string tool)
+    {
         using var timeout = new TimedCancellation(PayLimits.RequestTimeout, RealTime.Clock, context.RequestAborted);
         try
         {
