@@ -15,6 +15,9 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
     /// <summary>The maximum length of the binary form, in bytes.</summary>
     public const int MaxLength = 1024;
 
+    private const int MaxTextLength = 4 * MaxLength;
+    private const int MaxExcerptLength = 80;
+
     private readonly byte[] _bytes;
 
     private Multiaddr(byte[] bytes, IReadOnlyList<Component> components)
@@ -91,9 +94,9 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
     public static Multiaddr Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        if (text.Length < 2 || text[0] != '/' || text.Length > 4 * MaxLength)
+        if (text.Length < 2 || text[0] != '/' || text.Length > MaxTextLength)
         {
-            var excerpt = text.Length > 80 ? text[..80] + "…" : text;
+            var excerpt = text.Length > MaxExcerptLength ? text[..MaxExcerptLength] + "…" : text;
             throw new FormatException($"Invalid multiaddr '{excerpt}': expected the form /ip4/127.0.0.1/tcp/4001.");
         }
 
