@@ -75,7 +75,16 @@ public static class PayeeChannelCommands
 
         /// <summary>The tool that the voucher pays for, or null if the payment is not for a tool.</summary>
         public string? Tool { get; init; }
+
+        /// <summary>The end of a call that ran before its payment, or null. It is persisted atomically with the payment.</summary>
+        public Delivered? Served { get; init; }
     }
+
+    /// <summary>
+    /// Persists that a request is about to run before its payment. Replies with <see cref="PayeeChannelView"/>, or with a <see cref="Refusal"/> if the
+    /// request was started before. If that earlier run is still unpaid, it can then never be paid.
+    /// </summary>
+    public sealed record StartUnpaid(ChannelId ChannelId, string RequestId) : IPayeeChannelMessage;
 
     /// <summary>
     /// Verifies a voucher that is not tied to a request, and adds the new funds to the channel's balance. If the voucher's cumulative amount does not exceed
@@ -128,6 +137,9 @@ public static class PayeeChannelCommands
     {
         /// <summary>The result of the call, or null if there is no result to store.</summary>
         public PaidOutcome? Outcome { get; init; }
+
+        /// <summary>Whether the reply must wait until the delivery is persisted.</summary>
+        public bool AwaitsCommit { get; init; }
     }
 
     /// <summary>

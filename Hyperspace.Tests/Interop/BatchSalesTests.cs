@@ -140,7 +140,8 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
 
         var proof = (await shop.SendAsync(buyer.Voucher(Price))).Required!["accepts"]![0]!["extra"]!["voucherState"]!;
         Assert.Equal("10000", (string?)proof["signedMaxClaimable"]);
-        Assert.Equal("20000", (await shop.SendAsync(buyer.Voucher(2 * Price), key: "retried")).Summary);
+        Assert.Equal(failed.Body, (await shop.SendAsync(buyer.Voucher(2 * Price), "fail", key: "retried")).Body);
+        Assert.Equal("20000", (await shop.SendAsync(buyer.Voucher(2 * Price), key: "new")).Summary);
     }
 
     [ThoroughFact]

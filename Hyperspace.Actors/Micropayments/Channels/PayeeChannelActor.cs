@@ -71,6 +71,7 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
         _registry = registry;
         _deposit = new(this, payee, registry);
         Serve<PayeeChannelCommands.Accept>(accept => ChargeAsync(() => Decide(accept)));
+        Serve<PayeeChannelCommands.StartUnpaid>(start => ReplyAsync(State.Decide(start)));
         Serve<PayeeChannelCommands.Delivered>(MarkDeliveredAsync);
         Serve<PayeeChannelCommands.AddToBalance>(add => ChargeAsync(() => State.Decide(add), add.FirstChargeMicro));
         Serve<MeteringCommands.Meter>(meter => ChargeAsync(() => State.Decide(meter)));
@@ -323,14 +324,14 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
         return await ReplyAsync(State.Decide(resolve));
     }
 
-    // Safe to defer: if a crash loses this event, at worst the payer retries the same request and is served again without paying again.
+    // Safe to defer: if a crash loses this event, the call counts as lost and can be refunded (ADR-0057).
     private async Flow<object> MarkDeliveredAsync(PayeeChannelCommands.Delivered delivered)
     {
         var decision = State.Decide(delivered);
         Machine.Append(decision.Event);
 
         // Another process resends the report until it is persisted.
-        return Sender.Path.Address.HasGlobalScope ? await Machine.ReplyAsync(decision.Reply) : decision.Reply;
+        return delivered.AwaitsCommit || Sender.Path.Address.HasGlobalScope ? await Machine.ReplyAsync(decision.Reply) : decision.Reply;
     }
 
     private async Flow<object> RefundAsync(PayeeChannelCommands.Refund refund)

@@ -69,6 +69,9 @@ internal static class PayeeChannelEvents
         public bool IsPartial { get; init; }
     }
 
+    /// <summary>A request that is paid after its run is about to run. It can still be paid, but cannot start again.</summary>
+    public sealed record UnpaidStarted(string RequestId);
+
     /// <summary>A paid request was served.</summary>
     public sealed record Delivered(string RequestId) : CallEnded;
 
@@ -142,6 +145,9 @@ internal static class PayeeChannelEvents
 internal sealed record PayeeRequest(ulong PriceMicro, ulong CumulativeMicro, bool IsDelivered, bool IsPaidSinceRecovery = false)
 {
     public static PayeeRequest Voided { get; } = new(0, 0, false);
+
+    /// <summary>A request that started before its payment. It counts as voided until that payment arrives.</summary>
+    public static PayeeRequest StartedUnpaid { get; } = Voided with { ForRun = true };
 
     /// <summary>Whether the payment was for a single tool call.</summary>
     public bool ForRun { get; init; }

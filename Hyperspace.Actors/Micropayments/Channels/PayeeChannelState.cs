@@ -182,6 +182,7 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
                 VoidedSinceVoucher = VoidedSinceVoucher + 1,
                 Requests = Requests.With(e.RequestId, PayeeRequest.Voided),
             },
+            PayeeChannelEvents.UnpaidStarted e => this with { Requests = Requests.With(e.RequestId, PayeeRequest.StartedUnpaid) },
             PayeeChannelEvents.ToppedUp e => this with { DepositMicro = e.DepositMicro },
             PayeeChannelEvents.EscrowObserved e => ApplyObservation(e),
             PayeeChannelEvents.ClaimBegun e => this with { Escrow = Escrow with { Claim = e } },
@@ -287,7 +288,7 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
         }
 
         var cumulative = accept.Voucher.CumulativeMicro;
-        if (Requests.TryGet(accept.RequestId, out var before))
+        if (Requests.TryGet(accept.RequestId, out var before) && before != PayeeRequest.StartedUnpaid)
         {
             return DecideRepeated(accept, before);
         }
@@ -324,11 +325,12 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
                 );
         }
 
-        if (RefuseIfUnfunded(accept.RequestId, accept.Price.MicroUnits) is { } unfunded)
-        {
-            return unfunded;
-        }
+        return RefuseIfUnfunded(accept.RequestId, accept.Price.MicroUnits) ?? TakeVoucher(accept);
+    }
 
+    private PayeeDecision TakeVoucher(PayeeChannelCommands.Accept accept)
+    {
+        var cumulative = accept.Voucher.CumulativeMicro;
         var taken = new PayeeChannelEvents.VoucherTaken(
             accept.RequestId,
             accept.Price.MicroUnits,
@@ -341,7 +343,37 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             Run = accept.Run,
             Tool = accept.Tool,
         };
-        return new PayeeDecision(taken, CreateChargedReply(accept.RequestId, cumulative, taken.PriceMicro));
+        object evt = accept.Served is { } served ? new ChannelBatch([taken, ToEvent(served)]) : taken;
+        return new PayeeDecision(evt, CreateChargedReply(accept.RequestId, cumulative, taken.PriceMicro));
+    }
+
+    private static PayeeChannelEvents.Delivered ToEvent(PayeeChannelCommands.Delivered delivered) => new(delivered.RequestId) { Outcome = delivered.Outcome };
+
+    public PayeeDecision Decide(PayeeChannelCommands.StartUnpaid start)
+    {
+        if (Terms is null)
+        {
+            return NotFound();
+        }
+
+        if (!Requests.TryGet(start.RequestId, out var earlier))
+        {
+            return new PayeeDecision(new PayeeChannelEvents.UnpaidStarted(start.RequestId), ToView());
+        }
+
+        if (!earlier.IsVoided)
+        {
+            return Refuse(ErrorCodes.PaymentPending, "An earlier request with this key has just finished. Repeat the request to get its result.");
+        }
+
+        // A removed member may still be running the call. Voiding the request keeps it from charging after this reply.
+        return new PayeeDecision(
+            earlier == PayeeRequest.StartedUnpaid ? new PayeeChannelEvents.Voided(start.RequestId) : null,
+            new Refusal(
+                ErrorCodes.AlreadyServed,
+                "An earlier request with this key failed or was interrupted, and may have run. Nothing was charged. To run the tool again, use a new key."
+            )
+        );
     }
 
     private PayeeDecision DecideRepeated(PayeeChannelCommands.Accept accept, PayeeRequest before)
@@ -413,8 +445,7 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             return new PayeeDecision(null, ToView(delivered.RequestId));
         }
 
-        var evt = new PayeeChannelEvents.Delivered(delivered.RequestId) { Outcome = delivered.Outcome };
-        return new PayeeDecision(evt, ToView(delivered.RequestId) with { RequestRunning = false, RequestLost = false });
+        return new PayeeDecision(ToEvent(delivered), ToView(delivered.RequestId) with { RequestRunning = false, RequestLost = false });
     }
 
     public PayeeDecision Decide(PayeeChannelCommands.Resolve resolve)

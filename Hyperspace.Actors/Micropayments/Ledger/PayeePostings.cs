@@ -90,6 +90,7 @@ internal static class PayeePostings
             PayeeChannelEvents.MeteringEnded
             or PayeeChannelEvents.Delivered
             or PayeeChannelEvents.Voided
+            or PayeeChannelEvents.UnpaidStarted
             or PayeeChannelEvents.ToppedUp
             or PayeeChannelEvents.ClaimBegun
             or PayeeChannelEvents.ClaimEnded

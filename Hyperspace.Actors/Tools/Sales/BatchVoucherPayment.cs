@@ -80,17 +80,16 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
 
     public override ValueTask<bool> WasAcceptedAsync() => new(IsRetry);
 
-    // The voucher of a failed call was not accepted, so the client can use it and its key again.
-    public override bool IsFinal(ToolOutcome outcome) => key is not null && outcome.Refund.IsEmpty;
+    // The voucher of a failed call was not accepted, so the client can use it again, with a new key.
+    public override bool IsFinal(ToolOutcome outcome) => key is not null;
 
     public override async ValueTask<Refusal?> AcceptAsync(bool isRetry)
     {
         if (IsRetry)
         {
-            // A crash can persist the charge without the result. The call then runs again for the same payment, and its deposit is not executed.
-            var repeated = await SpendAsync().ConfigureAwait(false);
-            IsUsed = repeated.Value is not VoucherAccepted { WasDelivered: false };
-            return repeated.Refusal;
+            // The result was persisted with the charge. A deposit in the retry is not executed.
+            IsUsed = true;
+            return null;
         }
 
         // After a failed charge, the chain must be readable again before the tool does more unpaid work.
@@ -101,7 +100,16 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
         }
 
         _rejection = await CheckVoucherAsync().ConfigureAwait(false);
-        return _rejection is null ? null : new Refusal(ErrorCodes.PaymentRequired, "The voucher was rejected.");
+        if (_rejection is not null)
+        {
+            return new Refusal(ErrorCodes.PaymentRequired, "The voucher was rejected.");
+        }
+
+        // The channel's lock ends with its process, so only the journal can keep a retry from running the tool again.
+        IsUsed = isRetry;
+        return key is null || isRetry
+            ? null
+            : (await Channels.AskChannelAsync<PayeeChannelView>(new PayeeChannelCommands.StartUnpaid(_id, RequestId)).ConfigureAwait(false)).Refusal;
     }
 
     private async Task<SaleResponse?> CheckVoucherAsync()
@@ -140,10 +148,12 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
             return Seller.ShuttingDown;
         }
 
-        var reply = await SpendAsync().ConfigureAwait(false);
-
-        // Also sent after a timeout, because the voucher may have been accepted. It is awaited under the lock, because a retry can reach another process.
-        await Channels.AskChannelAsync<PayeeChannelView>(new PayeeChannelCommands.Delivered(_id, RequestId) { Outcome = result }).ConfigureAwait(false);
+        var accept = new PayeeChannelCommands.Accept(_id, Payer, RequestId, payment.Voucher, Authorized)
+        {
+            Tool = tool,
+            Served = new(_id, RequestId) { Outcome = result },
+        };
+        var reply = await Channels.AskChannelAsync<IVoucherReply>(accept).ConfigureAwait(false);
         shop.HasFailedCharge[_id] = reply.Value is not VoucherAccepted;
         if (reply.Value is not VoucherAccepted accepted)
         {
@@ -186,9 +196,6 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
             var outcome => SaleResponses.Result(outcome, responses.CreateReceipt(Channel, (IsRetry ? Authorized : Charged).MicroUnits, _deposit)),
         };
     }
-
-    private Task<Reply<IVoucherReply>> SpendAsync() =>
-        Channels.AskChannelAsync<IVoucherReply>(new PayeeChannelCommands.Accept(_id, Payer, RequestId, payment.Voucher, Authorized) { Tool = tool });
 
     /// <summary>
     /// Reads the channel from the chain, and applies the deposit limits if it is new. A client can fund a channel directly on chain, but each channel can cost

@@ -86,6 +86,11 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         ChannelFaults.Hit(ChannelFaults.PayeeServed);
         Charged = total;
         var delivered = new PayeeChannelCommands.Delivered(_channel, RequestId) { Outcome = result };
+        if (seller.Peer.Options.Gateway is not null)
+        {
+            return CommitDeliveryAsync(delivered);
+        }
+
         if (seller.ProcessId is null)
         {
             // Only a single process knows everything that the peer has sent.
@@ -174,18 +179,32 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         }
     }
 
-    private async Task ReportAsync(PayeeChannelCommands.Delivered delivered)
+    // A member can be removed without knowing it, and its calls then count as lost. The journal decides between the result and the refund.
+    private async ValueTask<Refusal?> CommitDeliveryAsync(PayeeChannelCommands.Delivered delivered)
+    {
+        if (await ReportAsync(delivered with { AwaitsCommit = true }).ConfigureAwait(false) is { RequestRefund: null })
+        {
+            return null;
+        }
+
+        Charged = Amount.Zero(Charged.Currency);
+        return new Refusal(ErrorCodes.PaymentPending, "The result was withheld because its delivery could not be recorded. Retry with the same request id.");
+    }
+
+    private async Task<PayeeChannelView?> ReportAsync(PayeeChannelCommands.Delivered delivered)
     {
         for (var waited = TimeSpan.Zero; waited < LeaseMargin; waited += RefundRetryInterval)
         {
             var reply = await seller.Channels.AskChannelAsync<PayeeChannelView>(delivered, LeaseMargin).ConfigureAwait(false);
             if (reply.Refusal?.Code != ErrorCodes.JournalFailed)
             {
-                return;
+                return reply.Value;
             }
 
             await Task.Delay(RefundRetryInterval, seller.Peer.Time).ConfigureAwait(false);
         }
+
+        return null;
     }
 
     private static ToolOutcome WithRefund(ToolOutcome failed, ReadOnlySpan<byte> record) => new(failed) { Refund = ByteString.CopyFrom(record) };

@@ -55,7 +55,22 @@ public class MemberHttpSalesTests(PostgresServer server, PayClients clients) : I
         Assert.Equal((4, 4 * LocalCluster.Price), (cluster.Tool.Served, await gateway.SumAsync("payee", "spent")));
         Assert.Contains("\"list\"", await http.GetStringAsync(new Uri(atMember, "/v1/models")), StringComparison.Ordinal);
 
+        // The member leaves during a call, so the channel's lock is free while the tool still runs.
+        await gateway.OfferAsync("count", new JsonObject { ["type"] = "http", ["url"] = cluster.Tool.Url.ToString() });
+        await cluster.WaitForReplicationAsync(member);
+        using var gate = cluster.Tool.Close();
+        var interrupted = PayAsync(atMember, buyer.Voucher(5 * Price), "interrupted");
+        await gate.Reached;
         await member.LeaveAsync();
+        await ((Task)interrupted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        gate.Open();
+        await Eventually.TrueAsync(() => cluster.Tool.Served == 5);
+        var retry = await Eventually.PollAsync(() => PayAsync(atLeader, buyer.Voucher(5 * Price), "interrupted"), response => response.Status is 200 or 409);
+        Assert.Equal(5, cluster.Tool.Served);
+
+        // Between two leases, the member forwards the call to the leader, which completes it.
+        Assert.Equal((retry.Status == 409 ? 4 : 5) * LocalCluster.Price, await gateway.SumAsync("payee", "spent"));
+
         await Assert.ThrowsAsync<HttpRequestException>(() => http.GetAsync(atMember));
         Assert.Null(member.JoinProblem);
 

@@ -6,9 +6,15 @@ using Akka.Event;
 using Google.Protobuf;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Ledger;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
@@ -246,6 +252,23 @@ public class MemberToolCallTests(PostgresServer server)
     }
 
     [ThoroughFact]
+    public async Task Member_withholds_the_result_of_a_call_that_was_refunded_as_lost()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var member = await cluster.JoinAsync();
+        var buyer = await cluster.DirectBuyerAtAsync(member);
+        var (_, call, closed) = await HoldCallAsync(cluster, buyer, member);
+        using var gate = closed;
+
+        await RefundLastCallAsync(cluster, PeerId.Parse(buyer.Process.PeerId));
+        gate.Open();
+
+        var result = await call;
+        Assert.False(result["ok"]!.GetValue<bool>());
+        Assert.Equal(LocalCluster.Price, result["refunded"]!.GetValue<decimal>());
+    }
+
+    [ThoroughFact]
     public async Task Paid_calls_are_rejected_while_the_journal_is_unavailable_and_served_after_it_recovers()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
@@ -309,6 +332,24 @@ public class MemberToolCallTests(PostgresServer server)
         Assert.True((await buyer.BuyAsync(gateway, 3))["ok"]!.GetValue<bool>());
         Assert.Equal((2 * LocalCluster.Price, 0), (await gateway.SumAsync("payee", "spent"), cluster.Tool.DuplicatesServed));
         await cluster.ReferAsync(buyer, members.Single(member => member.ChannelsOf("payee-channels") > 0));
+    }
+
+    /// <summary>Refunds a running call, as the leader does after it has removed the call's member.</summary>
+    private static async Task RefundLastCallAsync(LocalCluster cluster, PeerId buyer)
+    {
+        using var journal = new PostgresJournalReader(PostgresServer.Parse(cluster.Database), Journals.Payments);
+        var (channel, paid) = (
+            from row in journal.Read(0, int.MaxValue)
+            let evt = LedgerProjection.Read(row)!
+            from taken in (evt is ChannelBatch batch ? batch.Events : [evt]).OfType<PayeeChannelEvents.VoucherTaken>()
+            select (new ChannelId(row.PersistenceId[PayeeChannelActor.PersistenceIdPrefix.Length..]), taken)
+        ).Last();
+        var identity = cluster.Gateway.Process.Services.GetRequiredService<PeerIdentity>();
+        var now = cluster.Gateway.Process.Services.GetRequiredService<HybridClock>().Next();
+        var price = Amount.MicroUsdc(paid.PriceMicro);
+        var record = RefundRecords.Seal(identity, buyer, ByteString.CopyFrom(ChannelIds.ToBytes(channel)), paid.RequestId, price, receipt: null, now);
+        var refund = new PayeeChannelCommands.Refund(channel, new(buyer.ToString()), paid.RequestId, price, record.Bytes.ToArray());
+        Assert.Null((await PaidStreams.For(cluster.Gateway.System).AskChannelAsync<CallRefunded>(refund, HangGuard.Timeout)).Refusal);
     }
 
     /// <summary>Starts a call that waits in the tool on a member. Calls that the leader serves, for example between two leases, are completed first.</summary>

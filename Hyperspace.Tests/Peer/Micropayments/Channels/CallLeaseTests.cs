@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Microsoft.Extensions.Time.Testing;
 
@@ -64,6 +65,26 @@ public class CallLeaseTests
         var open = ChannelPair.OpenPayee with { IsRecovered = true, IsLeaseValid = _ => true };
         var retry = open.Apply(open.Decide(Accept(Lease)).Event!).Decide(Accept(Lease with { Deadline = Lease.Deadline.AddSeconds(laterSeconds) }));
         Assert.Equal(mayStart, !Assert.IsType<VoucherAccepted>(retry.Reply).WasPaidBeforeRecovery);
+    }
+
+    [Fact]
+    public void Unpaid_call_starts_once_and_is_then_paid_in_the_same_write_as_its_result()
+    {
+        var open = ChannelPair.OpenPayee;
+        var start = new PayeeChannelCommands.StartUnpaid(open.ChannelId, "a");
+        var recovered = ((PayeeChannelSnapshot)Reread(new PayeeChannelSnapshot(open.Apply(Reread(open.Decide(start).Event!))))).State;
+        Assert.Equal(ErrorCodes.AlreadyServed, Assert.IsType<Refusal>(recovered.Decide(start).Reply).Code);
+        Assert.False(recovered.ToView("a").RequestPaid);
+
+        var result = new PaidOutcome("payer", "a", [1]);
+        var accept = ChannelPair.Accept("a", 100, 100) with { Served = new(open.ChannelId, "a") { Outcome = result } };
+        var started = open with { Requests = recovered.Requests };
+        var write = Assert.IsType<ChannelBatch>(started.Decide(accept).Event);
+        Assert.Equal([result], write.Outcomes);
+        Assert.Equal(ErrorCodes.PaymentPending, Assert.IsType<Refusal>(started.Apply(write).Decide(start).Reply).Code);
+
+        var reportedUnpaid = started.Apply(started.Decide(start).Event!);
+        Assert.IsType<VoucherRefused>(reportedUnpaid.Decide(accept).Reply);
     }
 
     private static PayeeChannelCommands.Accept Accept(CallLease lease) => ChannelPair.Accept("a", 100, 100) with { IsForToolRun = true, Run = lease };

@@ -73,6 +73,7 @@ public class ChannelJournalTests
         ["payout-ended:1"] = (new PayeeChannelEvents.PayoutEnded(200), "08c801"),
         ["request-delivered:1"] = (new PayeeChannelEvents.Delivered("r"), "0a0172"),
         ["request-refunded:1"] = (new PayeeChannelEvents.Refunded("r", 3, ByteString.CopyFrom(1, 2)), "0a017210031a020102"),
+        ["unpaid-started:1"] = (new PayeeChannelEvents.UnpaidStarted("r"), "0a0172"),
         ["request-voided:1"] = (new PayeeChannelEvents.Voided("r"), "0a0172"),
         ["payee-snapshot:1"] = (
             new PayeeChannelSnapshot(
