@@ -54,20 +54,14 @@ internal static class ClusterCommand
         command.SetAction(
             async (parsed, cancellationToken) =>
             {
-                var (hasBaseline, folder) = (parsed.GetValue(baseline) is not null, parsed.GetValue(baseline) ?? parsed.GetValue(build));
-                if (hasBaseline && parsed.GetValue(build) is not null)
-                {
-                    Console.Error.WriteLine("--baseline cannot be combined with --build.");
-                    return 2;
-                }
-
-                var program = folder is null ? null : BuildLocator.FindProgram(folder);
-                if (folder is not null && program is null)
+                DirectoryInfo?[] folders = [parsed.GetValue(baseline), parsed.GetValue(build)];
+                if (folders.OfType<DirectoryInfo>().FirstOrDefault(given => BuildLocator.FindProgram(given) is null) is { } folder)
                 {
                     Console.Error.WriteLine($"No release build of Hyperspace.Host was found in {folder}.");
                     return 1;
                 }
 
+                var program = FindProgram(parsed.GetValue(build));
                 var server = new LocalPostgres();
                 try
                 {
@@ -78,7 +72,7 @@ internal static class ClusterCommand
                     }
 
                     Action<string> progress = parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine;
-                    var scenario = new ClusterScenario(server, progress, hasBaseline ? program : null)
+                    var scenario = new ClusterScenario(server, progress, FindProgram(parsed.GetValue(baseline)))
                     {
                         Program = program,
                         Faults = parsed.GetValue(faults)!,
@@ -105,4 +99,6 @@ internal static class ClusterCommand
         );
         return command;
     }
+
+    private static string? FindProgram(DirectoryInfo? folder) => folder is null ? null : BuildLocator.FindProgram(folder);
 }

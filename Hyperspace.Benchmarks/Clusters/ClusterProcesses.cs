@@ -9,7 +9,7 @@ namespace Hyperspace.Benchmarks.Clusters;
 
 /// <summary>
 /// Manages the processes of the payee: one leader and its followers. Each process that exits is restarted. If two builds are in use, the process restarts with
-/// this build, because an older build refuses newer journal formats.
+/// the payers' build, because an older build refuses newer journal formats.
 /// </summary>
 internal sealed class ClusterProcesses : IAsyncDisposable
 {
@@ -59,11 +59,7 @@ internal sealed class ClusterProcesses : IAsyncDisposable
     )
     {
         var processes = new ClusterProcesses(pair, database, baselineProgram) { _createEnvironment = createEnvironment };
-        for (var i = 0; i < followerCount; i++)
-        {
-            await processes.AddFollowerAsync();
-        }
-
+        await Task.WhenAll(Enumerable.Range(0, followerCount).Select(_ => processes.AddFollowerAsync()));
         return processes;
     }
 
@@ -160,7 +156,7 @@ internal sealed class ClusterProcesses : IAsyncDisposable
             Bootstrap: string.Join(',', _pair.Payers.Select(payer => payer.Listen))
         )
         {
-            Program = _baselineProgram is null ? _pair.PayeeProgram : null,
+            Program = _baselineProgram is null ? _pair.PayeeProgram : _pair.PayerProgram,
             Environment = _createEnvironment?.Invoke() ?? CreateEnvironment(_database),
             StartTimeout = Timeout.InfiniteTimeSpan,
         };

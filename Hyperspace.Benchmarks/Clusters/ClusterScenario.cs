@@ -22,6 +22,13 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
     private const int Payers = 3;
     private const int MinFaults = 3;
 
+    // The payers stand for other machines, so their background recompilation must not take CPU time from a failover.
+    private static readonly Dictionary<string, string> PayerSettings = new()
+    {
+        ["HYPERSPACE_MAX_CREDIT"] = "1000",
+        ["DOTNET_TC_CallCountingDelayMs"] = "FFFFFF",
+    };
+
     private static readonly Goal[] Goals =
     [
         new(ClusterFault.KillMember, "a member was killed", 20, 30),
@@ -46,7 +53,7 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
     /// <summary>The interval between faults, during which the workloads run and a restarted follower warms up.</summary>
     public TimeSpan FaultInterval { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>The program of the peer's processes, or null for the current build. Ignored if there is a baseline.</summary>
+    /// <summary>The program of all processes except the baseline's, or null for the current build.</summary>
     public string? Program { get; init; }
 
     /// <summary>The faults that need no privileges.</summary>
@@ -64,8 +71,9 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
     {
         var database = await server.CreateDatabaseAsync();
         await using var pair = await PaidPair.StartAsync(
-            side => side == "payee" ? ClusterProcesses.CreateEnvironment(database) : new Dictionary<string, string> { ["HYPERSPACE_MAX_CREDIT"] = "1000" },
-            baselineProgram ?? Program
+            side => side == "payee" ? ClusterProcesses.CreateEnvironment(database) : PayerSettings,
+            baselineProgram ?? Program,
+            Program
         );
         await pair.AddPayersAsync(Payers - 1);
         await Task.WhenAll(pair.Payers.Select(pair.OfferAsync));

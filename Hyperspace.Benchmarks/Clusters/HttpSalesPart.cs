@@ -16,7 +16,7 @@ internal sealed class HttpSalesPart(LocalPostgres server, string? program)
 {
     private const int Buyers = 18;
     private const ulong Price = 10;
-    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(8);
 
     public async Task<FigureReport> RunAsync(CancellationToken cancellationToken)
     {
@@ -42,7 +42,7 @@ internal sealed class HttpSalesPart(LocalPostgres server, string? program)
     {
         var (database, urls) = (await server.CreateDatabaseAsync(), new List<Uri>());
         var leader = CreateEnvironment();
-        await using var pair = await PaidPair.StartAsync(side => side == "payee" ? leader : new Dictionary<string, string>(), program);
+        await using var pair = await PaidPair.StartAsync(side => side == "payee" ? leader : new Dictionary<string, string>(), program, program);
         await SharedToolsPart.RegisterAsync(pair.Payee, Price / 1_000_000m, stop);
         await using var processes = await ClusterProcesses.StartAsync(pair, database, members, createEnvironment: CreateEnvironment);
         await processes.WaitForMembersAsync();
@@ -58,10 +58,12 @@ internal sealed class HttpSalesPart(LocalPostgres server, string? program)
             await PostAsync(i, buyer.Deposit(1_000_000, spent[i] += Price), 200);
         }
 
-        // The first period warms up the JIT.
+        // The first period warms up the JIT. The queries make the ledger post every sale so far, so that this deferred work is counted.
         await BuyAsync();
+        await pair.Payee.Api.CallAsync("ledger.balances", [], stop);
         var (leaderBefore, membersBefore) = (LoopScenario.GetCpuMs(pair.Payee), await processes.GetMemberCpuMsAsync());
         var sales = await BuyAsync();
+        await pair.Payee.Api.CallAsync("ledger.balances", [], stop);
         return (
             sales / Duration.TotalSeconds,
             (LoopScenario.GetCpuMs(pair.Payee) - leaderBefore) / sales,
@@ -76,6 +78,10 @@ internal sealed class HttpSalesPart(LocalPostgres server, string? program)
                 ["HYPERSPACE_CHAINS"] = chains,
                 ["HYPERSPACE_PAY_LISTEN"] = urls[^1].Authority,
                 ["HYPERSPACE_PAY_RATE"] = "100000",
+                ["HYPERSPACE_EMBEDDER"] = "none",
+
+                // Background recompilation would outlast the warm-up and count as the cost of sales.
+                ["DOTNET_TieredCompilation"] = "0",
             };
         }
 

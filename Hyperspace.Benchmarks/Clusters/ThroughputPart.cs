@@ -20,10 +20,15 @@ namespace Hyperspace.Benchmarks.Clusters;
 internal sealed class ThroughputPart(LocalPostgres server, Action<string> progress, string? program)
 {
     private const int Buyers = 32;
-    private const double QuotaCores = 0.15;
+    private const double QuotaCores = 0.1;
+
+    // A process commits waiting payments together, so it reaches its capacity only with a queue. The load is the same for every size.
+    private const int SaturatingCallsPerBuyer = 4;
     private const int WarmUpCalls = 1000;
-    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RampUp = TimeSpan.FromSeconds(2);
     private readonly List<(PeerProcess Peer, ApiClient Api)> _buyers = [];
+    private int _completed;
 
     /// <summary>Runs the benchmark.</summary>
     public async Task<FigureReport> RunAsync(CancellationToken cancellationToken)
@@ -34,7 +39,7 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
         var settings = ClusterProcesses.CreateEnvironment(database);
         settings["DOTNET_TieredCompilation"] = "0";
         settings["HYPERSPACE_EMBEDDER"] = "none";
-        await using var pair = await PaidPair.StartAsync(side => side == "payee" ? settings : [], program);
+        await using var pair = await PaidPair.StartAsync(side => side == "payee" ? settings : [], program, program);
         await SharedToolsPart.RegisterAsync(pair.Payee, PaidPair.Price, cancellationToken);
         await using var processes = await ClusterProcesses.StartAsync(pair, database, followerCount: 4, createEnvironment: () => settings);
         try
@@ -95,19 +100,34 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
 
         int[] sellers = [pair.Payee.ProcessId, .. running.Take(members)];
         progress($"warming up {members} members");
-        await CallAsync(pair, calls => calls < WarmUpCalls, cancellationToken);
-        var free = await MeasureAsync($"{members} members", pair, sellers, cancellationToken);
-        using var quotas = CpuQuotas.TryApply(sellers, QuotaCores);
-        return (free, quotas is null ? null : await MeasureAsync($"{members} members with quotas", pair, sellers, cancellationToken));
+        var warmAt = _completed + WarmUpCalls;
+        await CallAsync(pair, callsPerBuyer: 1, () => Volatile.Read(ref _completed) < warmAt, cancellationToken);
+        var free = SampleAsync($"{members} members", pair, sellers, cancellationToken);
+        await CallAsync(pair, callsPerBuyer: 1, () => !free.IsCompleted, cancellationToken);
+        var limited = SampleWithQuotasAsync();
+        await CallAsync(pair, SaturatingCallsPerBuyer, () => !limited.IsCompleted, cancellationToken);
+        return (await free, await limited);
+
+        async Task<Rate?> SampleWithQuotasAsync()
+        {
+            await Task.Delay(RampUp, cancellationToken);
+            using var quotas = CpuQuotas.TryApply(sellers, QuotaCores);
+            return quotas is null ? null : await SampleAsync($"{members} members with quotas", pair, sellers, cancellationToken);
+        }
     }
 
-    private async Task<Rate> MeasureAsync(string name, PaidPair pair, int[] sellers, CancellationToken cancellationToken)
+    /// <summary>Measures a period in the middle of a load, so that the load's start and end do not count.</summary>
+    private async Task<Rate> SampleAsync(string name, PaidPair pair, int[] sellers, CancellationToken cancellationToken)
     {
+        await Task.Delay(RampUp, cancellationToken);
         var before = await ReadCpuMsAsync();
+        var earlier = Volatile.Read(ref _completed);
         var clock = Stopwatch.StartNew();
-        var calls = await CallAsync(pair, _ => clock.Elapsed < Duration, cancellationToken);
+        await Task.Delay(Duration, cancellationToken);
+        var after = await ReadCpuMsAsync();
+        var calls = Volatile.Read(ref _completed) - earlier;
         var perSecond = calls / clock.Elapsed.TotalSeconds;
-        var cpu = (await ReadCpuMsAsync()).Zip(before, (end, start) => (end - start) / calls).ToArray();
+        var cpu = after.Zip(before, (end, start) => (end - start) / calls).ToArray();
         var rate = new Rate(name, perSecond, BuyersMs: cpu[0], DatabaseMs: cpu[1], LeaderMs: cpu[2], MembersMs: cpu[3..].Sum(), BusiestMs: cpu[2..].Max());
         progress(rate.ToString());
         return rate;
@@ -126,16 +146,14 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
         return process.TotalProcessorTime.TotalMilliseconds;
     }
 
-    private async Task<int> CallAsync(PaidPair pair, Func<int, bool> shouldContinue, CancellationToken cancellationToken)
+    private async Task CallAsync(PaidPair pair, int callsPerBuyer, Func<bool> shouldContinue, CancellationToken cancellationToken)
     {
-        var completed = 0;
-        await Task.WhenAll(_buyers.Select(buyer => BuyAsync(buyer.Api)));
-        return completed;
+        await Task.WhenAll(_buyers.SelectMany(buyer => Enumerable.Repeat(buyer.Api, callsPerBuyer)).Select(BuyAsync));
 
         async Task BuyAsync(ApiClient api)
         {
             var session = await api.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 900 } }, cancellationToken);
-            while (shouldContinue(Volatile.Read(ref completed)))
+            while (shouldContinue())
             {
                 var call = new JsonObject
                 {
@@ -150,7 +168,7 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
                     throw new InvalidOperationException(result.ToJsonString());
                 }
 
-                Interlocked.Increment(ref completed);
+                Interlocked.Increment(ref _completed);
             }
         }
     }

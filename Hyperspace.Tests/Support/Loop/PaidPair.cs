@@ -24,6 +24,9 @@ internal sealed class PaidPair : IAsyncDisposable
     /// <summary>The payee's program, or null if the payee runs the current build.</summary>
     public string? PayeeProgram { get; }
 
+    /// <summary>The payers' program, or null if the payers run the current build.</summary>
+    public string? PayerProgram { get; private init; }
+
     public ChildPeer Payer { get; private set; } = null!;
 
     /// <summary>All payers: <see cref="Payer"/> and the peers added by <see cref="AddPayersAsync"/>.</summary>
@@ -42,9 +45,10 @@ internal sealed class PaidPair : IAsyncDisposable
 
     /// <param name="environment">Returns the environment variables for a side, <c>payer</c> or <c>payee</c>. Null sets no variables.</param>
     /// <param name="payeeProgram">The path of the payee's <c>hyperspace.dll</c>, or null to use the current build.</param>
-    public static async Task<PaidPair> StartAsync(Func<string, IReadOnlyDictionary<string, string>>? environment = null, string? payeeProgram = null)
+    /// <param name="payerProgram">The path of the payers' <c>hyperspace.dll</c>, or null to use the current build.</param>
+    public static async Task<PaidPair> StartAsync(Func<string, IReadOnlyDictionary<string, string>>? environment = null, string? payeeProgram = null, string? payerProgram = null)
     {
-        var pair = new PaidPair(await CountingTool.StartAsync(), environment, payeeProgram);
+        var pair = new PaidPair(await CountingTool.StartAsync(), environment, payeeProgram) { PayerProgram = payerProgram };
         await pair.StartPayeeAsync();
         await pair.StartPayerAsync();
         await pair.TrustAsync(pair.Payer);
@@ -80,7 +84,7 @@ internal sealed class PaidPair : IAsyncDisposable
             var name = $"payer-{Payers.Count + 1}";
             _otherPayers.Add(
                 await ChildPeer.StartAsync(
-                    new ChildPeerOptions(name, Path.Combine(_directory.FullName, name), Bootstrap: Payee.Listen) { Environment = EnvironmentOf("payer") },
+                    new ChildPeerOptions(name, Path.Combine(_directory.FullName, name), Bootstrap: Payee.Listen) { Environment = EnvironmentOf("payer"), Program = PayerProgram },
                     default
                 )
             );
@@ -101,7 +105,7 @@ internal sealed class PaidPair : IAsyncDisposable
 
     public async Task StartPayerAsync() =>
         Payer = await ChildPeer.StartAsync(
-            new ChildPeerOptions("payer", PayerData, Bootstrap: Payee.Listen, IsFaultInjectionEnabled: true) { Environment = EnvironmentOf("payer") },
+            new ChildPeerOptions("payer", PayerData, Bootstrap: Payee.Listen, IsFaultInjectionEnabled: true) { Environment = EnvironmentOf("payer"), Program = PayerProgram },
             CancellationToken.None
         );
 
