@@ -46,7 +46,11 @@ internal sealed class PaidPair : IAsyncDisposable
     /// <param name="environment">Returns the environment variables for a side, <c>payer</c> or <c>payee</c>. Null sets no variables.</param>
     /// <param name="payeeProgram">The path of the payee's <c>hyperspace.dll</c>, or null to use the current build.</param>
     /// <param name="payerProgram">The path of the payers' <c>hyperspace.dll</c>, or null to use the current build.</param>
-    public static async Task<PaidPair> StartAsync(Func<string, IReadOnlyDictionary<string, string>>? environment = null, string? payeeProgram = null, string? payerProgram = null)
+    public static async Task<PaidPair> StartAsync(
+        Func<string, IReadOnlyDictionary<string, string>>? environment = null,
+        string? payeeProgram = null,
+        string? payerProgram = null
+    )
     {
         var pair = new PaidPair(await CountingTool.StartAsync(), environment, payeeProgram) { PayerProgram = payerProgram };
         await pair.StartPayeeAsync();
@@ -84,7 +88,11 @@ internal sealed class PaidPair : IAsyncDisposable
             var name = $"payer-{Payers.Count + 1}";
             _otherPayers.Add(
                 await ChildPeer.StartAsync(
-                    new ChildPeerOptions(name, Path.Combine(_directory.FullName, name), Bootstrap: Payee.Listen) { Environment = EnvironmentOf("payer"), Program = PayerProgram },
+                    new ChildPeerOptions(name, Path.Combine(_directory.FullName, name), Bootstrap: Payee.Listen)
+                    {
+                        Environment = EnvironmentOf("payer"),
+                        Program = PayerProgram,
+                    },
                     default
                 )
             );
@@ -105,7 +113,11 @@ internal sealed class PaidPair : IAsyncDisposable
 
     public async Task StartPayerAsync() =>
         Payer = await ChildPeer.StartAsync(
-            new ChildPeerOptions("payer", PayerData, Bootstrap: Payee.Listen, IsFaultInjectionEnabled: true) { Environment = EnvironmentOf("payer"), Program = PayerProgram },
+            new ChildPeerOptions("payer", PayerData, Bootstrap: Payee.Listen, IsFaultInjectionEnabled: true)
+            {
+                Environment = EnvironmentOf("payer"),
+                Program = PayerProgram,
+            },
             CancellationToken.None
         );
 
