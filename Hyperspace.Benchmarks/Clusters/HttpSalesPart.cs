@@ -14,7 +14,7 @@ namespace Hyperspace.Benchmarks.Clusters;
 /// </summary>
 internal sealed class HttpSalesPart(LocalPostgres server, string? program)
 {
-    private const int Buyers = 18;
+    private const int Buyers = 8;
     private const ulong Price = 10;
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(8);
 
