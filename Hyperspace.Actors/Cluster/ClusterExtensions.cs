@@ -93,10 +93,8 @@ internal static class ClusterExtensions
     private static void Start(ActorSystem system, IActorRegistry registry, PeerCluster cluster)
     {
         var akka = Akka.Cluster.Cluster.Get(system);
-        var sharding = ClusterSharding.Get(system);
         var shutdown = CoordinatedShutdown.Get(system);
         var members = system.StartChild(Primitive.Cluster, ActorProps.Create(() => new ClusterMembershipActor(cluster)), ClusterMembershipActor.Name);
-        system.StartChild(Primitive.Cluster, ActorProps.Create(() => new ConvergenceActor(sharding)), "convergence");
         cluster.Inbound.Log = Logging.GetLogger(system, typeof(InboundCalls));
         cluster.Outbound.Start(system, cluster.Inbound);
         if (!cluster.IsGateway)
@@ -162,20 +160,24 @@ internal static class ClusterExtensions
                   heartbeat-interval = 1s
                   acceptable-heartbeat-pause = {{(int)ClusterLimits.HeartbeatTimeout.TotalMilliseconds - 1000}}ms
                 }
+                unreachable-nodes-reaper-interval = 100ms
+                periodic-tasks-initial-delay = 10ms
+                gossip-interval = 250ms
+                leader-actions-interval = 25ms
                 retry-unsuccessful-join-after = 1s
                 distributed-data {
                   durable.keys = []
                   # Deltas can lose entries: see findings/akka-orset-loses-what-nobody-removed.sh.
                   delta-crdt.enabled = off
-                  gossip-interval = 2s
+                  gossip-interval = 500ms
                   # Only members subscribe.
-                  notify-subscribers-interval = {{(cluster.IsGateway ? "60s" : "100ms")}}
+                  notify-subscribers-interval = {{(cluster.IsGateway ? "60s" : "50ms")}}
                 }
                 sharding {
                   state-store-mode = ddata
                   remember-entities = off
                   passivate-idle-entity-after = off
-                  retry-interval = 1s
+                  retry-interval = 100ms
                   rebalance-interval = 1s
                   coordinator-failure-backoff = 500ms
                   waiting-for-state-timeout = 500ms

@@ -9,12 +9,12 @@ namespace Hyperspace.Actors.Persistence.SharedTables;
 
 /// <summary>
 /// Copies changes from the local SQLite file of a <see cref="SharedStore"/> to PostgreSQL. Changes are written immediately if a caller is waiting, and
-/// otherwise once a second. Each batch is read from a consistent snapshot of the file, so PostgreSQL never receives only part of a local transaction.
+/// otherwise five times a second. Each batch is read from a consistent snapshot of the file, so PostgreSQL never receives only part of a local transaction.
 /// This type is thread-safe.
 /// </summary>
 internal sealed class StoreOutboxWriter : IDatabaseMirror
 {
-    private static readonly TimeSpan FlushInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FlushInterval = TimeSpan.FromMilliseconds(200);
 
     // The same time that the journal waits for a restarting database.
     private static readonly TimeSpan OutageTimeout = TimeSpan.FromSeconds(4);
