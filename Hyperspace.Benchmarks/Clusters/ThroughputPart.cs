@@ -47,10 +47,18 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
             await StartBuyersAsync(pair, cancellationToken);
             await processes.WaitForMembersAsync();
             var four = await MeasureAsync(pair, processes, members: 4, cancellationToken);
+            var idleMsPerSecond = await MeasureIdleAsync(pair.Payee.ProcessId, cancellationToken);
             var two = await MeasureAsync(pair, processes, members: 2, cancellationToken);
             var alone = await MeasureAsync(pair, processes, members: 0, cancellationToken);
             return new FigureReport([
                 new("leader's CPU time per sale, four members", four.Free.LeaderMs, "ms", alone.Free.LeaderMs, "one process", RatioAtMost: 0.1),
+                new(
+                    "the same, without its idle CPU time",
+                    four.Free.LeaderMs - (idleMsPerSecond / four.Free.PerSecond),
+                    "ms",
+                    alone.Free.LeaderMs,
+                    "one process"
+                ),
                 four.Limited is { } more && two.Limited is { } fewer
                     ? new($"paid calls, four members with {QuotaCores} cores each", more.PerSecond, "/s", fewer.PerSecond, "two members", RatioAtLeast: 1.7)
                     : new(
@@ -138,6 +146,15 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
             await pair.Payee.Api.CallAsync("ledger.balances", [], cancellationToken);
             return [GetCpuMs(Environment.ProcessId), server.GetCpuMs(), .. sellers.Select(GetCpuMs)];
         }
+    }
+
+    /// <summary>Returns the CPU milliseconds per second that a process uses without sales, mostly for the cluster's timers.</summary>
+    private static async Task<double> MeasureIdleAsync(int processId, CancellationToken cancellationToken)
+    {
+        await Task.Delay(RampUp, cancellationToken);
+        var before = GetCpuMs(processId);
+        await Task.Delay(Duration, cancellationToken);
+        return (GetCpuMs(processId) - before) / Duration.TotalSeconds;
     }
 
     private static double GetCpuMs(int processId)
