@@ -62,9 +62,11 @@ internal sealed class DocumentIndex : IDisposable
         try
         {
             Refresh(cancellationToken);
+
+            // SQLite compiles a statement again on every execution if its limit is a bare parameter.
             const string Select = """
                 SELECT title, heading, body, file, line, -bm25(passages, 4.0, 3.0, 1.0) AS score
-                FROM passages WHERE passages MATCH $0 ORDER BY score DESC, file, rowid LIMIT $1
+                FROM passages WHERE passages MATCH $0 ORDER BY score DESC, file, rowid LIMIT $1 + 0
                 """;
             return _database.Query(Select, ToPassage, string.Join(requireAll ? " AND " : " OR ", words.Select(w => $"\"{w}\"")), limit);
         }
