@@ -89,6 +89,7 @@ public static class EngineExtensions
             phases.cluster-exiting-done.timeout = 2s
           }
           scheduler.implementation = "Hyperspace.Actors.Engine.RuntimeScheduler, Hyperspace.Actors"
+          actor.default-dispatcher.executor = "Hyperspace.Actors.Engine.FifoExecutor, Hyperspace.Actors"
           actor.serialization-settings.allow-unregistered-types = off
         }
         """;

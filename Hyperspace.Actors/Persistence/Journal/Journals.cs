@@ -45,7 +45,7 @@ public static class Journals
         $$"""
             {{id}} {
               class = "{{typeof(T).FullName}}, {{typeof(T).Assembly.GetName().Name}}"
-              plugin-dispatcher = "akka.persistence.dispatchers.default-plugin-dispatcher"
+              plugin-dispatcher = "akka.actor.default-dispatcher"
               plugin-id = "{{id}}"
               circuit-breaker { call-timeout = 120s, reset-timeout = 1s }
               # The replay filter costs an actor per recovery and only detects duplicates, which the table's unique index prevents.
