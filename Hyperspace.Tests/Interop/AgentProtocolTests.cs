@@ -10,6 +10,7 @@ using Hyperspace.Tests.Tasks;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests a peer as an Agent Protocol server. An agent on another peer executes the runs.</summary>
+[ThoroughClass]
 public sealed class AgentProtocolTests : RealTimeTest
 {
     private TaskAgent _agent = null!;

@@ -8,6 +8,7 @@ using Hyperspace.Tests.Tasks;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Verifies that MCP with the Tasks extension, A2A and the Agent Protocol all operate on the same underlying task.</summary>
+[ThoroughClass]
 public sealed class CrossProtocolTaskTests : RealTimeTest
 {
     private const string Revision = "2026-07-28";

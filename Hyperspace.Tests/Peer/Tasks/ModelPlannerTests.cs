@@ -7,6 +7,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Tasks;
 
 /// <summary>Tests planning with the user's model and the available workers. A plan runs only on explicit request.</summary>
+[ThoroughClass]
 public sealed class ModelPlannerTests : RealTimeTest
 {
     private const string ValidPlan =

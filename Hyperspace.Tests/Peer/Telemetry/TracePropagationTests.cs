@@ -12,6 +12,7 @@ using Microsoft.AspNetCore.Http;
 namespace Hyperspace.Tests.Telemetry;
 
 /// <summary>Tests that a caller's trace context reaches the server behind a remote tool, even when neither peer exports telemetry.</summary>
+[ThoroughClass]
 public sealed class TracePropagationTests(PeerProcessFixture caller) : IClassFixture<PeerProcessFixture>, IAsyncLifetime
 {
     private const string TraceId = "0af7651916cd43dd8448eb211c80319c";

@@ -23,6 +23,7 @@ using Mono.Cecil;
 namespace Hyperspace.Tests.Tokens;
 
 /// <summary>Tests the permissions of scoped tokens over every API method and HTTP route of a real peer.</summary>
+[ThoroughClass]
 public sealed partial class TokenPermissionTests : IAsyncLifetime
 {
     private readonly FakeTimeProvider _time = new(DateTimeOffset.UtcNow);

@@ -5,6 +5,7 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests two full peers that extend each other a credit of 0.01 and sell each other a tool for 0.004.</summary>
+[ThoroughClass]
 public sealed class CreditTests : IAsyncLifetime
 {
     private const decimal Limit = 0.01m;

@@ -6,6 +6,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests with two full peers that a caller never pays more than the quoted price, the last paid price or the call's maximum price.</summary>
+[ThoroughClass]
 public sealed class PriceLimitTests : RealTimeTest
 {
     private TestPeer _buyer = null!;
