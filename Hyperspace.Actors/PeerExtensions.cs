@@ -119,7 +119,7 @@ public static class PeerExtensions
                     .WithTokenTransfers()
                     .WithCharges(options)
                     .WithFetch()
-                    .WithScopedTokens(payee => MayClaimRefundedVoucher(provider, payee))
+                    .WithScopedTokens(payee => !provider.GetRequiredService<IPeerDirectory>().IsTrusted(payee))
                     .WithLedger()
                     .WithReputation()
                     .WithActors((system, _) => StartSearch(system, provider))
@@ -131,10 +131,6 @@ public static class PeerExtensions
             })
             .AddPublicExchange(kinds);
     }
-
-    // A voucher stays valid on a chain, whatever its payee reports.
-    private static bool MayClaimRefundedVoucher(IServiceProvider services, string payee) =>
-        services.GetRequiredService<IChains>().All.Count > 0 && !services.GetRequiredService<IPeerDirectory>().IsTrusted(payee);
 
     private static void StartSearch(ActorSystem system, IServiceProvider services)
     {

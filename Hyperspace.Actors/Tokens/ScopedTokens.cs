@@ -8,6 +8,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Tokens;
@@ -118,8 +119,9 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
     public Task<Refusal?> ReserveAsync(string tokenId, string requestId, Amount total) => ReserveAsync(registry, new(tokenId, requestId, total));
 
     /// <summary>Replaces a request's reservation with its cost, which may be zero. A reservation that is never committed counts as spent.</summary>
-    public void Commit(string tokenId, string requestId, Amount cost) =>
-        registry.Get<ActorKeys.Tokens>().Tell(new ScopedTokenCommand.Commit(tokenId, requestId, cost), ActorRefs.Nobody);
+    /// <remarks>If vouchers were signed, pass their channel. The whole reservation counts if that payee might still claim them.</remarks>
+    public void Commit(string tokenId, string requestId, Amount cost, ChannelKey? channel = null) =>
+        registry.Get<ActorKeys.Tokens>().Tell(new ScopedTokenCommand.Commit(tokenId, requestId, cost, channel), ActorRefs.Nobody);
 
     /// <summary>Reserves part of a token's limit from any of the peer's processes. Returns a refusal, or null on success.</summary>
     internal static async Task<Refusal?> ReserveAsync(IReadOnlyActorRegistry actors, ScopedTokenCommand.Reserve reserve) =>

@@ -26,7 +26,7 @@ internal sealed class TokensActor : JournaledActor
 
     /// <summary>Creates the actor.</summary>
     /// <param name="publish">Receives the state after recovery and after each change, before the reply is sent.</param>
-    /// <param name="mayClaim">Returns whether a payee might claim a voucher on a chain after it has rejected or refunded that voucher.</param>
+    /// <param name="mayClaim">Returns whether a payee might claim a voucher, on a chain or as a debt, after it has rejected or refunded that voucher.</param>
     public TokensActor(Action<TokensState> publish, Predicate<string> mayClaim)
         : base(Id, Journals.Default)
     {

@@ -54,6 +54,9 @@ public static class PayerChannelCommands
         /// payee is opened without a separate request. If the payee rejects such a voucher with CHANNEL_NOT_FOUND, report the outcome and pay again.
         /// </summary>
         public bool CanCarryOpening { get; init; }
+
+        /// <summary>Whether a scoped token pays. Its limit cannot count gas, so the payment causes no deposit on a chain.</summary>
+        public bool IsFromToken { get; init; }
     }
 
     /// <summary>

@@ -13,7 +13,11 @@ public static class MeteringCommands
     /// <param name="ChannelKey">The key of the payer channel.</param>
     /// <param name="RequestId">The request ID of the stream payment started by <see cref="PayerChannelCommands.Pay"/>.</param>
     /// <param name="Increment">The amount to add.</param>
-    public sealed record Raise(ChannelKey ChannelKey, string RequestId, Amount Increment) : IPayerChannelMessage;
+    public sealed record Raise(ChannelKey ChannelKey, string RequestId, Amount Increment) : IPayerChannelMessage
+    {
+        /// <inheritdoc cref="PayerChannelCommands.Pay.IsFromToken"/>
+        public bool IsFromToken { get; init; }
+    }
 
     /// <summary>
     /// Records the final cost of a stream. Any amount that was authorized but not used stays in the channel for later payments. Replies with

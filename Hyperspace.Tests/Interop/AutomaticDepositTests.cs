@@ -6,6 +6,7 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Host.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Loop;
@@ -43,6 +44,40 @@ public sealed class AutomaticDepositTests(BaseChainFixture fixture) : RealTimeTe
         var wallet = Account.Wallet(chain.Options.ChainId, chain.Options.Token.Address.Span);
         var statement = await AskAsync<ActorKeys.Ledger, LedgerStatement>(buyer, new LedgerCommands.GetStatement(wallet.Name, null, 0, 10));
         Assert.Equal(4, statement.Lines.Select(line => line.Transaction?.Hash).OfType<string>().Distinct().Count());
+    }
+
+    [ThoroughFact]
+    public async Task Token_pays_on_credit_or_from_the_owners_deposit_and_causes_no_transaction()
+    {
+        var chain = await fixture.ChainAsync();
+        var (buyer, seller, session) = await StartAsync(chain, Small, options => options with { StrangerCreditMicro = 1_000 });
+        await chain.FundAsync(buyer.GetWallet().Address, FundsMicro);
+        await seller.SellTokensAsync(buyer, Trading.Price, perTokens: 1);
+        using var token = new ApiClient(buyer.CreateHttpClient(), buyer.Api.Address.Url, (await buyer.CallAsync(new Client.Api.TokenCreate("app"))).Secret);
+        var sessionId = (await token.CallAsync(new Client.Api.StateBegin(1m))).Id;
+        var invoke = new Client.Api.ToolInvoke($"{seller.Id}/count", sessionId, MaxPrice: 1);
+
+        await token.CallAsync(invoke);
+        await AssertNoDepositAsync(FundsMicro, "all strangers");
+
+        await session.InvokeAsync();
+        await token.CallAsync(invoke);
+        var tokens = System.Text.Json.JsonSerializer.SerializeToElement(new { tokens = 12 });
+        await token.CallAsync(new Client.Api.ToolStream($"{seller.Id}/tell", sessionId, 0.1m, tokens, TokensAhead: 2, TokensPerVoucher: 1)).ErrorCodeAsync();
+
+        // The stream can leave its prepaid tokens unused. A session rejects a call that keeps failing.
+        await token.CallAsync(invoke).ErrorCodeAsync();
+        await token.CallAsync(invoke).ErrorCodeAsync();
+        invoke = invoke with { SessionId = (await token.CallAsync(new Client.Api.StateBegin(1m))).Id };
+        await AssertNoDepositAsync(FundsMicro - Small.PerSellerMicro, "a token cannot make");
+        Assert.True((await GetChannelsAsync(buyer))[^1] is { OnChain: true, Phase: ChannelPhase.Open });
+        Assert.Null(await session.InvokeAsync().ErrorCodeAsync());
+
+        async Task AssertNoDepositAsync(ulong balanceMicro, string reason)
+        {
+            Assert.Matches(reason, (await Assert.ThrowsAsync<CommandException>(() => token.CallAsync(invoke))).Message);
+            Assert.Equal(balanceMicro, await chain.TokensOfAsync(buyer.GetWallet().Address));
+        }
     }
 
     [ThoroughFact]

@@ -41,6 +41,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     private int _vectors;
     private ulong? _costMicro;
     private bool _isSellerAtFault;
+    private ChannelKey? _signedChannel;
 
     /// <summary>Whether the buyer's own limits stopped the attempt, so that no other seller should be tried.</summary>
     public bool IsDenied { get; private set; }
@@ -150,6 +151,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
             Name = $"{seller.Id}/{seller.Offer.LedgerName}",
             Scope = options.Scope,
             Cluster = services.Cluster,
+            IsFromToken = options.TokenId is not null,
         };
     }
 
@@ -304,6 +306,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     // The final event is null if the client canceled.
     private async Task SettleAsync(Purchase purchase, ChatEvent? last)
     {
+        _signedChannel = purchase.Channel;
         var payment = await purchase.SettleStreamAsync(_costMicro, last is null ? null : Price.GetCost(ReceivedUsage)).ConfigureAwait(false);
         if (_isSellerAtFault)
         {
@@ -342,7 +345,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     {
         if (options.TokenId is { } token)
         {
-            tokens.Commit(token, _reservation.Id, cost);
+            tokens.Commit(token, _reservation.Id, cost, _signedChannel);
         }
     }
 }

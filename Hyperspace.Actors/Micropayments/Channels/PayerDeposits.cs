@@ -17,6 +17,12 @@ internal sealed record CreditReport(PeerCredit? Credit, Refusal? Obstacle = null
 /// </summary>
 internal sealed class PayerDeposits(PayerMachine machine)
 {
+    /// <summary>The refusal for a scoped token's payment that needs a deposit.</summary>
+    public static readonly Refusal TokenCannotDeposit = new(
+        ErrorCodes.PaymentOverDeposit,
+        "The payment needs a deposit, which a token cannot make. Ask the user to deposit with micropayments.channel.open and its 'chain' parameter."
+    );
+
     private const int MaxAcknowledgmentRetries = 6;
 
     private Flow<object?>? _planning;
@@ -73,7 +79,7 @@ internal sealed class PayerDeposits(PayerMachine machine)
             PayDecision.Issue when State.IsFunding && _isCreditRefused => new PayDecision.Wait(),
             PayDecision.Issue
                 when State is { Funded: false, InFlight.IsEmpty: true, ToppingUpMicro: 0 }
-                    && !pay.IsDepositOnly
+                    && pay is { IsDepositOnly: false, IsFromToken: false }
                     && machine.Clock >= _nextCheck
                     && IsAutomatic => new PayDecision.QueryCredit(),
             var decision => decision,
@@ -87,7 +93,7 @@ internal sealed class PayerDeposits(PayerMachine machine)
         _ = machine.Closing.DetectClosureAsync();
     }
 
-    public void TopUpAhead(PayerChannelCommands.Pay pay) => TopUpAhead(pay.IsDepositOnly ? 0 : pay.Price.MicroUnits, pay.IsStream);
+    public void TopUpAhead(PayerChannelCommands.Pay pay) => TopUpAhead(pay.IsDepositOnly || pay.IsFromToken ? 0 : pay.Price.MicroUnits, pay.IsStream);
 
     /// <summary>Starts a top-up in the background if the deposit runs low, so that later payments do not wait for the chain.</summary>
     public void TopUpAhead(ulong priceMicro, bool isStream)
@@ -134,6 +140,17 @@ internal sealed class PayerDeposits(PayerMachine machine)
         return result;
     }
 
+    /// <summary>Makes the attempt of <see cref="FundAsync"/> for a scoped token, which waits for another caller's deposit but starts none.</summary>
+    public async Flow<object?> FundTokenAsync()
+    {
+        if (IsPending)
+        {
+            return await ExecuteAsync();
+        }
+
+        return IsPlanning ? await _planning! : await QueryCreditAsync();
+    }
+
     /// <summary>Starts to fund a payment with credit. Returns a refusal if that is not possible.</summary>
     public Refusal? UseCredit(PayerChannelCommands.Pay pay, CreditReport report)
     {
@@ -141,6 +158,12 @@ internal sealed class PayerDeposits(PayerMachine machine)
         if (State.Funded && report.Obstacle is { Code: not ErrorCodes.PaymentOverDeposit } obstacle)
         {
             return obstacle;
+        }
+
+        // Closing the channel would cost gas too.
+        if (State.UsesEscrow && pay.IsFromToken)
+        {
+            return TokenCannotDeposit;
         }
 
         var (evt, refusal) = State.DecideOpenOrTopUp(
@@ -203,13 +226,25 @@ internal sealed class PayerDeposits(PayerMachine machine)
         }
     }
 
+    private async Flow<Reply<ChannelTermsReply>> QueryTermsAsync()
+    {
+        var terms = await machine.CallAsync<ChannelTermsReply>(new ChannelTermsQuery { Currency = State.ChannelKey.Currency.Code });
+        return terms.IsRefused ? Explain(terms.Refusal, "ask the payee how much credit is available") : terms;
+    }
+
+    private async Flow<object?> QueryCreditAsync()
+    {
+        var terms = await QueryTermsAsync();
+        return terms.IsRefused ? terms.Refusal : new CreditReport(terms.Value.Credit, TokenCannotDeposit);
+    }
+
     private async Flow<object?> PlanAsync(ulong priceMicro, bool isStream)
     {
         var state = State;
-        var terms = await machine.CallAsync<ChannelTermsReply>(new ChannelTermsQuery { Currency = state.ChannelKey.Currency.Code });
+        var terms = await QueryTermsAsync();
         if (terms.Value is not { } offers)
         {
-            return Explain(terms.Refusal!, "ask the payee how much credit is available");
+            return terms.Refusal;
         }
 
         if (!IsAutomatic || machine.Clock < _pause.Until)

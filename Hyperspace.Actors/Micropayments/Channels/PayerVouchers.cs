@@ -68,7 +68,7 @@ internal sealed class PayerVouchers(PayerMachine machine)
             if (raised is not null && Context.Spending.TryTake(raised.ByMicro))
             {
                 machine.Append(raised);
-                machine.Deposits.TopUpAhead(raised.ByMicro, isStream: true);
+                machine.Deposits.TopUpAhead(raise.IsFromToken ? 0 : raised.ByMicro, isStream: true);
                 return await GetAsync(raise.RequestId);
             }
 
@@ -78,7 +78,7 @@ internal sealed class PayerVouchers(PayerMachine machine)
             }
             else if (refusal!.Code == ErrorCodes.PaymentOverDeposit && State.UsesEscrow && machine.Deposits.IsAutomatic)
             {
-                var funding = await machine.Deposits.FundAsync(raise.Increment.MicroUnits, isStream: true);
+                var funding = await FundAsync(raise.Increment.MicroUnits, isStream: true, raise.IsFromToken);
                 refusal = funding as Refusal ?? (funding as CreditReport)?.Obstacle;
             }
         }
@@ -115,6 +115,11 @@ internal sealed class PayerVouchers(PayerMachine machine)
             {
                 _preparing = PayFirstAsync(first);
                 continue;
+            }
+
+            if (!pay.IsFromToken && Credit?.Obstacle == PayerDeposits.TokenCannotDeposit)
+            {
+                Credit = null;
             }
 
             var decision = Credit is null ? machine.Deposits.Decide(pay) : State.Decide(pay);
@@ -196,11 +201,14 @@ internal sealed class PayerVouchers(PayerMachine machine)
         }
         else
         {
-            var funding = machine.Deposits.FundAsync(pay.Price.MicroUnits, pay.IsStream);
+            var funding = FundAsync(pay.Price.MicroUnits, pay.IsStream, pay.IsFromToken);
             await RefuseOnFailureAsync(funding);
             Credit = await funding as CreditReport;
         }
     }
+
+    private Flow<object?> FundAsync(ulong priceMicro, bool isStream, bool isFromToken) =>
+        isFromToken && machine.Deposits.IsAutomatic ? machine.Deposits.FundTokenAsync() : machine.Deposits.FundAsync(priceMicro, isStream);
 
     // The payment stays in the queue, where it can still be canceled.
     private Flow<bool> RefillAsync(PayerChannelCommands.Pay pay) =>

@@ -54,6 +54,9 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
     /// <summary>Whether the last <see cref="OpenAsync"/> failed because another operation holds the ID or the idempotency key.</summary>
     public bool HasConflict { get; private set; }
 
+    /// <summary>Whether a scoped token's limit pays for the operation. <see cref="OpenAsync"/> sets it if the session names a token.</summary>
+    public bool IsFromToken { get; set; }
+
     public static string NewId() => Guid.CreateVersion7().ToString("N");
 
     /// <summary>Returns the earlier operation with the idempotency key. Waits while that operation is in flight.</summary>
@@ -132,6 +135,7 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
     // The session reports the cost to the token, because only the session learns of a late outcome or refund.
     private async Task<Refusal?> ReserveLimitAsync(string tokenId, Reserved reserved)
     {
+        IsFromToken = true;
         var reserve = new ScopedTokenCommand.Reserve(tokenId, ScopedTokenCommand.GetRequestId(reserved.SessionId, Id), reserved.Amount);
         var refusal = await ScopedTokens.ReserveAsync(registry, reserve).ConfigureAwait(false);
         return refusal is null ? null : await ReleaseAsync(refusal).ConfigureAwait(false);

@@ -56,7 +56,10 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     public async Task<Refusal?> PayAsync(Amount amount, PaymentTerms terms, IdentityBinding binding, string memo)
     {
         // A second payment follows a rejected opening, so the channel must be opened separately.
-        var pay = new PayerChannelCommands.Pay(Channel, reservation.Id, amount, terms, binding, reservation.SessionId, memo, isStream);
+        var pay = new PayerChannelCommands.Pay(Channel, reservation.Id, amount, terms, binding, reservation.SessionId, memo, isStream)
+        {
+            IsFromToken = reservation.IsFromToken,
+        };
         var signed = await services.AskChannelAsync<VoucherSigned>(pay with { CanCarryOpening = First is null }).ConfigureAwait(false);
         if (signed.Refusal?.Code == ErrorCodes.PaymentPending)
         {
@@ -329,10 +332,11 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
 
     private async Task<Reply<ByteString>> SendVoucherAsync(Amount increment, Amount total)
     {
+        var raise = new MeteringCommands.Raise(Channel, reservation.Id, increment) { IsFromToken = reservation.IsFromToken };
         var signed =
             Approve is not null && await Approve(total).ConfigureAwait(false) is { } denied
                 ? denied
-                : await services.AskChannelAsync<VoucherSigned>(new MeteringCommands.Raise(Channel, reservation.Id, increment)).ConfigureAwait(false);
+                : await services.AskChannelAsync<VoucherSigned>(raise).ConfigureAwait(false);
         if (signed.IsRefused)
         {
             return signed.Refusal;

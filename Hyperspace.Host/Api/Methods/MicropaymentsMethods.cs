@@ -97,7 +97,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
         }
 
         var remaining = (await tokens.FindAsync(id))?.Remaining ?? Amount.MicroUsdc(0);
-        if (budget.MicroUnits > remaining.MicroUnits)
+        if (remaining.IsZero || budget.MicroUnits > remaining.MicroUnits)
         {
             throw JsonRpcException.FromRefusal(
                 new(ErrorCodes.BudgetExceeded, $"The channel's budget is {budget}, but the token has {remaining} left of its limit. Use a smaller budget.")

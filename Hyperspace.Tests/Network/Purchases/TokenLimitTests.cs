@@ -105,6 +105,7 @@ public sealed class TokenLimitTests : VirtualTimeTest
         var channel = await _buyer.OpenChannelAsync(_seller, 0.1m);
         Assert.Equal(ErrorCodes.OperationDenied, await CallAsync(new MicropaymentsChannelPay(channel, Trading.Price)).ErrorCodeAsync());
         Assert.Equal(ErrorCodes.OperationDenied, await CallAsync(new MicropaymentsChannelOpen(_seller.Id, 1m, Chain: 1)).ErrorCodeAsync());
+        Assert.Equal(ErrorCodes.BudgetExceeded, await CallAsync(new MicropaymentsChannelOpen(_seller.Id, 0m)).ErrorCodeAsync());
 
         var plan = new TaskPlan([new("ok", Approval: "Buy?"), new("count", Tool: ToolId, Input: Empty, After: ["ok"])]);
         var task = await _buyer.CallAsync(new RecursiveRun(Empty, Plan: plan, Budget: 1m));
