@@ -12,6 +12,7 @@ using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
+using Hyperspace.Tests.Loop;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Engine;
@@ -106,6 +107,32 @@ public class ClusterMemberTests(PostgresServer server)
         Assert.All(await Task.WhenAll(calls), answer => Assert.Equal("served 1", answer["content"]!.GetValue<string>()));
         var step = Assert.Single((await gateway.CallAsync("state.get", session))["trace"]!.AsArray())!;
         Assert.Equal((true, isPaid ? LocalCluster.Price : 0), (step["ok"]!.GetValue<bool>(), step["cost"]!.GetValue<decimal>()));
+    }
+
+    [ThoroughFact]
+    public async Task Token_is_charged_and_limited_when_a_member_hosts_its_session_and_channel()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var gateway = cluster.Gateway;
+        var member = await cluster.JoinAsync();
+        var seller = await cluster.SellerAtAsync(member);
+        await gateway.CallAsync("trust.set", new() { ["peerId"] = $"{seller.Process.PeerId}" });
+        var token = await gateway.CallAsync("token.create", new() { ["name"] = "app", ["limit"] = 2 * LocalCluster.Price });
+        using var api = new Hyperspace.Host.Api.ApiClient(new HttpClient(), gateway.Process.Api, $"{token["secret"]}");
+        var app = new LocalCluster.Peer(gateway.Process, api);
+        await Eventually.TrueAsync(async () => await member.HasSessionAsync(app.Session = await app.BeginAsync()));
+
+        cluster.Tool.Break(true);
+        Assert.False((await app.BuyAsync(seller, 0))["ok"]!.GetValue<bool>());
+        await ExpectSpentAsync(0);
+        cluster.Tool.Break(false);
+        var errors = await Task.WhenAll(Enumerable.Range(1, 4).Select(number => app.BuyAsync(seller, number).ErrorCodeAsync()));
+
+        Assert.Equal([null, null, ErrorCodes.BudgetExceeded, ErrorCodes.BudgetExceeded], errors.Order());
+        await ExpectSpentAsync(2 * LocalCluster.Price);
+
+        Task ExpectSpentAsync(decimal spent) =>
+            Eventually.PollAsync(() => gateway.CallAsync("token.list"), all => (decimal)all[0]!["spent"]! == spent && (decimal)all[0]!["reserved"]! == 0);
     }
 
     [ThoroughFact]

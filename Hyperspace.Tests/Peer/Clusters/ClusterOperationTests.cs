@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Streams.Dsl;
@@ -11,6 +12,7 @@ using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Process;
 using Hyperspace.Tests.CommandLine;
+using Hyperspace.Tests.Tasks;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Clusters;
@@ -122,6 +124,12 @@ public class ClusterOperationTests(PostgresServer server)
             var begin = new StateBegin(1m, IdempotencyKey: "order-7");
             var session = await client.CallAsync(begin);
             var lesson = client.Peer.WatchLessons(DateTimeOffset.UnixEpoch).RunWith(Sink.First<Lesson>(), client.System);
+            await using var worker = await TaskAgent.ServeAsync(leader.Api.Address.Url, leader.Token, "pack", (_, _) => Task.FromResult<JsonNode?>(null));
+            var task = await client.CallAsync(new RecursiveRun(JsonSerializer.SerializeToElement("box"), "pack", Wait: false));
+            var watching = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            var lastSnapshot = client.Peer.WatchTask(task.TaskId).WireTap(_ => watching.TrySetResult()).RunWith(Sink.Last<TaskResult>(), client.System);
+            await watching.Task.WaitAsync(HangGuard.Timeout);
+            Assert.False(lastSnapshot.IsCompleted);
             await PostgresServer.RunAsync("kill", "-STOP", $"{leader.ProcessId}");
             var repeatable = client.CallAsync(begin);
             var unrepeatable = client.FailAsync(new LessonsRate("00000000", "helpful"));
@@ -134,6 +142,10 @@ public class ClusterOperationTests(PostgresServer server)
             await AssertReadyAsync("leader");
             Assert.Equal(session.Id, (await repeatable).Id);
             Assert.Equal((await client.CallAsync(new LessonsAdd("Set TZ=UTC for jest."))).Id, (await lesson.WaitAsync(HangGuard.Timeout)).Id);
+
+            // The task's worker is gone, so the task may have failed before it is canceled.
+            await client.CallAsync(new RecursiveCancel(task.TaskId));
+            Assert.Matches("cancel|failed", (await lastSnapshot.WaitAsync(HangGuard.Timeout)).Status);
         }
         finally
         {
