@@ -50,6 +50,12 @@ internal sealed partial class TextEmbedder(
     /// <summary>Whether the model runs on this machine, so that texts never leave the machine.</summary>
     public bool IsLocal => model is OnnxModel or ModelEndpoint { Url.IsLoopback: true };
 
+    /// <summary>Whether a request can cost money. A model on this machine indexes all lessons, and counts as free.</summary>
+    public bool MayCost => !IsLocal && model is MeshModel or ModelEndpoint { IsBilled: true };
+
+    /// <summary>Returns whether a caller may use the model. A token's limit counts a mesh model's price, but not a provider's bill.</summary>
+    public bool Serves(ProjectScope scope) => scope.TokenId is null || model is MeshModel || !MayCost;
+
     /// <summary>Scales a vector to unit length. Returns null if the vector is empty, zero, not finite, or has too many dimensions.</summary>
     public static float[]? Normalize(ReadOnlySpan<float> vector)
     {

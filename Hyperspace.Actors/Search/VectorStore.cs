@@ -97,12 +97,11 @@ public sealed class VectorStore : IDisposable
 
             Remove(kind, id);
 
-            // A model on another machine reads tool descriptions and public notes, but nothing that the user or a circle has learned.
-            if (_items[kind].Count < MaxItems && (Model.IsLocal || kind == VectorKind.Capability || (kind == VectorKind.Note && audience.IsPublic)))
+            if (_items[kind].Count < MaxItems && MayEmbed(kind, audience, isFromStranger))
             {
                 var item = _items[kind][id] = new Item(isFromStranger ? null : $"{kind}/{id}", digest, audience) { Texts = texts };
                 item.Node = isFromStranger ? _pending.AddLast(item) : _pending.AddFirst(item);
-                if (!isFromStranger && !_isFailing && (_pending.Count > MaxAwaitedItems || _time.GetUtcNow() < _activeUntil))
+                if (!isFromStranger && !Model.MayCost && !_isFailing && (_pending.Count > MaxAwaitedItems || _time.GetUtcNow() < _activeUntil))
                 {
                     EmbedPendingAsync().LogFailure(_log, "compute embeddings");
                 }
@@ -132,7 +131,7 @@ public sealed class VectorStore : IDisposable
         Task ready;
         lock (_gate)
         {
-            if (kinds.All(kind => _items[kind].Count == 0))
+            if (!Model.Serves(scope) || kinds.All(kind => _items[kind].Count == 0))
             {
                 return;
             }
@@ -149,7 +148,7 @@ public sealed class VectorStore : IDisposable
                 _queries.RemoveAt(0);
             }
 
-            var worker = EmbedPendingAsync();
+            var worker = EmbedPendingAsync(scope.TokenId);
             ready = Task.WhenAll(vectors, _pending.Count <= MaxAwaitedItems ? worker : Task.CompletedTask);
         }
 
@@ -180,11 +179,12 @@ public sealed class VectorStore : IDisposable
     }
 
     /// <summary>Embeds the waiting items. Stops at the first failure, and the next search starts again.</summary>
-    internal Task EmbedPendingAsync()
+    /// <param name="tokenId">The ID of the scoped token that pays for a mesh model, or null.</param>
+    internal Task EmbedPendingAsync(string? tokenId = null)
     {
         lock (_gate)
         {
-            return _pending.Count == 0 ? Task.CompletedTask : _worker ??= Task.Run(WorkAsync);
+            return _pending.Count == 0 ? Task.CompletedTask : _worker ??= Task.Run(() => WorkAsync(ProjectScope.Unrestricted with { TokenId = tokenId }));
         }
     }
 
@@ -201,7 +201,19 @@ public sealed class VectorStore : IDisposable
         _database.Dispose();
     }
 
-    private async Task WorkAsync()
+    private bool MayEmbed(VectorKind kind, Audience audience, bool isFromStranger)
+    {
+        // Otherwise, tokens and strangers could write text that the user pays to index.
+        if (Model.MayCost)
+        {
+            return kind == VectorKind.Capability && !isFromStranger;
+        }
+
+        // A model on another machine reads tool descriptions and public notes, but nothing that the user or a circle has learned.
+        return Model.IsLocal || kind == VectorKind.Capability || (kind == VectorKind.Note && audience.IsPublic);
+    }
+
+    private async Task WorkAsync(ProjectScope scope)
     {
         await Pause.ConfigureAwait(false);
         using var work = BeginWork?.Invoke("Embedding texts for search");
@@ -222,7 +234,7 @@ public sealed class VectorStore : IDisposable
             }
 
             var stored = Read(item);
-            var vectors = stored ?? await EmbedAsync(item.Texts, item.Audience, ProjectScope.Unrestricted).ConfigureAwait(false);
+            var vectors = stored ?? await EmbedAsync(item.Texts, item.Audience, scope).ConfigureAwait(false);
             hasFailed = vectors is null;
             Complete(item, vectors, isNew: stored is null);
         }

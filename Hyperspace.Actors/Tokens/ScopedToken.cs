@@ -48,8 +48,8 @@ public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset Creat
     /// <summary>The amount that is reserved for requests in flight.</summary>
     public Amount Reserved => Amount.MicroUsdc(Reservations.Values.Aggregate(0UL, (sum, micro) => sum + micro));
 
-    /// <summary>The part of the limit that is neither spent nor reserved.</summary>
-    public Amount Remaining => Amount.MicroUsdc(Limit.MicroUnits - UsedMicro);
+    /// <summary>The part of the limit that is neither spent nor reserved. Zero for a scope that cannot spend.</summary>
+    public Amount Remaining => Amount.MicroUsdc(Scope is TokenScope.Agent or TokenScope.Models ? Limit.MicroUnits - UsedMicro : 0);
 
     /// <summary>The token's ID. Unlike the name, it is never reused.</summary>
     public string Id => GetId(SecretHash.Span);

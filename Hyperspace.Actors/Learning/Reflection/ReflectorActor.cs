@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Delivery;
@@ -68,9 +69,12 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         RunTask(async () => sender.Tell((await handle().ConfigureAwait(false)).ToMessage()));
     }
 
+    private bool UsesConfiguredModel(RecentRun recent) =>
+        _model is not null && (recent.Scope.TokenId is null || _services.Options.ReflectionModel is not ModelEndpoint { IsBilled: true });
+
     // An adapter's model receives only the runs that it has already seen.
     private bool IsLentTo(ReflectionCommands.Begin begin, RecentRun recent) =>
-        _model is null
+        !UsesConfiguredModel(recent)
         && recent.Model == begin.Model
         && recent.Topic.TaskType == begin.TaskType
         && recent.Scope.Audience == begin.Scope.Audience
@@ -231,7 +235,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
 
     private void ScheduleModel(TimeSpan delay)
     {
-        if (_model is not null && IsEnabled && _state.HasNewRuns && !Timers.IsTimerActive(delay))
+        if (IsEnabled && _state.HasNewRuns(UsesConfiguredModel) && !Timers.IsTimerActive(delay))
         {
             Timers.StartSingleTimer(delay, new ReflectionDue(), delay);
         }
@@ -241,7 +245,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     {
         var self = Self;
         ScheduleModel(ReflectionLimits.AnswerTimeout);
-        var begun = await BeginAsync(_ => true).ConfigureAwait(false);
+        var begun = await BeginAsync(UsesConfiguredModel).ConfigureAwait(false);
         if (begun.IsRefused)
         {
             _log.Warning("Failed to start a reflection. {0}", begun.Refusal.Message);
@@ -258,7 +262,9 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
             ModelAnswered ToFailure(Exception error)
             {
                 _log.Warning("The reflection model failed: {0}. Check the setting 'reflection-model'.", ModelHttp.DescribeFailure(error));
-                return new(unanswered);
+
+                // A token at its limit would fail on every retry, and hold up the other callers' runs.
+                return new(source.Scope.TokenId is null ? unanswered : unanswered with { Answer = "" });
             }
         }
     }
@@ -266,7 +272,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     private async Task<ChatResponse> CompleteAsync(string prompt, RecentRun source)
     {
         using var timeout = new CancellationTokenSource(ReflectionLimits.AnswerTimeout, Time);
-        var options = new AudienceChatOptions(source.Topic.Audience) { MaxOutputTokens = ReflectionLimits.MaxAnswerTokens };
+        var options = new AudienceChatOptions(source.Topic.Audience) { MaxOutputTokens = ReflectionLimits.MaxAnswerTokens, TokenId = source.Scope.TokenId };
         return await _model!.GetResponseAsync(prompt, options, timeout.Token).ConfigureAwait(false);
     }
 

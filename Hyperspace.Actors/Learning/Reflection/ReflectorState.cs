@@ -35,8 +35,8 @@ internal sealed class ReflectorState
     private readonly List<OpenReflection> _open = [];
     private List<RecentRun> _runs = [];
 
-    /// <summary>Whether a run awaits a model.</summary>
-    public bool HasNewRuns => _runs.Exists(recent => recent.IsNew);
+    /// <summary>Returns whether an eligible run awaits a model.</summary>
+    public bool HasNewRuns(Func<RecentRun, bool> isEligible) => _runs.Exists(recent => recent.IsNew && isEligible(recent));
 
     /// <inheritdoc cref="ReflectionBatch.Checks"/>
     public IReadOnlyList<CallFailure> Checks { get; private set; } = [];
@@ -119,9 +119,9 @@ internal sealed class ReflectorState
         }
     }
 
-    // Outside text affects every lesson of its prompt, so such runs get a prompt of their own.
+    // Outside text affects every lesson of its prompt, so such runs get a prompt of their own. A prompt also has one payer.
     private static bool IsComparable(RecentRun first, RecentRun second) =>
-        first.Topic == second.Topic && first.Model == second.Model && first.Run.HasOutsideText == second.Run.HasOutsideText;
+        first.Topic == second.Topic && first.Model == second.Model && first.Run.HasOutsideText == second.Run.HasOutsideText && first.Scope.TokenId == second.Scope.TokenId;
 
     private static bool IsSame(RecentRun first, RecentRun second) =>
         IsComparable(first, second)

@@ -17,7 +17,7 @@ namespace Hyperspace.Actors.Tasks.Plans;
 /// Uses the configured language model to split a task into steps that the known workers can perform. The model's output is validated like any other plan. If
 /// the plan is invalid, the model is shown the error and gets one more attempt. Planning does not start the task.
 /// </summary>
-internal sealed class ModelPlanner(IChatClient model, TaskServices services) : IDisposable
+internal sealed class ModelPlanner(IChatClient model, TaskServices services, bool isBilled) : IDisposable
 {
     private const int MaxAttempts = 2;
     private const int MaxOutputTokens = 4_096;
@@ -40,6 +40,14 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
     /// <param name="scope">The scope whose workers the plan may use.</param>
     public async Task<Reply<TaskPlanned>> PlanAsync(string input, Audience audience, ProjectScope scope)
     {
+        if (isBilled && scope.TokenId is not null)
+        {
+            return new Refusal(
+                ErrorCodes.OperationDenied,
+                "A token cannot use the planner, because its provider's price is unknown. Provide a plan, or ask the user to set a mesh model with a price."
+            );
+        }
+
         var discover = new ToolCommands.Discover(null, [WorkerTags.Agent], null, null, MaxWorkers, SearchTimeout) { MinScore = 0, Scope = scope };
         var found = await services.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout * 3).ConfigureAwait(false);
         if (found.IsRefused)

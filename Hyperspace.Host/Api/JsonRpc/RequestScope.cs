@@ -179,7 +179,7 @@ internal static class RequestScope
             IsTokenBound = caller.Audience is not null,
 
             // A model request reserves its token's limit step by step, with or without a session.
-            TokenId = caller.Scope == TokenScope.Agent ? caller.TokenId : null,
+            TokenId = caller.Scope is TokenScope.Agent or TokenScope.Search ? caller.TokenId : null,
         };
     }
 

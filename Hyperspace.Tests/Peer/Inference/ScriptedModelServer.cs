@@ -49,6 +49,7 @@ internal sealed class ScriptedModelServer : IAsyncDisposable
             {
                 "/v1/models" => context.Response.WriteAsync(list),
                 "/v1/chat/completions" => server.ChatAsync(context),
+                "/v1/embeddings" => context.Response.WriteAsync("""{"data":[{"index":0,"embedding":[1,0]}],"usage":{"prompt_tokens":2}}"""),
                 _ => Task.FromResult(context.Response.StatusCode = 404),
             }
         );

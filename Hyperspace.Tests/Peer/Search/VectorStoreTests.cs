@@ -81,7 +81,7 @@ public sealed class VectorStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Model_on_another_machine_gets_no_lessons_runs_or_private_notes()
+    public async Task Mesh_model_gets_tool_descriptions_but_no_lessons_runs_or_notes()
     {
         // Any request to a mesh model resolves the service first.
         var requests = 0;
@@ -89,12 +89,35 @@ public sealed class VectorStoreTests : IAsyncLifetime
         using var store = new VectorStore(model, _directory, _time, NullLogger.Instance);
 
         Array.ForEach([VectorKind.Lesson, VectorKind.Run, VectorKind.Note], kind => store.Put(kind, "a", ["secret"], Audience.ForCircle(new string('a', 32))));
+        store.Put(VectorKind.Note, "b", ["news"], Audience.Public);
+        store.Put(VectorKind.Capability, "d", ["spam"], Audience.Public, isFromStranger: true);
         await store.EmbedPendingAsync();
         Assert.Equal(0, requests);
 
-        store.Put(VectorKind.Note, "b", ["news"], Audience.Public);
+        store.Put(VectorKind.Capability, "c", ["weather"], Audience.Public);
         await store.EmbedPendingAsync();
         Assert.Equal(1, requests);
+    }
+
+    [Theory]
+    [InlineData(null, null, "public tool")]
+    [InlineData(null, "token", "public tool")]
+    [InlineData("key", null, "tool")]
+    [InlineData("key", "token", "")]
+    public async Task Remote_server_gets_no_private_note_and_a_billed_one_nothing_from_a_token(string? apiKey, string? tokenId, string embedded)
+    {
+        var endpoint = new ModelEndpoint(ModelWire.Ollama, _model.Url, "stub", apiKey);
+        var generator = Actors.Models.ModelClients.CreateEmbeddingGenerator(endpoint, 1 << 20);
+        var model = new TextEmbedder(endpoint with { Url = new("http://models.example") }, _time, generator: generator);
+        using var store = new VectorStore(model, _directory, _time, NullLogger.Instance);
+        store.Put(VectorKind.Note, "private", ["secret"], Audience.Private);
+        store.Put(VectorKind.Note, "public", ["news"], Audience.Public);
+        store.Put(VectorKind.Capability, "tool", ["weather"], Audience.Public);
+        VectorKind[] kinds = [VectorKind.Note, VectorKind.Capability];
+
+        await store.PrepareAsync("query", ProjectScope.Unrestricted with { TokenId = tokenId }, kinds);
+
+        Assert.Equal(embedded, string.Join(' ', kinds.SelectMany(kind => store.Compare(kind, "query").Keys)));
     }
 
     private bool IsSecretOnDisk() =>
