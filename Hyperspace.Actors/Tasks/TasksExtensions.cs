@@ -83,7 +83,11 @@ public static class TasksExtensions
                         resolver.GetService<OutcomeLog>()
                     );
                     var planner = resolver.GetService<PeerOptions>().Learning.Planner is { } model
-                        ? new ModelPlanner(ModelClients.CreateChatClient(model, resolver.GetService<IInference>), services, model is ModelEndpoint { IsBilled: true })
+                        ? new ModelPlanner(
+                            ModelClients.CreateChatClient(model, resolver.GetService<IInference>),
+                            services,
+                            model is ModelEndpoint { IsBilled: true }
+                        )
                         : null;
                     registry.Register<ActorKeys.Tasks>(
                         system.StartChild(Primitive.Tasks, ActorProps.Create(() => new TasksActor(tasks, list, planner)), "tasks")

@@ -121,7 +121,10 @@ internal sealed class ReflectorState
 
     // Outside text affects every lesson of its prompt, so such runs get a prompt of their own. A prompt also has one payer.
     private static bool IsComparable(RecentRun first, RecentRun second) =>
-        first.Topic == second.Topic && first.Model == second.Model && first.Run.HasOutsideText == second.Run.HasOutsideText && first.Scope.TokenId == second.Scope.TokenId;
+        first.Topic == second.Topic
+        && first.Model == second.Model
+        && first.Run.HasOutsideText == second.Run.HasOutsideText
+        && first.Scope.TokenId == second.Scope.TokenId;
 
     private static bool IsSame(RecentRun first, RecentRun second) =>
         IsComparable(first, second)

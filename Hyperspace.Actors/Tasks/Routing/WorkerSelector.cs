@@ -100,7 +100,11 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
             _ => [GetToolName(work)],
         };
 
-        var discover = new ToolCommands.Discover(isTool ? work : null, tags, null, null, MaxCandidates, SearchTimeout) { MinScore = 0, Scope = request.Scope with { TokenId = request.TokenId } };
+        var discover = new ToolCommands.Discover(isTool ? work : null, tags, null, null, MaxCandidates, SearchTimeout)
+        {
+            MinScore = 0,
+            Scope = request.Scope with { TokenId = request.TokenId },
+        };
         var found = await services.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout + GracePeriod).ConfigureAwait(false);
         if (found.IsRefused)
         {

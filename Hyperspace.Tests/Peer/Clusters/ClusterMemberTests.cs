@@ -12,11 +12,11 @@ using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
-using Hyperspace.Tests.Loop;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Interop;
+using Hyperspace.Tests.Loop;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Clusters;

@@ -21,7 +21,12 @@ public sealed class TokenModelTests : RealTimeTest
     {
         await using var backend = await ScriptedModelServer.StartAsync("m", "embed");
         backend.Override = "1 stop";
-        var learning = new LearningOptions { Planner = new MeshModel("m"), ReflectionModel = new MeshModel("m"), Embedder = new MeshModel("embed") };
+        var learning = new LearningOptions
+        {
+            Planner = new MeshModel("m"),
+            ReflectionModel = new MeshModel("m"),
+            Embedder = new MeshModel("embed"),
+        };
         var seller = await Network.StartAsync("seller");
         var buyer = await Network.StartAsync("buyer", options => options with { Learning = learning });
         await Network.CreateCircleAsync([seller, buyer]);
@@ -62,7 +67,12 @@ public sealed class TokenModelTests : RealTimeTest
     public async Task Token_cannot_plan_on_a_billed_model_and_reflects_on_its_own()
     {
         var billed = new ModelEndpoint(ModelWire.Ollama, new("http://127.0.0.1:1"), "m", "key");
-        var peer = await Network.StartAsync("peer", options => options with { Learning = options.Learning with { Planner = billed, ReflectionModel = billed } });
+        var peer = await Network.StartAsync("peer", options =>
+            options with
+            {
+                Learning = options.Learning with { Planner = billed, ReflectionModel = billed },
+            }
+        );
         using var token = await ConnectAsync(peer, new("app"));
 
         Assert.Equal(ErrorCodes.OperationDenied, await token.CallAsync(new RecursivePlan(Input)).ErrorCodeAsync());
@@ -81,7 +91,10 @@ public sealed class TokenModelTests : RealTimeTest
         using var http = buyer.CreateHttpClient();
         http.DefaultRequestHeaders.Authorization = new("Bearer", (await buyer.CallAsync(new TokenCreate("app", "models"))).Secret);
 
-        using var response = await http.PostAsJsonAsync("v1/chat/completions", new { model = "m", messages = new[] { new { role = "user", content = "0 400" } } });
+        using var response = await http.PostAsJsonAsync(
+            "v1/chat/completions",
+            new { model = "m", messages = new[] { new { role = "user", content = "0 400" } } }
+        );
 
         var token = Assert.Single(await Eventually.PollAsync(() => buyer.CallAsync(new TokenList()), tokens => tokens[0].Reserved == 0));
         var channel = Assert.Single(await buyer.CallAsync(new MicropaymentsChannelList()));
