@@ -42,6 +42,12 @@ public static class RpcMethods
     /// <summary>Pays for more tokens of a stream. Unary: <c>ToolStreamPayment</c> → <c>VoucherPaymentReply</c>.</summary>
     public const string ToolStreamPay = "tool.stream.pay";
 
+    /// <summary>Cancels a running call without returning its outcome. Unary: <c>ToolInvocation</c> → an empty message.</summary>
+    public const string ToolStop = "tool.stop";
+
+    /// <summary>Gets the lost result of a call that stays charged. Unary: <c>ChannelQuery</c> → <c>ChannelStanding</c>.</summary>
+    public const string ToolResult = "tool.result";
+
     /// <summary>Runs a chat completion or computes embeddings. Server streaming: <c>ModelRequest</c> → stream of <c>ModelFrame</c>.</summary>
     public const string ModelRequest = "model.request";
 

@@ -86,6 +86,12 @@ public interface IPeerStream : IAsyncDisposable
     /// <exception cref="RelayCapException">The bytes do not fit.</exception>
     void ReserveRelayCap(int bytes) { }
 
+    /// <summary>Returns the bytes that the <see cref="RelayCap"/> leaves for this peer's own call, or 0 if the connection is not limited.</summary>
+    uint GetRelayRoom() => 0;
+
+    /// <summary>Makes <see cref="ReserveRelayCap"/> respect the caller's <see cref="GetRelayRoom"/>, which all its calls share. 0 sets no limit.</summary>
+    void SetCallersRelayRoom(uint bytes) { }
+
     /// <summary>Aborts the stream in both directions (RST). This method is idempotent.</summary>
     void Reset();
 }

@@ -13,7 +13,9 @@ using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Libp2p.Switch;
 
 namespace Hyperspace.Actors.Micropayments;
 
@@ -40,15 +42,7 @@ public static class MicropaymentsExtensions
                 Primitive.Payments,
                 "channel-list",
                 (_, registry, resolver) =>
-                    _ =>
-                        ActorProps.Create(() =>
-                            new ChannelListActor(
-                                registry,
-                                resolver.GetService<PeerOptions>(),
-                                resolver.GetService<DailyQuotas>(),
-                                resolver.GetService<TimeProvider>()
-                            )
-                        ),
+                    _ => ActorProps.Create(() => new ChannelListActor(registry, resolver.GetService<PeerOptions>(), resolver.GetService<DailyQuotas>())),
                 _ => ChannelListActor.EntityId
             )
             .WithActors(
@@ -68,6 +62,8 @@ public static class MicropaymentsExtensions
                         options.RefundsFailedCalls,
                         async (payer, stop) => !quotas.IsStranger(payer.Value) || getOffers is null || (await getOffers(stop).ConfigureAwait(false)).HasPrices,
                         PaidOutcomes.For(system),
+                        quotas.Refunds,
+                        payer => resolver.GetService<Libp2pSwitch>()?.LimitedPeers.Contains(PeerId.Parse(payer.Value)) == true,
                         resolver.GetService<TimeProvider>()
                     ).Register(resolver.GetService<IRpc>());
                     system.Scheduler.ScheduleTellOnce(

@@ -19,7 +19,10 @@ internal static class RouteSummaries
             Medium.Subscription => Summary.FromContent(SharedKinds.Subscription, route.Name),
             Medium.Circle or Medium.Index => new(SharedKinds.Record, $"Records of type {route.Name}, {Unlisted}"),
             Medium.Request => DescribeRequest(route.Name),
-            Medium.Response when route.Name is RpcMethods.ToolInvoke or RpcMethods.ToolStream => new(SharedKinds.Result, $"Tool results, {Unlisted}"),
+            Medium.Response when route.Name is RpcMethods.ToolInvoke or RpcMethods.ToolStream or RpcMethods.ToolResult => new(
+                SharedKinds.Result,
+                $"Tool results, {Unlisted}"
+            ),
             Medium.Response when route.Name is RpcMethods.ModelRequest => new(SharedKinds.Result, "Model responses"),
             Medium.Response => new(SharedKinds.Sync, $"Response to {route.Name}"),
             Medium.HttpSale => new(SharedKinds.Result, "Prices and results of tools that are sold over HTTP"),

@@ -180,9 +180,12 @@ internal sealed partial class SessionActor
             _ => "the stream broke, and its lost output was refunded",
         };
         var step = CreateRecoveredStep(reservation, reason);
-        if (step.Kind == StepKinds.Payment || payment.RecoveredOutput is not null)
-            step = step with { Ok = true, Error = null, Output = payment.RecoveredOutput };
-        var commit = new SessionCommands.Commit(_state.Begun.Id, reservation.ReservationId, payment.Cost, step) { MayBeRefunded = payment.MayBeRefunded };
+        if (step.Kind == StepKinds.Payment)
+            step = step with { Ok = true, Error = null };
+
+        // A recovered result is recorded as the end of a claim.
+        var isClaimed = payment.MayBeRefunded || payment.RecoveredOutput is not null;
+        var commit = new SessionCommands.Commit(_state.Begun.Id, reservation.ReservationId, payment.Cost, step) { MayBeRefunded = isClaimed };
         var decision = SessionState.Decide(_state, commit, _options.Guard, _time.GetUtcNow());
         if (!payment.MayBeRefunded)
             Timers.Cancel(payment.RequestId);
@@ -197,6 +200,8 @@ internal sealed partial class SessionActor
                 reservation.Amount,
                 decision.Refusal?.Message
             );
+        if (_state.DecideRefund(payment) is { } recovered)
+            Append(recovered);
     }
 
     /// <summary>Tells the task that owns this session to update its cost. Does nothing unless the session has ended.</summary>

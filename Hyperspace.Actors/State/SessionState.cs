@@ -426,8 +426,20 @@ internal sealed partial record SessionState
         var index = Refundable[refunded.ReservationId].Step;
         if (refunded.Output is { } output)
         {
-            var recovered = Trace[index] with { Ok = true, Error = null, Output = output };
-            return ReplaceStep(index, SessionLimits.TruncateStep(recovered, SessionLimits.MaxTraceTextBytes - TraceTextBytes)) with { Refundable = rest };
+            var recovered = SessionLimits.TruncateStep(
+                Trace[index] with
+                {
+                    Ok = true,
+                    Error = null,
+                    Output = output,
+                },
+                SessionLimits.MaxTraceTextBytes - TraceTextBytes
+            );
+
+            // The first line names the stored result, so even a full trace keeps it.
+            if (recovered.Output == SessionLimits.OmittedPlaceholder)
+                recovered = recovered with { Output = output.Split('\n')[0] };
+            return ReplaceStep(index, recovered) with { Refundable = rest };
         }
 
         if (refunded.Amount.IsZero)

@@ -170,7 +170,7 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         {
             // Another process saw the outage, which may affect only its machine.
             _seller
-                .Backends.RecordFailureAsync(tool, caller: null, "A cluster member could not reach the backend.", ToolLimits.FailuresBeforeOutage)
+                .Backends.RecordFailureAsync(tool, caller: null, "A cluster member could not reach the backend.", calls: ToolLimits.FailuresBeforeOutage)
                 .LogFailure(Log, "probe a tool's backend");
         }
 
@@ -332,7 +332,7 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         _projections.Apply(evt);
         if (evt is ToolRemoved removed)
         {
-            _seller.Backends.Clear(removed.Name);
+            _seller.Backends.Remove(removed.Name);
         }
     }
 

@@ -30,7 +30,14 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
     public sealed record Validators(IReadOnlyDictionary<string, TopicValidator> Topics, Func<PeerId, bool> IsBlocked);
 
     // Trace only tool and model calls. Synchronization traffic would flood the trace collector.
-    private static readonly HashSet<string> UserMethods = [RpcMethods.ToolInvoke, RpcMethods.ToolPurchase, RpcMethods.ToolStream, RpcMethods.ModelRequest];
+    private static readonly HashSet<string> UserMethods =
+    [
+        RpcMethods.ToolInvoke,
+        RpcMethods.ToolPurchase,
+        RpcMethods.ToolStream,
+        RpcMethods.ToolResult,
+        RpcMethods.ModelRequest,
+    ];
 
     // Public relays carry what users wait for, not the replication of notes.
     private static readonly HashSet<string> BulkMethods = [RpcMethods.MemoryDigest, RpcMethods.MemoryMissing, RpcMethods.MemoryOwn, RpcMethods.MemoryPut];
@@ -47,6 +54,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
         RpcMethods.ChannelTopUp,
         RpcMethods.ChannelClose,
         RpcMethods.ToolStreamPay,
+        RpcMethods.ToolStop,
         RpcMethods.EscrowRelay,
         RpcMethods.SettlementPut,
         RpcMethods.DebtQuote,

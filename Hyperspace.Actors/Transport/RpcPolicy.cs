@@ -34,7 +34,7 @@ internal sealed class RpcPolicy(ISwitch network, bool servesOnlyMembers, PublicO
         {
             // In every mode, a stranger can prove its membership, and a former customer can recover its deposit.
             RpcMethods.CircleLog => Large,
-            RpcMethods.CircleJoin or RpcMethods.ChannelStatus or RpcMethods.ChannelClose => Small,
+            RpcMethods.CircleJoin or RpcMethods.ChannelStatus or RpcMethods.ChannelClose or RpcMethods.ToolResult or RpcMethods.ToolStop => Small,
             _ when servesOnlyMembers => Denied,
 
             // After the last offer is withdrawn, a caller can still learn that, or fetch a result that it paid for.

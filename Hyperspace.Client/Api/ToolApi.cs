@@ -202,6 +202,14 @@ public sealed record ToolCancel([MaxLength(128)] string SessionId, [MaxLength(25
 public sealed record ToolCancellation(bool Found);
 
 /// <summary>
+/// Returns the whole result of a lost call that the seller sent instead of a refund. Reading it costs nothing. The result is stored for up to a day.
+/// </summary>
+/// <param name="SessionId">The ID of the call's session.</param>
+/// <param name="ResultId">The ID in the first line of the call's output in the session's trace.</param>
+[Method("tool.recover", Allow.Agent, ResultText.FromTool), Repeatable]
+public sealed record ToolRecover([MaxLength(128)] string SessionId, [MaxLength(256)] string ResultId) : IRequest<ToolResult>;
+
+/// <summary>
 /// Calls a local or remote streaming tool. As the stream proceeds, upcoming tokens are paid for in advance from the session's budget. Over the WebSocket (/ws)
 /// or in an NDJSON response, tokens arrive as tool.tokens notifications with the fields "streamId", "texts", "total" and "cost". Otherwise, up to 1 MiB of
 /// tokens is collected in the "content" field of the result. The stream is aborted if the client reads too slowly.

@@ -271,15 +271,6 @@ public static class ChannelListCommands
 
     /// <summary>Gets the channels over which a payer pays this peer, open channels first. Replies with <see cref="ChannelsOfPayer"/>.</summary>
     public sealed record GetByPayer(string PayerPeerId, Currency Currency);
-
-    /// <summary>
-    /// Counts a payer's claim that a result was lost against its daily allowance. Replies with <see cref="ChannelListed"/>, or with a RATE_LIMITED
-    /// <see cref="Refusal"/>.
-    /// </summary>
-    /// <param name="PayerId">The payer whose allowance is used.</param>
-    /// <param name="CallId">Identifies the call, so that a repeated request counts once.</param>
-    /// <param name="AmountMicro">The claimed amount.</param>
-    public sealed record AdmitRefund(string PayerId, string CallId, ulong AmountMicro);
 }
 
 /// <summary>The current and past channels from one payer to this peer.</summary>

@@ -128,6 +128,9 @@ public static class PayeeChannelCommands
         /// nor restores it, because the tool may have done its work.
         /// </summary>
         public bool IsCanceled { get; init; }
+
+        /// <summary>Whether the payee can send the call's whole result instead of this refund.</summary>
+        public bool HasResult { get; init; }
     }
 
     /// <summary>
@@ -328,6 +331,9 @@ public sealed record PayeeChannelView(
 
     /// <summary>Whether the result of the queried request was lost. A result is lost if this peer's process exits while the tool is running.</summary>
     public bool RequestLost { get; init; }
+
+    /// <summary>Whether the queried request is a tool call that the channel could still refund.</summary>
+    public bool RequestClaimable { get; init; }
 }
 
 /// <summary>The highest voucher of a channel, which determines the amount that the payee can settle.</summary>

@@ -5,10 +5,11 @@ namespace Hyperspace.Contracts.Tools;
 /// <summary>The price of a tool, or the maximum price that a caller accepts.</summary>
 /// <param name="Amount">The price per call, or per <paramref name="PerTokens"/> tokens.</param>
 /// <param name="PerTokens">The number of streamed tokens that <paramref name="Amount"/> covers, or 0 if the price is per call.</param>
-public readonly record struct ToolPrice(Amount Amount, int PerTokens = 0)
+/// <param name="HasNoRefunds">Whether failed calls are charged too.</param>
+public readonly record struct ToolPrice(Amount Amount, int PerTokens = 0, bool HasNoRefunds = false)
 {
     /// <summary>Returns the price of a tool.</summary>
-    public static ToolPrice From(ToolDefinition tool) => new(tool.Price, tool.PerTokens);
+    public static ToolPrice From(ToolDefinition tool) => new(tool.Price, tool.PerTokens, tool.HasNoRefunds);
 
     /// <summary>
     /// Returns whether this price does not exceed <paramref name="limit"/>. Stream prices are compared per token. A zero price is always within the limit. Any

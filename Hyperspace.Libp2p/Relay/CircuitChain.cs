@@ -54,6 +54,9 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     /// <summary>Whether the newest circuit ended before it carried a frame from the remote peer.</summary>
     public bool WasRejected { get; private set; }
 
+    /// <summary>Whether the newest circuit is <see cref="RelayLimit.IsControlOnly"/>.</summary>
+    public bool IsControlOnly { get; private set; }
+
     /// <summary>Returns whether a circuit has room for its handshake and several segments.</summary>
     public static bool CanUse(RelayLimit limit) => limit.Bytes is 0 or >= 4 * SegmentBytes;
 
@@ -79,6 +82,7 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
         {
             _circuits.SkipLast(kind == ChainFrameKind.Replace ? 0 : SwitchLimits.MaxCircuitsPerConnection - 1).ToList().ForEach(Remove);
             _circuits.Add(circuit);
+            IsControlOnly = upgraded.Limit.IsControlOnly;
             IsStalled = WasRejected = false;
             _end.Restart(_isClosed ? CloseTimeout : Timeout.InfiniteTimeSpan);
         }

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Hyperspace.Libp2p.Switch;
 using Hyperspace.Libp2p.Traffic;
 
 namespace Hyperspace.Libp2p.Relay;
@@ -23,15 +24,20 @@ internal sealed class RelayBudget(long bytesPerDay, DailyBytes total)
 
     private long Share => bytesPerDay / RelayServiceLimits.BudgetShares;
 
+    private long DataShare => Share - (Share / 10);
+
+    // The data that is in flight when a share ends is sent again, and must not use up the reserve.
+    private long Reserve => Math.Clamp(2 * SwitchLimits.MaxCircuitWindow, Share / 10, 2 * Share);
+
     /// <summary>Returns whether nothing more is forwarded for anyone today.</summary>
     public bool IsSpent(DateTimeOffset now) => total.Get(now) >= bytesPerDay;
 
     /// <summary>
-    /// Returns whether a circuit may run without a limit. The last 10% of the budget and of each network's share is for limited circuits, so that peers can
-    /// still meet.
+    /// Returns whether a circuit may run without a limit. At least the last 10% of the budget and of each network's share is a reserve for control
+    /// messages, so that peers can still meet and be refunded.
     /// </summary>
     public bool AllowsUnlimited(IPAddress source, DateTimeOffset now) =>
-        Find(source, now) is { } account && account.Spent < Share - (Share / 10) && total.Get(now) < bytesPerDay - (bytesPerDay / 10);
+        Find(source, now) is { } account && account.Spent < DataShare && total.Get(now) < bytesPerDay - Math.Max(bytesPerDay / 10, Reserve);
 
     /// <summary>
     /// Charges bytes to the budget. Returns how long to wait before forwarding them, or null if they exceed the budget or the source's share. The source then
@@ -46,7 +52,7 @@ internal sealed class RelayBudget(long bytesPerDay, DailyBytes total)
 
         _accounts[GetSite(source)] = account;
         account.Spent += bytes;
-        if (account.Spent > Share || !total.Spend(bytes, bytesPerDay, now))
+        if (account.Spent > DataShare + Reserve || !total.Spend(bytes, bytesPerDay, now))
         {
             return null;
         }

@@ -81,6 +81,9 @@ public sealed class RelayService
         }
     }
 
+    // With a budget, only the reserve has limited circuits.
+    private RelayLimit StrangerLimit => _options.CircuitLimit with { IsControlOnly = _budget is not null };
+
     private bool IsOverCap => _switch.Traffic.Budget.State.IsServingPaused || _budget?.IsSpent(_time.GetUtcNow()) == true;
 
     /// <summary>Starts or stops offering the HOP protocol, and notifies connected peers. Open circuits are not affected.</summary>
@@ -243,7 +246,7 @@ public sealed class RelayService
     private async Task RelayCircuitAsync(PeerStream hop, Circuit circuit, IPAddress ip, CancellationToken cancellationToken)
     {
         // The messages that open and close a circuit count too.
-        if (!await MeterAsync(circuit, ip, _options.CircuitLimit, TrafficLimits.HandshakeBytes, cancellationToken).ConfigureAwait(false))
+        if (!await MeterAsync(circuit, ip, StrangerLimit, TrafficLimits.HandshakeBytes, cancellationToken).ConfigureAwait(false))
         {
             await RespondAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.ResourceLimitExceeded), cancellationToken).ConfigureAwait(false);
             return;
@@ -282,7 +285,7 @@ public sealed class RelayService
     {
         lock (_gate)
         {
-            return involvesMember || _budget?.AllowsUnlimited(source, _time.GetUtcNow()) == true ? default : _options.CircuitLimit;
+            return involvesMember || _budget?.AllowsUnlimited(source, _time.GetUtcNow()) == true ? default : StrangerLimit;
         }
     }
 
@@ -297,7 +300,7 @@ public sealed class RelayService
         TimeSpan? delay;
         lock (_gate)
         {
-            var hasLostTerms = limit != _options.CircuitLimit && limit != GetLimit(involvesMember: false, source);
+            var hasLostTerms = limit != StrangerLimit && limit != GetLimit(involvesMember: false, source);
             if (_options.MembersOnly || IsOverCap || hasLostTerms)
             {
                 return false;

@@ -38,6 +38,7 @@ internal sealed class InboundCall(
         try
         {
             var request = await ReadRequestAsync(handlers, stopping, cancellationToken).ConfigureAwait(false);
+            stream.SetCallersRelayRoom(request.RelayRoom);
             var kind = options.GetTrafficKind(stream.RemotePeer, request.Method, true);
             stream.CountAs(@switch.Traffic, request.Method, kind);
             if (request.CallId != 0 && !received.TryAdd(stream.RemotePeer, request.CallId, TimeSpan.FromMilliseconds(request.RepeatedAfterMs)))

@@ -94,7 +94,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         try
         {
             var stream = await OpenAsync().ConfigureAwait(false);
-            Send(stream, RpcFrames.EncodeRequest(method, payload, deadline, TraceContext.Current, callId));
+            Send(stream, RpcFrames.EncodeRequest(method, payload, deadline, TraceContext.Current, callId, relayRoom: stream.GetRelayRoom()));
             isSent = true;
             var sentAt = time.GetTimestamp();
             if (await stream.WaitForAcceptanceAsync(_timer.Token).ConfigureAwait(false))
@@ -107,7 +107,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
             _stream = null;
             stream = await OpenAsync().ConfigureAwait(false);
             var repeatedAfterMs = (uint)time.GetElapsedTime(sentAt).TotalMilliseconds + 1;
-            Send(stream, RpcFrames.EncodeRequest(method, payload, Remaining, TraceContext.Current, callId, repeatedAfterMs));
+            Send(stream, RpcFrames.EncodeRequest(method, payload, Remaining, TraceContext.Current, callId, repeatedAfterMs, stream.GetRelayRoom()));
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
         {

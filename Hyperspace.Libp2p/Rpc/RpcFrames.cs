@@ -26,7 +26,8 @@ internal static class RpcFrames
         TimeSpan deadline,
         string? traceparent,
         ulong callId = 0,
-        uint repeatedAfterMs = 0
+        uint repeatedAfterMs = 0,
+        uint relayRoom = 0
     ) =>
         new Request
         {
@@ -37,6 +38,7 @@ internal static class RpcFrames
             Traceparent = traceparent is { Length: <= MaxTraceLength } ? traceparent : "",
             CallId = callId,
             RepeatedAfterMs = repeatedAfterMs,
+            RelayRoom = (uint)Math.Max(0, relayRoom - payload.Length - Overhead),
         }.ToLengthPrefixed();
 
     public static byte[] EncodePayload(ReadOnlyMemory<byte> payload) => new Response { Payload = UnsafeByteOperations.UnsafeWrap(payload) }.ToLengthPrefixed();

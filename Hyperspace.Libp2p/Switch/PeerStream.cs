@@ -32,6 +32,9 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     private bool _received;
     private int _reservedRelayBytes;
     private volatile RelayUse _relayUse;
+
+    // The bytes exchanged with the caller at which its own relay cap is reached.
+    private long _callersRelayLimit = long.MaxValue;
     private StreamTraffic _traffic;
 
     public PeerStream(PeerConnection connection, YamuxStream state)
@@ -56,6 +59,12 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
 
     /// <summary>Whether the stream carries a call of this peer that the relay cap could break off.</summary>
     public bool IsCappedCall => _relayUse == RelayUse.Call && _connection.Limited && !State.Inbound && !IsEndedByRemote;
+
+    private RelayCap Cap => _connection.Meter.RelayCap;
+
+    private RelayParty Party => new(RemotePeer, _connection.IsWithStranger, _relayUse == RelayUse.Call && !State.Inbound);
+
+    private bool IsControlOnly => _connection.Chain is { IsControlOnly: true };
 
     public PeerId RemotePeer => _connection.RemotePeer;
 
@@ -129,7 +138,7 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     public void ApplyRelayCap(RelayUse use, int requestBytes, int readBytes = 0)
     {
         _relayUse = use;
-        if (IsUnderRelayCap && !(_connection.Meter.RelayCap.Admits(_connection.IsWithStranger, requestBytes) && SpendRelayCap(readBytes)))
+        if (IsUnderRelayCap && !(requestBytes + TrafficLimits.RelayCapHeadroom <= Cap.GetRoom(Party) && SpendRelayCap(readBytes)))
         {
             throw FailAtRelayCap(isInsideWrite: false);
         }
@@ -143,11 +152,22 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
         }
     }
 
+    public uint GetRelayRoom() => _connection.Limited ? (uint)Cap.GetRoom(Party with { IsOwnCall = true }) : 0;
+
+    public void SetCallersRelayRoom(uint bytes) => _callersRelayLimit = bytes > 0 && IsUnderRelayCap ? Cap.GetSpent(RemotePeer) + bytes : long.MaxValue;
+
     public void ReserveRelayCap(int bytes)
     {
         if (!IsUnderRelayCap)
         {
             return;
+        }
+
+        // Concurrent results must not all count on the same room.
+        using var scope = Cap.ReservationGate.EnterScope();
+        if (Cap.GetSpent(RemotePeer) + bytes > _callersRelayLimit)
+        {
+            throw RelayCap.CreateError(_connection.IsWithStranger, isInbound: false);
         }
 
         if (!SpendRelayCap(bytes))
@@ -162,13 +182,15 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     {
         var reserved = Math.Clamp(Volatile.Read(ref _reservedRelayBytes), 0, bytes);
         Interlocked.Add(ref _reservedRelayBytes, -reserved);
-        return _connection.Meter.RelayCap.Spend(_connection.IsWithStranger, bytes - reserved);
+        return !IsControlOnly && Cap.Spend(Party, bytes - reserved);
     }
 
     /// <summary>Resets the stream, unless it can still carry an error to the remote caller, and returns the exception to throw.</summary>
     public RelayCapException FailAtRelayCap(bool isInsideWrite)
     {
-        var failure = RelayCap.CreateError(_connection.IsWithStranger, State.Inbound);
+        var failure = IsControlOnly
+            ? new RelayCapException($"The relay has spent its daily budget for calls. {RelayCap.Remedy}")
+            : RelayCap.CreateError(_connection.IsWithStranger, State.Inbound);
         _relayUse = RelayUse.Control;
         if (isInsideWrite || !State.Inbound)
         {

@@ -108,7 +108,7 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
             await Task.Delay(RetryDelay * Math.Min(failures, connection.CarriesRequests ? 2 : 20), options.TimeProvider, closed)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var isWanted = !closed.IsCancellationRequested && (connection.IsUsable || connection.StreamCount > 0);
-            if (isWanted && await TryDialAsync(connection, triesAllRelays: failures > 0 || chain.IsBroken || chain.IsStalled).ConfigureAwait(false) is { } next)
+            if (isWanted && await TryDialAsync(connection.RemotePeer, SelectRelays(connection, chain, failures)).ConfigureAwait(false) is { } next)
             {
                 Continue(connection, next, age.TimedOut || chain.IsStalled ? ChainFrameKind.Replace : ChainFrameKind.Extend);
                 return next.Limit;
@@ -123,16 +123,25 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
         return null;
     }
 
-    private async Task<UpgradedConnection?> TryDialAsync(PeerConnection connection, bool triesAllRelays)
+    private Multiaddr[] SelectRelays(PeerConnection connection, CircuitChain chain, int failures)
     {
-        var peer = connection.RemotePeer;
+        var all = GetRelayAddresses(connection.RemotePeer).ToList();
+        var others = all.FindAll(address => GetRelay(address) != GetRelay(connection.RemoteAddress));
+        if (chain.IsControlOnly && failures == 0 && others.Count > 0)
+        {
+            return [.. others];
+        }
+
+        return failures > 0 || chain.IsBroken || chain.IsStalled ? [.. all.Union([connection.RemoteAddress])] : [connection.RemoteAddress];
+    }
+
+    private async Task<UpgradedConnection?> TryDialAsync(PeerId peer, Multiaddr[] addresses)
+    {
         try
         {
             // The caller's schedule replaces the backoff.
             host.Dialer.Backoff.RecordSuccess(peer);
-            var circuit = await host
-                .Dialer.DialAnyAsync(peer, (triesAllRelays ? GetRelayAddresses(peer) : []).Union([connection.RemoteAddress]))
-                .ConfigureAwait(false);
+            var circuit = await host.Dialer.DialAnyAsync(peer, addresses).ConfigureAwait(false);
             if (circuit.IsChained)
             {
                 return circuit;

@@ -16,6 +16,12 @@ public enum RelayUse
 /// <summary>Thrown when a request or a response does not fit into the <see cref="RelayCap"/>.</summary>
 public sealed class RelayCapException(string message) : IOException(message);
 
+/// <summary>The traffic of one request, which determines its part of the <see cref="RelayCap"/>.</summary>
+/// <param name="Peer">The remote peer.</param>
+/// <param name="IsStranger">Whether the remote peer is neither a member nor trusted.</param>
+/// <param name="IsOwnCall">Whether this peer's user made the request.</param>
+internal readonly record struct RelayParty(PeerId Peer, bool IsStranger, bool IsOwnCall);
+
 /// <summary>
 /// Caps a peer's application data on all limited circuits together. A relay limits its circuits because it is meant for meeting and hole punching, and a chain
 /// of circuits would otherwise evade that. This type is thread-safe.
@@ -26,23 +32,64 @@ public sealed class RelayCap(TimeProvider time)
     /// <summary>The advice for a user whose relays carry no more data.</summary>
     public const string Remedy = "Forward a port on either side, add a publicly reachable peer to your circle, or wait until 00:00 UTC.";
 
+    private const int MaxPeers = 1024;
+    private readonly Lock _gate = new();
+    private readonly Dictionary<PeerId, DailyBytes> _peers = [];
+
     /// <summary>The bytes sent and received.</summary>
     public DailyBytes Spent { get; } = new();
 
-    /// <summary>Returns whether a new request may start.</summary>
-    public bool Admits(bool isStranger, int requestBytes = 0) =>
-        Spent.Get(time.GetUtcNow()) + requestBytes + TrafficLimits.RelayCapHeadroom <= GetLimit(isStranger);
+    /// <summary>The lock that makes checking for room and reserving it one step.</summary>
+    internal Lock ReservationGate { get; } = new();
+
+    /// <summary>Returns whether a remote peer's new request may start, unless that peer has used its own part.</summary>
+    public bool Admits(bool isStranger) => Spent.Get(time.GetUtcNow()) + TrafficLimits.RelayCapHeadroom <= GetLimit(isStranger, isOwnCall: false);
+
+    /// <summary>Returns the bytes that a party can still send and receive today.</summary>
+    internal long GetRoom(RelayParty party) => Math.Max(0, Math.Min(GetSharedRoom(party), GetOwnLimit(party) - GetSpent(party.Peer)));
+
+    /// <summary>Returns the bytes that this process has exchanged with a peer today.</summary>
+    internal long GetSpent(PeerId peer) => GetCounter(peer).Get(time.GetUtcNow());
 
     /// <summary>Counts bytes, and returns whether they fit. A failure ends admission, so nobody pays for another result that cannot arrive.</summary>
-    internal bool Spend(bool isStranger, int bytes) => Spent.Spend(bytes, GetLimit(isStranger), time.GetUtcNow());
+    internal bool Spend(RelayParty party, int bytes) =>
+        GetCounter(party.Peer).Spend(bytes, GetOwnLimit(party), time.GetUtcNow())
+        && Spent.Spend(bytes, GetLimit(party.IsStranger, party.IsOwnCall), time.GetUtcNow());
 
     /// <summary>Creates the error for the caller, who is the remote peer if the request is inbound.</summary>
     internal static RelayCapException CreateError(bool isStranger, bool isInbound)
     {
         var owner = isInbound ? "the other" : "this";
-        var scope = isStranger ? " for strangers" : "";
-        return new($"The call exceeds {owner} peer's cap of {GetLimit(isStranger) / 1_000_000} MB a day{scope} on public relays. {Remedy}");
+        var scope = isStranger ? " for strangers (half of that for each)" : "";
+        return new($"The call exceeds {owner} peer's cap of {GetLimit(isStranger, isOwnCall: true) / 1_000_000} MB a day{scope} on public relays. {Remedy}");
     }
 
-    private static long GetLimit(bool isStranger) => isStranger ? TrafficLimits.StrangerRelayCapBytes : TrafficLimits.RelayCapBytes;
+    private static long GetOwnLimit(RelayParty party) => party.IsStranger ? TrafficLimits.RelayBytesPerStranger : long.MaxValue;
+
+    // Identities are free, so only a part that no stranger's request can reach is safe from many of them.
+    private static long GetLimit(bool isStranger, bool isOwnCall)
+    {
+        var reserved = isOwnCall ? 0 : TrafficLimits.OwnCallsRelayBytes;
+        return isStranger ? TrafficLimits.StrangerRelayCapBytes - reserved : TrafficLimits.RelayCapBytes;
+    }
+
+    private long GetSharedRoom(RelayParty party) => GetLimit(party.IsStranger, party.IsOwnCall) - Spent.Get(time.GetUtcNow());
+
+    private DailyBytes GetCounter(PeerId peer)
+    {
+        lock (_gate)
+        {
+            if (_peers.TryGetValue(peer, out var known))
+            {
+                return known;
+            }
+
+            if (_peers.Count == MaxPeers)
+            {
+                _peers.Remove(_peers.MinBy(entry => entry.Value.Get(time.GetUtcNow())).Key);
+            }
+
+            return _peers[peer] = new();
+        }
+    }
 }

@@ -21,10 +21,16 @@ public static class TrafficLimits
     /// <summary>The use of the relay cap at which traffic with strangers stops, in bytes. The rest is for members and trusted peers.</summary>
     public const long StrangerRelayCapBytes = RelayCapBytes / 2;
 
+    /// <summary>The part of the strangers' half of the relay cap that only this peer's own calls can use, in bytes.</summary>
+    public const long OwnCallsRelayBytes = 1_000_000;
+
+    /// <summary>The part of the relay cap that traffic with one stranger can use, in bytes.</summary>
+    public const long RelayBytesPerStranger = StrangerRelayCapBytes / 2;
+
     /// <summary>The part of the relay cap that must remain after a new request, for the responses in flight, in bytes.</summary>
     public const long RelayCapHeadroom = 500_000;
 
-    /// <summary>The maximum number of concurrent calls to a peer over limited circuits. A seller refunds this many if the relay cap ends them all.</summary>
+    /// <summary>The maximum number of concurrent calls to a peer over limited circuits. It bounds the work that the relay cap can waste.</summary>
     public const int MaxCappedCalls = 16;
 
     /// <summary>The growth after which the day's use of the relay cap or the relay budget is saved, in bytes.</summary>

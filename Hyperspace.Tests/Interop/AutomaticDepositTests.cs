@@ -206,7 +206,7 @@ public sealed class AutomaticDepositTests(BaseChainFixture fixture) : RealTimeTe
             await liar.StopAsync();
         }
 
-        Assert.Equal(3 * Trading.Price, (await seller.SumChannelsAsync()).Refunds);
+        Assert.Equal(0, (await seller.SumChannelsAsync()).Refunds);
         await chain.FundAsync(honest.GetWallet().Address, FundsMicro);
         using var gate = (await seller.SellCountAsync()).Close();
         var call = session.InvokeAsync().ErrorCodeAsync();
@@ -218,7 +218,23 @@ public sealed class AutomaticDepositTests(BaseChainFixture fixture) : RealTimeTe
         gate.Open();
 
         await session.UntilSpentAsync(0);
-        Assert.Equal(4 * Trading.Price, (await seller.SumChannelsAsync()).Refunds);
+        Assert.Equal(Trading.Price, (await seller.SumChannelsAsync()).Refunds);
+
+        // A restarted seller cannot tell this buyer from the liars, so it sends the result.
+        var tool = await seller.SellCountAsync();
+        tool.Padding = 100_000;
+        using var second = tool.Close();
+        call = session.InvokeAsync().ErrorCodeAsync();
+        await second.Reached;
+        await honest.KillAsync();
+        await call;
+        second.Open();
+        await Network.PollAsync(() => seller.CallAsync("tool.calls"), calls => calls.AsArray().Count == 12);
+        await seller.RestartAsync();
+        await honest.StartAsync();
+        await honest.ReconnectAsync(seller);
+        await Network.PollAsync(session.GetAsync, view => view.Trace is [_, { Ok: true }]);
+        Assert.Equal("served 1".Length + tool.Padding, (await session.RecoverAsync()).Content.Length);
     }
 
     private async Task<(TestPeer Buyer, TestPeer Seller, BuyerSession Session)> StartAsync(

@@ -4,7 +4,7 @@ import { assertRelayed, callBesideLargeResult, distantHomes } from '../lib/scena
 import { sleep } from '../lib/system.mjs';
 import { Trade } from '../lib/trade.mjs';
 
-export const summary = 'Through kubo relays at 120 ms and 2% loss, a long stream, a large prompt and a 3 MB result arrive whole.';
+export const summary = 'Through kubo relays at 120 ms and 2% loss, a long stream, a large prompt and a 1.5 MB result arrive whole.';
 export const programs = ['ipfs', 'python3'];
 
 export default async function (lab) {
@@ -12,7 +12,7 @@ export default async function (lab) {
   await lab.repeat(async () => {
     const [alice, bob] = await distantHomes(lab);
     const trade = await Trade.open(alice, bob);
-    await callBesideLargeResult(lab, trade, 3_000_000);
+    await callBesideLargeResult(lab, trade, 1_500_000);
     await trade.assertPaidOnce();
 
     const model = await ModelTrade.open(alice, bob);

@@ -20,8 +20,8 @@ export default async function (lab) {
       assert.match(error, /Forward a port/);
     }
 
-    // Both shares, and the volunteer's own traffic with the two peers.
-    assert.ok((await sent()).bytes < 1_500_000);
+    // Both shares, the data in flight when they ended, and the volunteer's own traffic with the two peers.
+    assert.ok((await sent()).bytes < 2_500_000);
 
     await formCircle(volunteer, alice);
     await lab.report.measure('4 MB result from a member', () => trade.callUntilDelivered({ bytes: 4_000_000 }));

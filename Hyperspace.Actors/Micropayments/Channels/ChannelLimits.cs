@@ -58,13 +58,19 @@ internal static class ChannelLimits
     /// </summary>
     public const int RefundsPerWindow = 20;
 
-    /// <summary>The part of a refund that a trusted buyer's failed call counts as. No claim counts as less.</summary>
+    /// <summary>The maximum number of stored refund allowances. The least used is forgotten, so new identities take nothing from another buyer.</summary>
+    public const int MaxRefundAllowances = 2048;
+
+    /// <summary>The time that a payer allows for the download of a result that replaces a refund.</summary>
+    public static readonly TimeSpan LostResultTimeout = TimeSpan.FromMinutes(5);
+
+    /// <summary>The part of a refund that a trusted buyer's failed call, or a result that was never sent, counts as. No claim counts as less.</summary>
     public const double MinRefundWeight = 0.125;
 
     /// <summary>The amount from which a claim of a lost result counts as a whole refund, in micro-units. A smaller claim counts in proportion.</summary>
     public const ulong FullClaimMicro = 50_000;
 
-    /// <summary>The ratio of a stranger's spending from a deposit to the refunds that it can claim without the allowance that strangers share.</summary>
+    /// <summary>The ratio of a stranger's spending from a deposit to the refunds that it can claim. Beyond that, it gets the stored result.</summary>
     public const ulong SpendingPerEarnedClaim = 10;
 
     /// <summary>The maximum number of results that a payee remembers as never sent.</summary>
@@ -80,7 +86,7 @@ internal static class ChannelLimits
     public const int MaxRefundedTokens = 512;
 
     /// <summary>The time window for <see cref="RefundsPerWindow"/>.</summary>
-    public static readonly TimeSpan RefundWindow = TimeSpan.FromDays(1);
+    public static readonly TimeSpan RefundWindow = Quotas.RefundAllowance.Window;
 
     /// <summary>
     /// The maximum number of pending refunds that the payer's channel actor tracks for one payee. The actor polls the payee for these refunds, even after a

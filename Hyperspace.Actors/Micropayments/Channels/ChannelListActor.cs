@@ -19,22 +19,18 @@ internal sealed partial class ChannelListActor : JournaledActor
     public const string EntityId = "channels";
 
     private const int MaxConcurrentQueries = 64;
-    private const int MaxAdmittedRefunds = 4096;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly ulong _limitMicro;
     private readonly DailyQuotas _quotas;
 
-    private readonly RefundAllowances _claims;
-    private readonly HashSet<ChannelListCommands.AdmitRefund> _admittedRefunds = [];
     private ChannelListState _state = new();
 
-    public ChannelListActor(IReadOnlyActorRegistry registry, PeerOptions options, DailyQuotas quotas, TimeProvider time)
+    public ChannelListActor(IReadOnlyActorRegistry registry, PeerOptions options, DailyQuotas quotas)
         : base("channel-list", Journals.Payments)
     {
         _registry = registry;
         _limitMicro = options.MaxCreditMicro;
         _quotas = quotas;
-        _claims = new(time);
         Recover<ChannelListEvents.PayerListed>(e => _state = _state.Apply(e));
         Recover<ChannelListEvents.PayeeAdmitted>(e => _state = _state.Apply(e));
         Recover<ChannelListEvents.PayeeReleased>(e => _state = _state.Apply(e));
@@ -44,9 +40,6 @@ internal sealed partial class ChannelListActor : JournaledActor
         Command<ChannelListCommands.AdmitPayee>(Admit);
         Command<ChannelListCommands.ReleasePayee>(release => CommitAndReply((_state.Decide(release), null), release.ChannelId.Value));
         Command<ReleaseReserved>(release => Commit(_state.ReleaseReserved(release.ChannelId), () => { }));
-        Command<ChannelListCommands.AdmitRefund>(admit =>
-            Sender.Tell(TryAdmit(admit) ? new ChannelListed(admit.PayerId) : new Refusal(ErrorCodes.RateLimited, "Too many results were claimed as lost."))
-        );
         Command<ChannelListCommands.GetByPayer>(get => Sender.Tell(new ChannelsOfPayer([.. _state.GetChannels(get.PayerPeerId, get.Currency)])));
         Command<EarningsCommands.ListOpen>(_ => Sender.Tell(new OpenIncomingChannels([.. _state.OpenPayeeIds])));
         Command<GetChannelTotals>(_ =>
@@ -67,23 +60,6 @@ internal sealed partial class ChannelListActor : JournaledActor
     }
 
     protected override object WriteFailedReply => JournalRefusals.Payments;
-
-    // A refund that could not be written is requested again, and must count toward the quota only once.
-    private bool TryAdmit(ChannelListCommands.AdmitRefund refund)
-    {
-        if (_admittedRefunds.Count >= MaxAdmittedRefunds)
-        {
-            _admittedRefunds.Clear();
-        }
-
-        var weight = Math.Clamp((double)refund.AmountMicro / ChannelLimits.FullClaimMicro, ChannelLimits.MinRefundWeight, 1);
-        if (_claims.Covers(refund.PayerId, refund.AmountMicro, weight) && _admittedRefunds.Add(refund))
-        {
-            _claims.Spend(refund.PayerId, refund.AmountMicro, weight);
-        }
-
-        return _admittedRefunds.Contains(refund);
-    }
 
     private void CommitAndReply((object? Event, Refusal? Refusal) decision, string channel)
     {

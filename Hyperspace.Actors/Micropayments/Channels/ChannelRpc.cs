@@ -25,6 +25,8 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <param name="refunds">Whether failed calls are refunded.</param>
 /// <param name="acceptsNewChannels">Returns whether a payer is trusted, or can buy something from this peer.</param>
 /// <param name="outcomes">The stored results of paid calls.</param>
+/// <param name="allowances">The buyers' refund allowances.</param>
+/// <param name="isCapped">Returns whether a payer has only a limited relay circuit, which may not carry a result.</param>
 /// <param name="time">The time provider.</param>
 internal sealed partial class ChannelRpc(
     IActorRef payeeChannels,
@@ -36,6 +38,8 @@ internal sealed partial class ChannelRpc(
     bool refunds,
     Func<PayerId, CancellationToken, Task<bool>> acceptsNewChannels,
     PaidOutcomes outcomes,
+    RefundAllowances allowances,
+    Func<PayerId, bool> isCapped,
     TimeProvider time
 )
 {
@@ -135,22 +139,7 @@ internal sealed partial class ChannelRpc(
     private async Task<ChannelStanding> StatusAsync(ChannelQuery query, PayerId caller, CancellationToken cancellationToken)
     {
         var result = await FindStatusAsync(query, caller, cancellationToken).ConfigureAwait(false);
-        var standing = result.Value ?? throw Unexpected(result);
-        if (
-            query.WantsOutput
-            && standing is { RequestPaid: true, RequestRefund.IsEmpty: true }
-            && await outcomes.FindAsync(caller.Value, query.RequestId).ConfigureAwait(false) is { } bytes
-            && StoredOutcome.Parser.ParseFrom(bytes) is { Outcome.Ok: true } stored
-            && stored.Fingerprint.EndsWith(ParseChannelId(query.ChannelId).Value, StringComparison.Ordinal)
-            && streams.Unsent.TrySend(ParseChannelId(query.ChannelId), query.RequestId)
-        )
-        {
-            var isWhole = stored.Outcome is { Blocks.Count: 0, Content.Length: <= Reservation.MaxTraceLength };
-            var note = isWhole ? "" : "[This is a part of the result. Repeat the call with its idempotency key to get all of it.]\n";
-            standing.RequestOutput = Truncation.ToLength(note + stored.Outcome.Content, Reservation.MaxTraceLength);
-        }
-
-        return standing;
+        return result.Value ?? throw Unexpected(result);
     }
 
     /// <summary>Returns the channel's status as a <see cref="ChannelStanding"/>. If the query fails, returns the channel actor's refusal.</summary>
@@ -193,11 +182,13 @@ internal sealed partial class ChannelRpc(
         var amount = GetRefund(view, query);
         var record = RefundRecords.Seal(identity, PeerId.Parse(view.PayerPeerId.Value), query.ChannelId, query.RequestId, amount, receipt: null, now);
         var isUnsent = query is { Abandoned: true, HasReceivedMicro: false } && streams.Unsent.TryWithhold(view.ChannelId, query.RequestId);
+        var hasResult = !isUnsent && await CanSendResultAsync(view, query.RequestId).ConfigureAwait(false);
         var refund = await AskAsync<CallRefunded>(
                 new PayeeChannelCommands.Refund(view.ChannelId, view.PayerPeerId, query.RequestId, amount, record.Bytes.ToArray())
                 {
                     IsAbandoned = !view.RequestLost,
                     IsCanceled = isUnsent,
+                    HasResult = hasResult,
                 },
                 CancellationToken.None
             )
@@ -213,10 +204,17 @@ internal sealed partial class ChannelRpc(
         {
             streams.Unsent.Release(view.ChannelId, query.RequestId);
         }
+        else if (isUnsent && streams.Unsent.TakeTool(view.ChannelId, query.RequestId) is { } tool)
+        {
+            await allowances.SpendUnsentAsync(RefundAllowances.GetKey(view.PayerPeerId, tool), amount.MicroUnits).ConfigureAwait(false);
+        }
 
         var after = await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Get(view.ChannelId, query.RequestId), cancellationToken).ConfigureAwait(false);
         return after.IsRefused ? after.Refusal : ToStanding(after.Value);
     }
+
+    private async ValueTask<bool> CanSendResultAsync(PayeeChannelView view, string requestId) =>
+        view.OnChain && !isCapped(view.PayerPeerId) && await outcomes.FindResultAsync(view, requestId).ConfigureAwait(false) is not null;
 
     // Ignores the call's cancellation: the voucher may already be persisted, so its outcome must be reported.
     private async Task<IMessage> PayAsync(VoucherPayment payment, PayerId caller, CancellationToken cancellationToken)

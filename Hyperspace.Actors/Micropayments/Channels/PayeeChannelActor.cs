@@ -336,18 +336,25 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
 
     private async Flow<object> RefundAsync(PayeeChannelCommands.Refund refund)
     {
-        // Only the payer's claims are limited. A failure that this peer saw is always refunded.
-        var isClaim = refund.IsAbandoned && State.Decide(refund).Event is not null;
+        // Only the payer's claims are limited. A failure that this peer saw, or a result that it never sent, is always refunded.
+        var isClaim = refund is { IsAbandoned: true, IsCanceled: false } && State.Decide(refund).Event is not null;
         var refusal = isClaim ? await AdmitClaimAsync(refund) : null;
         return refusal ?? await ReplyAsync(State.Decide(refund));
     }
 
     private async Flow<Refusal?> AdmitClaimAsync(PayeeChannelCommands.Refund claim)
     {
-        // The claim of a result that was never sent is true, so it counts as the smallest claim.
-        var micro = claim.IsCanceled ? 1 : claim.Amount.MicroUnits;
-        var refusal = await AskListAsync(new ChannelListCommands.AdmitRefund(claim.PayerId.Value, $"{claim.ChannelId}/{claim.RequestId}", micro));
-        if (refusal is not null || claim.IsCanceled || !State.OnChain || State.HasEarned(claim) || !_payee.Quotas.IsStranger(claim.PayerId.Value))
+        // Identities are free, so any money that strangers share could be used up by liars. The result cannot be, and gains a liar nothing.
+        if (claim.HasResult && IsUnearned(claim))
+        {
+            return new Refusal(ErrorCodes.AlreadyServed, "The call's result is stored. Fetch it with tool.result.");
+        }
+
+        var micro = claim.Amount.MicroUnits;
+        var refusal = await AwaitAsync(_payee.Quotas.Refunds.AdmitClaimAsync(claim.PayerId.Value, $"{claim.ChannelId}/{claim.RequestId}", micro));
+
+        // Concurrent claims can have used what the channel had earned.
+        if (refusal is not null || !IsUnearned(claim))
         {
             return refusal;
         }
@@ -362,6 +369,8 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
 
         return refusal;
     }
+
+    private bool IsUnearned(PayeeChannelCommands.Refund claim) => State.OnChain && !State.HasEarned(claim) && _payee.Quotas.IsStranger(claim.PayerId.Value);
 
     internal sealed record ExpireChannel(ChannelId ChannelId, long SequenceNr) : IPayeeChannelMessage, IExpireCommand, IInternalMessage;
 }

@@ -257,6 +257,7 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             RequestProcess = paid?.Run?.Process,
             RequestRunning = isRunning,
             RequestLost = paid is { ForRun: true, IsDelivered: false } && !isRunning,
+            RequestClaimable = IsClaimable(paid),
         };
     }
 
@@ -655,9 +656,13 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
 
         // The payer may have the result. The actor limits that risk with quotas. An amount that was claimed on chain cannot be refunded.
         // Streams and manual payments are never marked as delivered, so they must be excluded explicitly.
-        var isClaimed = SpentMicro < refund.Amount.MicroUnits + Math.Max(SettledMicro, Escrow.Claim?.TotalMicro ?? 0);
-        return !isClaimed && (request.ForRun || IsLostOutput(refund, request));
+        return !IsPaidOut(refund.Amount.MicroUnits) && (request.ForRun || IsLostOutput(refund, request));
     }
+
+    private bool IsPaidOut(ulong micro) => SpentMicro < micro + Math.Max(SettledMicro, Escrow.Claim?.TotalMicro ?? 0);
+
+    private bool IsClaimable(PayeeRequest? request) =>
+        request is { ForRun: true, Refund: null } && Phase == ChannelPhase.Open && CloseRequestedAt == 0 && !IsPaidOut(request.PriceMicro);
 
     /// <summary>Returns whether a channel's own spending covers a claim, which other identities therefore cannot use up.</summary>
     public bool HasEarned(PayeeChannelCommands.Refund claim) => CallRefundsMicro + claim.Amount.MicroUnits <= SpentMicro / ChannelLimits.SpendingPerEarnedClaim;

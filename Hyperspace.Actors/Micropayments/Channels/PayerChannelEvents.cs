@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.State;
@@ -80,7 +81,7 @@ internal static class PayerChannelEvents
     public sealed record Abandoned(string RequestId, ulong? ReceivedMicro = null);
 
     /// <summary>The payee denied a refund that the payer was waiting for (see <see cref="RefundAwaited"/>).</summary>
-    public sealed record RefundDenied(string RequestId);
+    public sealed record RefundDenied(string RequestId) : CallEnded;
 
     /// <summary>
     /// The payer started to increase the channel's deposit to the specified amount. The increase is sent to the payee, and also to the escrow if the channel

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.State;
@@ -22,6 +21,7 @@ internal sealed class PayerOutcomes(PayerMachine machine)
 
     // Vouchers with an opening whose calls are still running. Reconciliation waits for them, because its query would void them.
     private readonly HashSet<string> _runningOpenings = [];
+    private readonly HashSet<string> _downloads = [];
     private Flow<Refusal?>? _reconciling;
     private Flow _sweeping = Flow.Completed;
     private bool _hasSeenRefunds;
@@ -149,7 +149,10 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         return reply;
     }
 
-    /// <summary>Returns a request's status, including any refund. If the payee does not refund a lost call, fetches the result instead.</summary>
+    /// <summary>
+    /// Returns a request's status, including any refund. If the payee does not refund a lost call, stores the result instead. Without either, the claim stays
+    /// open for as long as the payee could still refund it.
+    /// </summary>
     public async Flow<object> ResolveAsync(PayerChannelCommands.Resolve resolve)
     {
         var id = resolve.RequestId;
@@ -164,13 +167,30 @@ internal sealed class PayerOutcomes(PayerMachine machine)
             return reply;
         }
 
-        var query = new ChannelQuery(State.CreateStatusQuery(terms, id)) { Abandoned = false, WantsOutput = true };
-        return (await machine.CallAsync<ChannelStanding>(query)).Value switch
+        if (!_downloads.Add(id))
         {
-            null or { RequestRefund.IsEmpty: false } when State.MayBeRefunded(id) => status with { MayBeRefunded = true },
-            { HasRequestOutput: true } standing => status with { RecoveredOutput = Truncation.ToLength(standing.RequestOutput, Reservation.MaxTraceLength) },
-            _ => GetStatus(id),
-        };
+            return status with { MayBeRefunded = true };
+        }
+
+        var query = new ChannelQuery(State.CreateStatusQuery(terms, id)) { Abandoned = false, WantsOutput = true };
+        var standing = (await machine.CallAsync<ChannelStanding>(query)).Value;
+        _downloads.Remove(id);
+        return await RecordResultAsync(resolve, standing);
+    }
+
+    private async Flow<PaymentStatus> RecordResultAsync(PayerChannelCommands.Resolve resolve, ChannelStanding? standing)
+    {
+        var id = resolve.RequestId;
+        var resultId = $"{State.ChannelKey.PayeePeerId}/{id}";
+        if (standing is null || resolve.SessionId is not { } session || LostResults.ToTraceText(standing.RequestOutcome, resultId) is not { } text)
+        {
+            var isOpen = standing is null or { RequestClaimable: true } or { RequestRefund.IsEmpty: false };
+            return GetStatus(id) with { MayBeRefunded = isOpen && State.MayBeRefunded(id) };
+        }
+
+        var outcome = new PaidOutcome(LostResults.GetOwner(session.Value), resultId, standing.RequestOutcome.ToByteArray());
+        await machine.CommitAsync(new PayerChannelEvents.RefundDenied(id) { Outcome = outcome });
+        return GetStatus(id) with { RecoveredOutput = State.MayBeRefunded(id) ? text : null };
     }
 
     public Flow<object> AbandonAsync(PayerChannelCommands.Abandon abandon)

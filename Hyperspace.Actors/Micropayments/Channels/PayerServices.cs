@@ -35,6 +35,7 @@ internal sealed class PayerServices(
         (string Method, MessageParser Parser) route = request switch
         {
             ChannelTermsQuery => (RpcMethods.ChannelTerms, ChannelTermsReply.Parser),
+            ChannelQuery { WantsOutput: true } => (RpcMethods.ToolResult, ChannelStanding.Parser),
             ChannelQuery => (RpcMethods.ChannelStatus, ChannelStanding.Parser),
             VoucherPayment => (RpcMethods.ChannelVoucher, VoucherPaymentReply.Parser),
             OpenChannel => (RpcMethods.ChannelOpen, ChannelReply.Parser),
@@ -48,6 +49,11 @@ internal sealed class PayerServices(
             var frame = await call(PeerId.Parse(payee), route.Method, request.ToByteArray(), timeout);
             return new(route.Parser.WithDiscardUnknownFields(true).ParseFrom(frame.Span));
         }
+        catch (RpcException e) when (e.Status == RpcStatus.Unimplemented && route.Method == RpcMethods.ToolResult)
+        {
+            // The payee stores no results.
+            return new(new ChannelStanding());
+        }
         catch (Exception e) when (e is RpcException or InvalidProtocolBufferException)
         {
             var isDenied = e is RpcException { Status: RpcStatus.PermissionDenied };
@@ -56,7 +62,8 @@ internal sealed class PayerServices(
     }
 
     /// <summary>Calls a channel's payee with the payer's timeout.</summary>
-    public Task<Reply<IMessage>> CallAsync(ChannelKey key, IMessage request) => CallAsync(call, key.PayeePeerId, request, payer.Timeouts.CallTimeout);
+    public Task<Reply<IMessage>> CallAsync(ChannelKey key, IMessage request) =>
+        CallAsync(call, key.PayeePeerId, request, request is ChannelQuery { WantsOutput: true } ? ChannelLimits.LostResultTimeout : payer.Timeouts.CallTimeout);
 
     /// <summary>Executes an effect, and completes it inside the channel's actor.</summary>
     public async Flow ExecuteAsync(PayerChannelActor actor, ChannelKey key, PayerEffect effect)

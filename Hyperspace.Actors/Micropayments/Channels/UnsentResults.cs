@@ -9,16 +9,16 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 internal sealed class UnsentResults
 {
     private readonly Lock _gate = new();
-    private readonly OrderedDictionary<(ChannelId, string), bool> _isWithheld = [];
+    private readonly OrderedDictionary<(ChannelId, string), Entry> _results = [];
 
     /// <summary>Adds a result, before any request can read it.</summary>
-    public void Add(ChannelId channel, string requestId)
+    public void Add(ChannelId channel, string requestId, string tool)
     {
         lock (_gate)
         {
-            if (_isWithheld.TryAdd((channel, requestId), false) && _isWithheld.Count > ChannelLimits.MaxUnsentResults)
+            if (_results.TryAdd((channel, requestId), new() { Tool = tool }) && _results.Count > ChannelLimits.MaxUnsentResults)
             {
-                _isWithheld.RemoveAt(0);
+                _results.RemoveAt(0);
             }
         }
     }
@@ -28,7 +28,7 @@ internal sealed class UnsentResults
     {
         lock (_gate)
         {
-            return !_isWithheld.TryGetValue((channel, requestId), out var isWithheld) || (!isWithheld && _isWithheld.Remove((channel, requestId)));
+            return !_results.TryGetValue((channel, requestId), out var entry) || (!entry.IsWithheld && _results.Remove((channel, requestId)));
         }
     }
 
@@ -37,13 +37,21 @@ internal sealed class UnsentResults
     {
         lock (_gate)
         {
-            var isUnsent = _isWithheld.ContainsKey((channel, requestId));
-            if (isUnsent)
-            {
-                _isWithheld[(channel, requestId)] = true;
-            }
+            var entry = _results.GetValueOrDefault((channel, requestId));
+            entry?.IsWithheld = true;
+            return entry is not null;
+        }
+    }
 
-            return isUnsent;
+    /// <summary>Returns a refunded result's tool once, so that concurrent claims count as one. Returns null afterwards.</summary>
+    public string? TakeTool(ChannelId channel, string requestId)
+    {
+        lock (_gate)
+        {
+            var entry = _results.GetValueOrDefault((channel, requestId));
+            var tool = entry?.Tool;
+            entry?.Tool = null;
+            return tool;
         }
     }
 
@@ -52,7 +60,14 @@ internal sealed class UnsentResults
     {
         lock (_gate)
         {
-            _isWithheld.Remove((channel, requestId));
+            _results.Remove((channel, requestId));
         }
+    }
+
+    private sealed class Entry
+    {
+        public string? Tool { get; set; }
+
+        public bool IsWithheld { get; set; }
     }
 }

@@ -30,6 +30,9 @@ internal sealed class DailyQuotas(PeerOptions options, IPeerDirectory directory,
     /// <summary>The gas for relayed escrow transactions that all strangers share.</summary>
     public DailyQuota RelayGas { get; } = new(QuotaKind.RelayGas, ChannelLimits.RelayGasPerDay, registry, time);
 
+    /// <summary>The buyers' allowances for refunds.</summary>
+    public RefundAllowances Refunds { get; } = new(registry, time);
+
     private IEnumerable<DailyQuota> All => [Spending, StrangerCredit, StrangerCalls, StrangerJournal, RelayGas];
 
     /// <summary>Returns the quota of a kind.</summary>

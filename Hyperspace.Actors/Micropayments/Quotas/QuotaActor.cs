@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Persistence;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -9,7 +10,7 @@ namespace Hyperspace.Actors.Micropayments.Quotas;
 
 /// <summary>
 /// Leases parts of the daily quotas to the processes of a peer. The actor runs in the leader. A lease is persisted before it is used, so a crash can waste
-/// part of a quota but cannot cause it to be exceeded.
+/// part of a quota but cannot cause it to be exceeded. The actor also stores the buyers' refund allowances.
 /// </summary>
 internal sealed class QuotaActor : JournaledActor
 {
@@ -17,13 +18,26 @@ internal sealed class QuotaActor : JournaledActor
     public const string EntityId = "daily-quotas";
 
     private const int SnapshotEvery = 100;
+    private const int MaxAdmittedClaims = 4096;
 
+    private readonly TimeProvider _time;
+    private readonly Dictionary<string, RefundAllowance> _allowances = [];
+
+    // A refund that could not be written is claimed again, and must count only once.
+    private readonly HashSet<SpendAllowance> _admittedClaims = [];
     private QuotaState _state = new(0);
 
     public QuotaActor(DailyQuotas quotas, TimeProvider time)
         : base(EntityId, Journals.Default)
     {
-        Recover<SnapshotOffer>(offer => _state = (QuotaState)offer.Snapshot);
+        _time = time;
+        Recover<SnapshotOffer>(offer =>
+        {
+            var snapshot = offer.Snapshot as QuotaSnapshot ?? new((QuotaState)offer.Snapshot, []);
+            _state = snapshot.Totals;
+            snapshot.Allowances.ToList().ForEach(Store);
+        });
+        Recover<RefundAllowance>(Store);
         Recover<QuotaState>(state => _state = state);
 
         Command<QuotaCommands.Lease>(command =>
@@ -39,6 +53,7 @@ internal sealed class QuotaActor : JournaledActor
 
             QuotaView View(DailyQuota quota) => quota.ToView(today.GetUsed(quota.Kind));
         });
+        Command<SpendAllowance>(Spend);
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
@@ -49,6 +64,55 @@ internal sealed class QuotaActor : JournaledActor
             ErrorCodes.JournalFailed,
             "The daily quota could not be persisted, and nothing was paid. Check that the disk has free space or that the database is running, then retry."
         );
+
+    private void Spend(SpendAllowance spend)
+    {
+        var now = _time.GetUtcNow();
+        var allowance = _allowances.GetValueOrDefault(spend.Key) ?? new(spend.Key);
+        if (spend.Weight <= 0 || _admittedClaims.Contains(spend))
+        {
+            Sender.Tell(allowance);
+        }
+        else if (spend.ClaimId is not null && !allowance.Covers(spend.Weight, now))
+        {
+            Sender.Tell(new Refusal(ErrorCodes.RateLimited, "Too many results were claimed as lost."));
+        }
+        else
+        {
+            Persist(allowance.Spend(spend.Weight, now), written =>
+            {
+                Store(written);
+                RememberClaim(spend);
+                Sender.Tell(written);
+                SaveSnapshotEvery(SnapshotEvery, CreateSnapshot);
+            });
+        }
+    }
+
+    private void RememberClaim(SpendAllowance spend)
+    {
+        if (_admittedClaims.Count == MaxAdmittedClaims)
+        {
+            _admittedClaims.Clear();
+        }
+
+        if (spend.ClaimId is not null)
+        {
+            _admittedClaims.Add(spend);
+        }
+    }
+
+    private void Store(RefundAllowance allowance)
+    {
+        if (_allowances.Count == ChannelLimits.MaxRefundAllowances && !_allowances.ContainsKey(allowance.Key))
+        {
+            _allowances.Remove(_allowances.Values.MinBy(other => other.FullAt)!.Key);
+        }
+
+        _allowances[allowance.Key] = allowance;
+    }
+
+    private QuotaSnapshot CreateSnapshot() => new(_state, [.. _allowances.Values.Where(allowance => allowance.FullAt > _time.GetUtcNow())]);
 
     private void Commit(QuotaState state, Action then)
     {
@@ -62,7 +126,7 @@ internal sealed class QuotaActor : JournaledActor
         {
             _state = written;
             then();
-            SaveSnapshotEvery(SnapshotEvery, () => _state);
+            SaveSnapshotEvery(SnapshotEvery, CreateSnapshot);
         });
     }
 }

@@ -14,7 +14,11 @@ internal sealed record QuotaState(
 )
 {
     /// <summary>The journal format of the state (<c>quotas_journal.proto</c>).</summary>
-    public static JournalFormat Format { get; } = new JournalFormat().Map<QuotaState, Journal.QuotaTotals>("quota-totals:1");
+    public static JournalFormat Format { get; } =
+        new JournalFormat()
+            .Map<QuotaState, Journal.QuotaTotals>("quota-totals:1")
+            .Map<RefundAllowance, Journal.RefundAllowanceUsed>("refund-allowance:1")
+            .Map<QuotaSnapshot, Journal.QuotasSnapshot>("quotas-snapshot:1");
 
     /// <summary>Returns the UTC day of a time, in days since the Unix epoch.</summary>
     public static int GetDay(DateTimeOffset time) => (int)(time.ToUnixTimeSeconds() / TimeSpan.SecondsPerDay);

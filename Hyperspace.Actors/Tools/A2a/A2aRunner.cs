@@ -92,15 +92,18 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
             var response = await CallAgentAsync(agent, arguments.RootElement, cancellationToken).ConfigureAwait(false);
             var isAnswer = arguments.RootElement.GetStringOrNull("taskId") is not null;
             var run = A2aResultConverter.ToResult(response, isAnswer).Mask(new CredentialMask(agent.Headers));
-            return run with { IsUnavailable = response.Error is { } error && FailureReasons.IsOutage((HttpStatusCode)error.Code) };
+            return run with { Backend = response.Error is { } error ? FailureReasons.Classify((HttpStatusCode)error.Code) : BackendStatus.Up };
         }
         catch (Exception e) when (IsTransportFailure(e, cancellationToken))
         {
-            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The agent is unreachable: {FailureReasons.Describe(e)}") with { IsUnavailable = true };
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The agent is unreachable: {FailureReasons.Describe(e)}") with
+            {
+                Backend = BackendStatus.Down,
+            };
         }
     }
 
-    public Task<bool> ProbeAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken)
+    public Task<BackendStatus> ProbeAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken)
     {
         var agent = A2aConfiguration.Parse(configuration);
         return HttpRunner.ProbeAsync(GetHttpClient(agent), new Uri(agent.Interface!.Url), cancellationToken);

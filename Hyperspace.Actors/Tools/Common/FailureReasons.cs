@@ -11,9 +11,14 @@ internal static class FailureReasons
     public static bool IsHttpFailure(Exception failure) =>
         failure is HttpRequestException or IOException or InvalidDataException or InvalidOperationException { Source: "System.IO.Compression.Brotli" };
 
-    /// <summary>Returns whether a status reports that a server is down, rather than that a request failed.</summary>
-    public static bool IsOutage(HttpStatusCode status) =>
-        status is HttpStatusCode.BadGateway or HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout;
+    /// <summary>Returns the state of a server that responded with a status.</summary>
+    public static BackendStatus Classify(HttpStatusCode status) =>
+        status switch
+        {
+            HttpStatusCode.BadGateway or HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout => BackendStatus.Down,
+            HttpStatusCode.InternalServerError => BackendStatus.Erring,
+            _ => BackendStatus.Up,
+        };
 
     /// <summary>Returns the kind of a failure. The exception's own message is omitted, because it can contain the seller's paths, hosts and output.</summary>
     public static string Describe(Exception failure) =>

@@ -60,6 +60,9 @@ internal static class ToolLimits
     /// <summary>The number of consecutive calls that must find a tool's backend down before the tool can be marked as unavailable.</summary>
     public const int FailuresBeforeOutage = 3;
 
+    /// <summary>The number of consecutive calls that must get status 500 before the tool can be marked as unavailable.</summary>
+    public const int ServerErrorsBeforeOutage = 10;
+
     /// <summary>The duration from which a canceled or timed-out run causes a probe of its backend.</summary>
     public static readonly TimeSpan SuspiciousSilence = TimeSpan.FromSeconds(20);
 

@@ -35,6 +35,7 @@ internal static class ToolDescriptors
             PriceMicro = price.Amount.MicroUnits,
             Currency = price.Amount.Currency.Code,
             PerTokens = (uint)price.PerTokens,
+            ExpectsRefunds = !price.HasNoRefunds,
         };
 
     /// <summary>
@@ -48,7 +49,7 @@ internal static class ToolDescriptors
             Currency.TryParse(wire.Currency, out var currency)
             && wire.PriceMicro <= Amount.MaxMicroUnits
             && wire.PerTokens <= ToolDefinition.MaxPerTokens
-            && ToolPrice.From(tool) == new ToolPrice(new Amount(wire.PriceMicro, currency.Value), (int)wire.PerTokens)
+            && ToolPrice.From(tool) == new ToolPrice(new Amount(wire.PriceMicro, currency.Value), (int)wire.PerTokens, tool.HasNoRefunds)
         );
 
     /// <summary>

@@ -62,7 +62,7 @@ internal sealed class InvocationServices(
     /// <param name="price">The tool's current price.</param>
     /// <param name="maxPrice">The maximum price that the call allows, or null to use the last quote.</param>
     public Refusal? ValidatePrice(PeerId provider, string tool, ToolPrice price, ToolPrice? maxPrice) =>
-        PriceLimits.Validate(price, maxPrice, maxPrice is null && !price.Amount.IsZero ? prices.Find(ToolDefinitionValidation.CreateId(provider, tool)) : null);
+        PriceLimits.Validate(price, maxPrice, !price.Amount.IsZero ? prices.Find(ToolDefinitionValidation.CreateId(provider, tool)) : null);
 
     /// <summary>Returns a refusal if a call would send a recognized secret to a stranger, or null if the parameters may be sent.</summary>
     public Refusal? ValidateDisclosure(PeerId provider, string parameters, ProjectScope scope) =>

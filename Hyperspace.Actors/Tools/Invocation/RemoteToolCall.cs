@@ -11,6 +11,7 @@ using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
@@ -42,13 +43,12 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
     ];
 
     private Offer? _challenge;
+    private bool _expectsRefunds;
     private PaymentAccepted? _receipt;
     private Task<PaymentStatus?>? _settlement;
 
     /// <summary>The provider's last refusal of a request that it did not run.</summary>
     protected Refusal? Declined { get; private set; }
-
-    private string LostResultAdvice => CallerHasKey ? RetryAdvice : "A refund was requested.";
 
     protected sealed override async Task<Reply<InvocationResult>> ExecuteAsync()
     {
@@ -69,6 +69,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             }
 
             lastPrice = price;
+            _expectsRefunds = !price.HasNoRefunds;
             Declined = null;
             _challenge = null;
             _settlement = null;
@@ -154,7 +155,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
 
                 await Reservation.RestoreAsync(result.Cost, run.Error, run.Content, Store(run.ToOutcome(result.Duration), _receipt)).ConfigureAwait(false);
                 return result;
-            case null or { Refused: not null } when !CallerHasKey && earlier is { Result: null, Cost.IsZero: false }:
+            case null or { Refused: not null } when !CanFetchLater(purchase) && earlier is { Result: null, Cost.IsZero: false }:
                 Services.TellSession(new SessionCommands.Abandon(Command.SessionId, Command.IdempotencyKey!));
                 return new Refusal(ErrorCodes.AlreadyServed, $"The call's result was lost. A refund of {earlier.Cost} was requested.");
             case null:
@@ -210,7 +211,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         }
 
         var unapproved = Services.ValidatePrice(provider, Name, price, Command.MaxPrice);
-        return invalid ?? (unapproved is not null && tool is { HasNoRefunds: true } ? Append(unapproved, "The provider gives no refunds.") : unapproved);
+        return invalid ?? (unapproved is not null && price.HasNoRefunds ? Append(unapproved, "The provider gives no refunds.") : unapproved);
     }
 
     private bool IsDeclinedAsOutdated(Purchase purchase, Offer? offer)
@@ -235,7 +236,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         var mayHaveRun = isFree && !isUnsent && answer?.Refused is null;
         answer ??= await ResumeAsync(purchase, GetResumptions(purchase, isPaid, mayHaveRun)).ConfigureAwait(false);
         var error = answer?.Refused is { } refused ? Decline(refused) : Explain(purchase.Failure) with { IsUnsent = isUnsent };
-        IsCanceling = isPaid && answer is null && !CallerHasKey;
+        IsCanceling = isPaid && answer is null && !CanFetchLater(purchase);
         if (IsCanceling)
         {
             answer = await SendAsync(purchase).ConfigureAwait(false);
@@ -244,14 +245,14 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         var outcome = answer?.Outcome;
         RateSeller(purchase, payment, outcome, error);
         var isUnresolved = payment is null || (isPaid && outcome is null);
-        if (isUnresolved && !CallerHasKey)
+        if (isUnresolved && !CanFetchLater(purchase))
         {
             await purchase.ClaimRefundAsync().ConfigureAwait(false);
         }
 
         if (payment is null)
         {
-            return Append(await purchase.HandOverAsync(error.Message).ConfigureAwait(false), LostResultAdvice);
+            return Append(await purchase.HandOverAsync(error.Message).ConfigureAwait(false), GetLostResultAdvice(purchase));
         }
 
         if (isPaid || outcome is not null)
@@ -261,6 +262,10 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
 
         return await Reservation.ReleaseAsync(ExplainUnpaid(error, mayHaveRun), mayHaveRun).ConfigureAwait(false);
     }
+
+    private bool CanFetchLater(Purchase purchase) => CallerHasKey && !purchase.IsCapped;
+
+    private string GetLostResultAdvice(Purchase purchase) => CanFetchLater(purchase) ? RetryAdvice : "A refund was requested.";
 
     private Refusal ExplainUnpaid(Refusal error, bool mayHaveRun) => Declined ?? Append(error, mayHaveRun && CallerHasKey ? RetryAdvice : "Nothing was paid.");
 
@@ -295,7 +300,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         var isPaid = payment.Outcome == PaymentOutcome.Accepted;
         payment = await purchase.ApplyRefundAsync(outcome).ConfigureAwait(false) ?? payment;
         var run = outcome is null
-            ? ToolRunResult.Failure(error.Code, $"The provider accepted the payment, but the result was lost. {error.Message} {LostResultAdvice}")
+            ? ToolRunResult.Failure(error.Code, $"The provider accepted the payment, but the result was lost. {error.Message} {GetLostResultAdvice(purchase)}")
             : ToolRunResult.FromOutcome(outcome);
         if (!run.Ok && !payment.Refunded.IsZero)
         {
@@ -315,7 +320,11 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             && Currency.TryParse(challenge.Currency, out var currency)
         )
         {
-            _challenge = new Offer(new(new Amount(challenge.PriceMicro, currency.Value)), challenge.Terms, challenge.Binding);
+            _challenge = new Offer(
+                new(new Amount(challenge.PriceMicro, currency.Value), HasNoRefunds: challenge.NoRefunds),
+                challenge.Terms,
+                challenge.Binding
+            );
             message = $"The provider requires a payment of {_challenge.Price}. The next entry in the session's trace shows whether the payment was made.";
         }
 
@@ -344,7 +353,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             Params = Command.Params,
             Voucher = purchase.First?.Voucher,
             Opening = _settlement is null ? purchase.First?.Opening : null,
-            Agreed = purchase.First is { } paid ? ToolDescriptors.ToWire(new ToolPrice(paid.Price)) : null,
+            Agreed = purchase.First is { } paid ? ToolDescriptors.ToWire(new ToolPrice(paid.Price, HasNoRefunds: !_expectsRefunds)) : null,
             ToEnd = Command.IdempotencyKey is not null,
             Cancel = IsCanceling || Command.CancelsEarlierCall,
             KeepIfCharged = Command.KeepsChargedRun,
@@ -378,7 +387,20 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             }
         }
 
+        await StopIfCappedAsync(purchase, request).ConfigureAwait(false);
         return answer;
+    }
+
+    // A cancellation repeats the parameters and can return the result, so the relay cap applies to it.
+    private async ValueTask StopIfCappedAsync(Purchase purchase, ToolInvocation request)
+    {
+        if (request.Cancel && purchase.IsCapped)
+        {
+            // If this fails too, the refund claim still returns the money.
+            var stop = new ToolInvocation { RequestId = request.RequestId, KeepIfCharged = request.KeepIfCharged };
+            Task stopping = Services.Peer.Rpc.CallUnaryAsync(provider, RpcMethods.ToolStop, stop.ToByteArray(), CancelTimeout);
+            await stopping.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     // The receipt of a resumed call may show a higher total than its voucher.

@@ -7,6 +7,10 @@ namespace Hyperspace.Actors.Tools.Prices;
 /// <summary>Decides whether a tool's price can be paid without further approval.</summary>
 internal static class PriceLimits
 {
+    /// <summary>The refusal of a call whose quote included refunds that the provider no longer gives.</summary>
+    public static Refusal RefundsEnded { get; } =
+        new(ErrorCodes.PriceChanged, "The tool's refund terms changed after it was quoted. Nothing was paid. To accept them, discover the tool again.");
+
     /// <summary>
     /// Checks a tool's price against the call's maximum price. If the call sets no maximum, the tool's last known price is the limit. That is the price that
     /// this peer last paid or showed to its agents. Returns a refusal, or null if the price may be paid.
@@ -16,6 +20,11 @@ internal static class PriceLimits
     /// <param name="quote">The price that this peer last quoted or paid, or null if there is none.</param>
     public static Refusal? Validate(ToolPrice price, ToolPrice? maxPrice, ToolPrice? quote)
     {
+        if (price is { HasNoRefunds: true, Amount.IsZero: false } && quote is { HasNoRefunds: false })
+        {
+            return RefundsEnded;
+        }
+
         var limit = maxPrice ?? quote;
         if (price.Amount.IsZero || (limit is { } maximum && price.IsWithin(maximum)))
         {

@@ -108,16 +108,22 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
 
     public void Dispose() => _database.Dispose();
 
-    private static ToolPrice? ToPrice(SqliteDataReader row) =>
-        new ToolPrice(new Amount((ulong)row.GetInt64(0), Currency.Parse(row.GetString(1))), row.GetInt32(2));
+    // A price without refunds is stored with the bitwise complement of per_tokens, which is negative.
+    private static ToolPrice? ToPrice(SqliteDataReader row)
+    {
+        var amount = new Amount((ulong)row.GetInt64(0), Currency.Parse(row.GetString(1)));
+        var perTokens = row.GetInt32(2);
+        return perTokens < 0 ? new ToolPrice(amount, ~perTokens, HasNoRefunds: true) : new ToolPrice(amount, perTokens);
+    }
 
     private bool IsFromStranger(string tool) => _peers?.IsTrusted(tool.Split('/')[0]) == false;
 
     private void Insert(SqliteStatements file, IEnumerable<(ToolId ToolId, ToolPrice Price)> prices)
     {
         var hasStrangers = false;
-        foreach (var (tool, (amount, perTokens)) in prices)
+        foreach (var (tool, (amount, tokens, hasNoRefunds)) in prices)
         {
+            var perTokens = hasNoRefunds ? ~tokens : tokens;
             hasStrangers |= IsFromStranger(tool.Value);
             file.Execute("INSERT OR REPLACE INTO shown VALUES (NULL, $0, $1, $2, $3)", tool.Value, (long)amount.MicroUnits, amount.Currency.Code, perTokens);
         }

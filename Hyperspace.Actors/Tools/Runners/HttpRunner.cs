@@ -116,12 +116,15 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
                 run.Blocks
             ) with
             {
-                IsUnavailable = FailureReasons.IsOutage(response.StatusCode),
+                Backend = FailureReasons.Classify(response.StatusCode),
             };
         }
         catch (Exception e) when (FailureReasons.IsHttpFailure(e) || e is OperationCanceledException { InnerException: TimeoutException })
         {
-            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The endpoint is unreachable: {FailureReasons.Describe(e)}") with { IsUnavailable = true };
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The endpoint is unreachable: {FailureReasons.Describe(e)}") with
+            {
+                Backend = BackendStatus.Down,
+            };
         }
     }
 
@@ -150,7 +153,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
                 )
             )
             {
-                IsUnavailable = response is null || FailureReasons.IsOutage(response.StatusCode),
+                Backend = response is null ? BackendStatus.Down : FailureReasons.Classify(response.StatusCode),
             };
             yield break;
         }
@@ -182,15 +185,15 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
         }
     }
 
-    public Task<bool> ProbeAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
+    public Task<BackendStatus> ProbeAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
         ProbeAsync(_client, GetEndpoint(configuration).Url, cancellationToken);
 
-    /// <summary>Returns whether a server is available. The request has no credentials, so that a server that ignores the method runs nothing.</summary>
-    public static async Task<bool> ProbeAsync(HttpClient client, Uri url, CancellationToken cancellationToken)
+    /// <summary>Returns the state of a server. The request has no credentials, so that a server that ignores the method runs nothing.</summary>
+    public static async Task<BackendStatus> ProbeAsync(HttpClient client, Uri url, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Head, url);
         using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
-        return !FailureReasons.IsOutage(response.StatusCode);
+        return FailureReasons.Classify(response.StatusCode);
     }
 
     public void Dispose() => _client.Dispose();

@@ -31,10 +31,10 @@ internal interface IToolRunner
     /// <summary>Checks that a tool can run now for a caller (a peer ID or a payer's address). Returns a refusal, or null if the tool is ready.</summary>
     ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) => default;
 
-    /// <summary>Returns whether a tool's backend is available, without running the tool.</summary>
+    /// <summary>Returns the state of a tool's backend, without running the tool.</summary>
     /// <exception cref="HttpRequestException">The backend is unreachable.</exception>
-    async Task<bool> ProbeAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
-        await PrepareAsync(definition, configuration, caller: null, cancellationToken).ConfigureAwait(false) is null;
+    async Task<BackendStatus> ProbeAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
+        await PrepareAsync(definition, configuration, caller: null, cancellationToken).ConfigureAwait(false) is null ? BackendStatus.Up : BackendStatus.Down;
 
     /// <summary>Adds the caller's identity to the parameters if the tool needs it.</summary>
     /// <param name="parameters">The parameters as a JSON object.</param>
@@ -70,8 +70,8 @@ internal interface IToolRunner
 /// <param name="Error">The error code and message if the tool failed, or null otherwise. A token with an error ends the stream.</param>
 internal sealed record ToolToken(string Text, string? Error = null)
 {
-    /// <inheritdoc cref="ToolRunResult.IsUnavailable"/>
-    public bool IsUnavailable { get; init; }
+    /// <inheritdoc cref="ToolRunResult.Backend"/>
+    public BackendStatus Backend { get; init; }
 }
 
 /// <summary>The tool runners, keyed by provider type.</summary>

@@ -31,8 +31,8 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
             "The tool was stopped, because the call timed out or was canceled. To wait longer, make a new call with a higher timeoutMs."
         );
 
-    /// <summary>Whether the backend was unreachable, or reported that it is unavailable.</summary>
-    public bool IsUnavailable { get; init; }
+    /// <summary>The state in which the call found the tool's backend.</summary>
+    public BackendStatus Backend { get; init; }
 
     /// <summary>The result as content blocks. Empty if <see cref="Content"/> is the complete result.</summary>
     public IReadOnlyList<ContentBlock> Blocks { get; init; } = [];

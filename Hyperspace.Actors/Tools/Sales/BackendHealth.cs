@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Registry;
@@ -27,6 +28,9 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
 
     // Only offered tools have entries.
     private readonly ConcurrentDictionary<string, Failures> _failing = new();
+
+    // The tools that have handled a call, and whether their probes got status 500 even then.
+    private readonly ConcurrentDictionary<string, bool> _failsProbesWhenUp = new();
 
     /// <summary>Raised when a tool becomes unavailable or recovers.</summary>
     public event Action<BackendChanged>? Changed;
@@ -68,15 +72,42 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
         }
 
         // A probe that never saw the outage cannot show its end.
-        var isConclusive = failures.HasFailedProbe || peer.Time.GetElapsedTime(failures.DownAt) >= ToolLimits.UnprobedOutageDuration;
-        if (isConclusive && await ProbeAsync(tool, failures).ConfigureAwait(false))
+        var hasLapsed = peer.Time.GetElapsedTime(failures.DownAt) >= ToolLimits.UnprobedOutageDuration;
+        if (failures.Probed == BackendStatus.Up && !hasLapsed)
+        {
+            return;
+        }
+
+        var status = await ProbeAsync(tool, failures).ConfigureAwait(false);
+        if (status < failures.Probed || (hasLapsed && status != BackendStatus.Down))
         {
             Clear(tool.Definition.Name);
         }
     }
 
-    /// <summary>Forgets a tool's failures, because its backend has responded or the tool was removed.</summary>
-    public void Clear(string tool)
+    /// <summary>Forgets a tool's failures, because its backend has handled a call.</summary>
+    public void RecordResponse(RegisteredTool tool)
+    {
+        var name = tool.Definition.Name;
+        _failsProbesWhenUp.GetOrAdd(name, false);
+        if (Find(tool) is { Probed: BackendStatus.Erring })
+        {
+            CalibrateAsync().LogFailure(peer.Log, "probe a tool's backend");
+        }
+
+        Clear(name);
+
+        async Task CalibrateAsync() => _failsProbesWhenUp[name] = await ProbeOnceAsync(tool).ConfigureAwait(false) == BackendStatus.Erring;
+    }
+
+    /// <summary>Forgets a tool that was removed.</summary>
+    public void Remove(string tool)
+    {
+        _failsProbesWhenUp.TryRemove(tool, out _);
+        Clear(tool);
+    }
+
+    private void Clear(string tool)
     {
         if (_failing.TryRemove(tool, out var failures) && failures.IsDown)
         {
@@ -84,21 +115,29 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
         }
     }
 
-    /// <summary>Records that a call found the backend unavailable. Returns whether the tool is now marked as unavailable.</summary>
-    public async Task<bool> RecordFailureAsync(RegisteredTool tool, string? caller, string error, int calls = 1)
+    /// <summary>Records that a call failed in the backend. Returns whether the tool is now marked as unavailable.</summary>
+    public async Task<bool> RecordFailureAsync(RegisteredTool tool, string? caller, string error, BackendStatus status = BackendStatus.Down, int calls = 1)
     {
         var name = tool.Definition.Name;
         var failures = _failing.AddOrUpdate(name, _ => new(tool.Provider), (_, known) => known.Provider == tool.Provider ? known : new(tool.Provider));
-        var isReachable = await ProbeAsync(tool, failures).ConfigureAwait(false);
         var party = GetParty(caller);
+        lock (failures)
+        {
+            failures.TriedAt[party] = peer.Time.GetTimestamp();
+            failures.ServerErrors += status == BackendStatus.Erring ? 1 : 0;
+            if (status == BackendStatus.Erring && failures.ServerErrors <= ToolLimits.ServerErrorsBeforeOutage - ToolLimits.FailuresBeforeOutage)
+            {
+                return failures.IsDown;
+            }
+        }
+
+        var probed = await ProbeAsync(tool, failures).ConfigureAwait(false);
         lock (failures)
         {
             failures.Count += calls;
             failures.Error = error;
-            failures.TriedAt[party] = peer.Time.GetTimestamp();
-            failures.HasFailedProbe = !isReachable;
-            var isConfirmed = !isReachable || failures.TriedAt.Keys.Count(witness => witness != Strangers) > 1;
-            if (isConfirmed && failures is { IsDown: false, Count: >= ToolLimits.FailuresBeforeOutage })
+            failures.Probed = probed;
+            if (IsConfirmed(name, failures) && failures is { IsDown: false, Count: >= ToolLimits.FailuresBeforeOutage })
             {
                 failures.IsDown = true;
                 failures.DownAt = peer.Time.GetTimestamp();
@@ -112,10 +151,23 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
     /// <summary>Records a call that was stopped without a response. A tool may simply be slow, so the call counts only if a probe fails.</summary>
     public async Task RecordSilenceAsync(RegisteredTool tool, string caller)
     {
-        if (!await ProbeOnceAsync(tool).ConfigureAwait(false))
+        if (await ProbeOnceAsync(tool).ConfigureAwait(false) == BackendStatus.Down)
         {
             await RecordFailureAsync(tool, caller, "The backend does not respond.").ConfigureAwait(false);
         }
+    }
+
+    private bool IsConfirmed(string tool, Failures failures)
+    {
+        var trusted = failures.TriedAt.Keys.Count(witness => witness != Strangers);
+        if (failures.Probed == BackendStatus.Down || trusted > 1)
+        {
+            return true;
+        }
+
+        // A working server can fail on a probe's empty body, so strangers alone cannot mark a tool that has worked.
+        var hasWorked = _failsProbesWhenUp.TryGetValue(tool, out var failsProbes);
+        return failures is { Probed: BackendStatus.Erring, ServerErrors: > 0 } && !failsProbes && (trusted > 0 || !hasWorked);
     }
 
     private string GetParty(string? caller) => caller is not null && peer.Directory.IsTrusted(caller) ? caller : Strangers;
@@ -123,7 +175,7 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
     private Failures? Find(RegisteredTool tool) =>
         _failing.TryGetValue(tool.Definition.Name, out var failures) && failures.Provider == tool.Provider ? failures : null;
 
-    private Task<bool> ProbeAsync(RegisteredTool tool, Failures failures)
+    private Task<BackendStatus> ProbeAsync(RegisteredTool tool, Failures failures)
     {
         lock (failures)
         {
@@ -131,7 +183,7 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
         }
     }
 
-    private async Task<bool> ProbeOnceAsync(RegisteredTool tool)
+    private async Task<BackendStatus> ProbeOnceAsync(RegisteredTool tool)
     {
         using var timeout = new CancellationTokenSource(ProbeTimeout, peer.Time);
         try
@@ -140,7 +192,7 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException || FailureReasons.IsHttpFailure(e))
         {
-            return false;
+            return BackendStatus.Down;
         }
     }
 
@@ -149,10 +201,11 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
         public ToolProvider Provider => provider;
         public long Count { get; set; }
         public string Error { get; set; } = "";
-        public bool HasFailedProbe { get; set; }
+        public long ServerErrors { get; set; }
+        public BackendStatus Probed { get; set; }
         public bool IsDown { get; set; }
         public long DownAt { get; set; }
         public Dictionary<string, long> TriedAt { get; } = [];
-        public Task<bool>? Probe { get; set; }
+        public Task<BackendStatus>? Probe { get; set; }
     }
 }

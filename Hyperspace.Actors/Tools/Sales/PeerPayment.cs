@@ -94,7 +94,7 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         if (seller.ProcessId is null)
         {
             // Only a single process knows everything that the peer has sent.
-            seller.Channels.Unsent.Add(_channel, RequestId);
+            seller.Channels.Unsent.Add(_channel, RequestId, order.Name);
             seller.Channels.Registry.Get<ActorKeys.PayeeChannels>().Tell(delivered, ActorRefs.NoSender);
         }
         else

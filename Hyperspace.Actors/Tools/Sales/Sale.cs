@@ -5,6 +5,7 @@ using System.Threading.Channels;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Metering;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Telemetry;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
@@ -61,7 +62,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     private RegisteredTool Tool => order.Tool!;
     private string Parameters => order.Parameters.Length == 0 ? "{}" : order.Parameters;
     private TimeProvider Time => seller.Peer.Time;
-    private string AllowanceKey => $"{payment.Account} {order.Name}";
+    private string AllowanceKey => RefundAllowances.GetKey(new(payment.Account), order.Name);
     private double RefundWeight => order.Caller is null || seller.IsStranger(payment.Account) ? 1 : ChannelLimits.MinRefundWeight;
 
     /// <summary>Starts the sale and waits for its result. Cancellation stops only the wait for a paid run.</summary>
@@ -120,6 +121,15 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         }
     }
 
+    /// <summary>Stops the run. With <paramref name="keepsChargedRun"/>, a run that would not be refunded continues.</summary>
+    public void Cancel(bool keepsChargedRun)
+    {
+        if (!IsPaid || !keepsChargedRun || seller.Peer.Options.RefundsFailedCalls)
+        {
+            _canceled.TrySetResult();
+        }
+    }
+
     private IDisposable? TryTakeSlot()
     {
         if (!IsPaid && !order.RunsToEnd)
@@ -164,7 +174,11 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         }
 
         // The allowance is enforced only here, so every accepted call that fails is refunded.
-        if (refusal is null && IsPaid && !seller.Refunds.Covers(AllowanceKey, payment.Authorized.MicroUnits, RefundWeight))
+        if (
+            refusal is null
+            && IsPaid
+            && !await seller.Quotas.Refunds.CoversAsync(AllowanceKey, payment.Authorized.MicroUnits, RefundWeight).ConfigureAwait(false)
+        )
         {
             return NoAllowance;
         }
@@ -187,9 +201,9 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             return Conflict;
         }
 
-        if (order.Cancels && !(IsPaid && order.KeepsChargedRun && !seller.Peer.Options.RefundsFailedCalls))
+        if (order.Cancels)
         {
-            running._canceled.TrySetResult();
+            running.Cancel(order.KeepsChargedRun);
         }
 
         _result = running._result;
@@ -248,7 +262,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     private async ValueTask<Reply<ToolOutcome>> SettleAsync(ToolOutcome outcome, CancellationToken? caller)
     {
         var cost = order.Tool is { Definition.Streams: true } ? MeteredCall.GetCost(Tool.Definition, outcome) : payment.Authorized;
-        UpdateAllowance(outcome, cost);
+        await UpdateAllowanceAsync(outcome, cost).ConfigureAwait(false);
         if (!outcome.Ok && seller.Peer.Options.RefundsFailedCalls)
         {
             outcome = await payment.RefundAsync(new FailedCall(outcome, cost, order.Cancels || _canceled.Task.IsCompleted, Store)).ConfigureAwait(false);
@@ -264,7 +278,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         return unpaid is null ? outcome : unpaid;
     }
 
-    private void UpdateAllowance(ToolOutcome outcome, Amount cost)
+    private async ValueTask UpdateAllowanceAsync(ToolOutcome outcome, Amount cost)
     {
         if (!IsPaid || _isOutage || order.Tool is null || !seller.Peer.Options.RefundsFailedCalls)
         {
@@ -273,11 +287,11 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
 
         if (outcome.Ok)
         {
-            seller.Refunds.Earn(AllowanceKey, cost.MicroUnits);
+            seller.Quotas.Refunds.Earn(AllowanceKey, cost.MicroUnits);
         }
         else
         {
-            seller.Refunds.Spend(AllowanceKey, payment.Authorized.MicroUnits, RefundWeight);
+            await seller.Quotas.Refunds.SpendAsync(AllowanceKey, payment.Authorized.MicroUnits, RefundWeight).ConfigureAwait(false);
         }
     }
 
@@ -289,15 +303,15 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         }
     }
 
-    private async ValueTask ObserveBackendAsync(bool isUnavailable, string? error)
+    private async ValueTask ObserveBackendAsync(BackendStatus status, string? error)
     {
-        if (isUnavailable)
+        if (status != BackendStatus.Up)
         {
-            _isOutage = await seller.Backends.RecordFailureAsync(Tool, payment.Account, error!).ConfigureAwait(false);
+            _isOutage = await seller.Backends.RecordFailureAsync(Tool, payment.Account, error!, status).ConfigureAwait(false);
         }
         else if (error is null || ErrorText.HasCode(error, ErrorCodes.ToolFailed))
         {
-            seller.Backends.Clear(order.Name);
+            seller.Backends.RecordResponse(Tool);
         }
     }
 
@@ -351,7 +365,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         var run = await runner
             .RunAsync(Tool.Definition, Tool.Provider.Configuration, runner.WithCaller(Parameters, order.Caller), call, stop)
             .ConfigureAwait(false);
-        await ObserveBackendAsync(run.IsUnavailable, run.Error).ConfigureAwait(false);
+        await ObserveBackendAsync(run.Backend, run.Error).ConfigureAwait(false);
         return run;
     }
 
@@ -362,7 +376,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         var call = new PricedCall(Key, ToolPrice.From(Tool.Definition));
         await foreach (var token in runner.StreamAsync(Tool.Definition, Tool.Provider.Configuration, Parameters, call, stop).ConfigureAwait(false))
         {
-            await ObserveBackendAsync(token.IsUnavailable, token.Error).ConfigureAwait(false);
+            await ObserveBackendAsync(token.Backend, token.Error).ConfigureAwait(false);
             yield return token;
         }
     }

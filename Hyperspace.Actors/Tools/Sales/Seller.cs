@@ -50,7 +50,6 @@ internal sealed class Seller(
     public ToolResultCache Results => results;
     public CallLog Log => log;
     public DailyQuotas Quotas => quotas;
-    public RefundAllowances Refunds { get; } = new(peer.Time);
     public BackendHealth Backends { get; } = new(peer, catalog);
     public FairQueue PaidRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxPaidRuns);
     public FairQueue FreeRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxFreeRuns);

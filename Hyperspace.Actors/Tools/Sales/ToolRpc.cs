@@ -5,6 +5,7 @@ using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Micropayments;
@@ -252,8 +253,13 @@ internal sealed class ToolRpc(Seller seller)
             Standing = standing,
         };
 
-    private static ToolOrder WithAgreedPrice(ToolOrder order, AgreedPrice? agreed)
+    private ToolOrder WithAgreedPrice(ToolOrder order, AgreedPrice? agreed)
     {
+        if (agreed is { ExpectsRefunds: true } && !order.Price.IsZero && !seller.Peer.Options.RefundsFailedCalls)
+        {
+            return order with { Refusal = PriceLimits.RefundsEnded };
+        }
+
         if (order.Tool?.Definition is not { } tool || ToolDescriptors.MatchesAgreedPrice(tool, agreed))
         {
             return order;
@@ -271,5 +277,6 @@ internal sealed class ToolRpc(Seller seller)
             Currency = price.Currency.Code,
             Terms = CapabilityRecords.GetPaymentTerms(seller.Peer.Identity, seller.Peer.Options),
             Binding = seller.Peer.Identity.Binding,
+            NoRefunds = !seller.Peer.Options.RefundsFailedCalls,
         };
 }

@@ -131,7 +131,7 @@ internal static class NetworkFindings
 
         var total = $"cap of {ByteSize.Format(TrafficLimits.RelayCapBytes)} a day on public relays";
         var problem = cap.Admits(isStranger: false)
-            ? $"Half of this peer's {total} is used, and the rest is for members. Calls from and to strangers need another path."
+            ? $"Strangers' part of this peer's {total} is used, and the rest is for members and your own calls. Strangers need another path."
             : $"This peer has reached its {total}. Calls and circle records need another path. Membership changes and refunds still pass.";
         return Findings.Warning("relay cap", problem, RelayCap.Remedy);
     }

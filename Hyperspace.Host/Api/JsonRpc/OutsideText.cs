@@ -86,6 +86,7 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
             TextOrigin origin => origin,
             ToolInvoke call => OfTool(call.ToolId),
             ToolStream call => OfTool(call.ToolId),
+            ToolRecover call => OfTool(call.ResultId),
             BridgeAgentCard call => OfTool(call.ToolId),
             Tool tool => If(isStranger(tool.Provider)),
             Hit hit => If(isStranger(hit.Provider)),

@@ -55,6 +55,7 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
         var first = ranked.FirstOrDefault(tool => tool.Id == call.ToolId);
         var limit = call.MaxPrice ?? new ToolPrice(first?.Definition.Price ?? Amount.Zero(Currency.Usdc));
         var others = ranked.Where(tool => ToolPrice.From(tool.Definition).IsWithin(limit) && CanReplace(tool, first, call)).ToList();
+        others.RemoveAll(tool => tool.Definition.HasNoRefunds && first is not { Definition.HasNoRefunds: true });
         return await TryInOrderAsync(call with { CallId = call.IdempotencyKey }, query, new Candidates(ranked, others, limit), onProgress, ct);
     }
 

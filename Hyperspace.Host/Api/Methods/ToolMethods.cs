@@ -5,6 +5,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Client;
 using Hyperspace.Contracts.Activity;
@@ -79,6 +80,12 @@ internal static class ToolMethods
             ),
             ApiMethod.Create(
                 (Dto.ToolStream request, INotificationSink? client, CancellationToken ct) => ToolStreams.ServeAsync(request, client, actors, system, ct)
+            ),
+            ApiMethod.Create(
+                async (Dto.ToolRecover request, CancellationToken ct) =>
+                    await RecoveredResults.FindAsync(system, await actors.GetSessionAsync(request.SessionId, ct), request.ResultId) is { } result
+                        ? ApiResults.From(result, "{}")
+                        : throw JsonRpcException.BadParams("The session has no stored result with this 'resultId'. Copy it from the trace within a day.")
             ),
             ApiMethod.Create((Dto.BridgeRegisterMcpServer request, CancellationToken ct) => RegisterMcpServerAsync(request, actors, directory, ct)),
             ApiMethod.Create(

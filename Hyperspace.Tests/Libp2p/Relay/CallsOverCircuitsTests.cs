@@ -79,12 +79,12 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Call_continues_as_limited_in_the_last_tenth_of_the_relays_budget()
+    public async Task Connection_continues_without_calls_in_the_last_tenth_of_the_relays_budget()
     {
         await StartAsync(budget: 100_000_000);
         _relay.Switch.Traffic.Relayed.Spend(89_800_000, long.MaxValue, _circuitTime.GetUtcNow());
         Assert.Contains(_callee.PeerId, _caller.Switch.ConnectedPeers);
-        await EchoAsync(200_000);
+        Assert.Equal(RpcStatus.ResourceExhausted, (await Assert.ThrowsAsync<RpcException>(() => EchoAsync(200_000))).Status);
         Assert.Equal([_callee.PeerId], _caller.Switch.LimitedPeers);
         Assert.Contains($"disconnected {_callee.PeerId}", _caller.Events);
     }

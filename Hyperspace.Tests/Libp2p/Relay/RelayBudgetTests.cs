@@ -1,16 +1,18 @@
 using System.Net;
 using System.Net.Sockets;
 using Google.Protobuf;
+using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Relay;
 using Hyperspace.Libp2p.Relay.Wire;
+using Hyperspace.Libp2p.Traffic;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Libp2p.Relay;
 
 public class RelayBudgetTests
 {
-    private const int Share = 1000;
+    private const int Share = 20_000_000;
     private static readonly DateTimeOffset Noon = new(2100, 1, 1, 12, 0, 0, TimeSpan.Zero);
 
     [Fact]
@@ -31,6 +33,21 @@ public class RelayBudgetTests
         var budget = new RelayBudget(Share * RelayServiceLimits.BudgetShares, new());
         Assert.Equal(RelayServiceLimits.BudgetShares, Enumerable.Range(1, 50).Count(n => budget.Charge(Ip(n), Share, Noon) is not null));
         Assert.False(budget.AllowsUnlimited(Ip(99), Noon));
+    }
+
+    [Fact]
+    public void One_stranger_leaves_relay_cap_for_others_and_many_leave_it_for_own_calls()
+    {
+        var cap = new RelayCap(new FakeTimeProvider(Noon));
+        Flood();
+        Assert.True(cap.GetRoom(NewStranger()) > TrafficLimits.RelayCapHeadroom);
+        Flood();
+        Flood();
+        Assert.Equal((0, TrafficLimits.OwnCallsRelayBytes), (cap.GetRoom(NewStranger()), cap.GetRoom(NewStranger() with { IsOwnCall = true })));
+
+        void Flood() => Assert.Contains(false, Enumerable.Repeat(NewStranger(), 100).Select(party => cap.Spend(party, 100_000)).ToList());
+
+        static RelayParty NewStranger() => new(KeyPair.Generate().PeerId, IsStranger: true, IsOwnCall: false);
     }
 
     [Fact]

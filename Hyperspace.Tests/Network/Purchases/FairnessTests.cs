@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -19,16 +20,17 @@ public sealed class FairnessTests : VirtualTimeTest
     private const string GeneratedKey = Contracts.Tools.ToolCommands.GeneratedKeyPrefix;
 
     [Theory]
-    [InlineData(false, false)]
-    [InlineData(false, true)]
-    [InlineData(true, false)]
-    public async Task Failing_backend_costs_nothing_and_is_unavailable_until_it_recovers(bool dropsConnections, bool isConcurrent)
+    [InlineData(503, false, false)]
+    [InlineData(503, false, true)]
+    [InlineData(503, true, false)]
+    [InlineData(500, false, false)]
+    public async Task Failing_backend_costs_nothing_and_is_unavailable_until_it_recovers(int status, bool dropsConnections, bool isConcurrent)
     {
         var (buyer, seller, _) = await Network.StartTradeAsync();
         var isDown = true;
         await SellAsync(seller, buyer, context =>
         {
-            context.Response.StatusCode = isDown ? 503 : 200;
+            context.Response.StatusCode = isDown ? status : 200;
             if (isDown && dropsConnections)
             {
                 context.Abort();
@@ -39,7 +41,7 @@ public sealed class FairnessTests : VirtualTimeTest
         var errors = await CallAsync(session, 60, isConcurrent);
 
         Assert.DoesNotContain(null, errors);
-        Assert.True(isConcurrent || errors.Count(code => code == ErrorCodes.BridgeFailed) > 50);
+        Assert.True(isConcurrent || errors.Count(code => code == ErrorCodes.BridgeFailed) >= 60 - ToolLimits.ServerErrorsBeforeOutage);
         await AssertPaidAsync(buyer, seller, 0);
         await Network.PollAsync(() => SearchAsync(buyer), tools => tools.Count == 0);
         Assert.True(Assert.Single(await seller.CallAsync(new ToolList())).Unavailable);
@@ -76,6 +78,62 @@ public sealed class FairnessTests : VirtualTimeTest
 
         await Network.PassAsync(2 * ToolLimits.UnprobedOutageDuration);
         Assert.All(await seller.CallAsync(new ToolList()), offered => Assert.Null(offered.Unavailable));
+    }
+
+    [Theory]
+    [InlineData(405, false)]
+    [InlineData(500, true)]
+    public async Task Arguments_that_cause_status_500_leave_a_working_tool_available(int probeStatus, bool areStrangers)
+    {
+        var (buyer, seller, _) = await Network.StartTradeAsync(areStrangers: areStrangers);
+        var status = 200;
+        await SellAsync(seller, buyer, context => context.Response.StatusCode = context.Request.Method == "POST" ? status : probeStatus);
+        var session = await buyer.BeginAsync(seller);
+        await session.BuyAsync();
+        status = 500;
+
+        Assert.All(await CallAsync(session, 15, isConcurrent: false), code => Assert.Equal(ErrorCodes.ToolFailed, code));
+    }
+
+    [Fact]
+    public async Task Allowances_survive_a_kill_and_are_shared_by_processes()
+    {
+        var (buyer, seller, tool) = await Network.StartTradeAsync(areStrangers: true);
+        var session = await buyer.BeginAsync(seller);
+        var otherProcess = new RefundAllowances(seller.Get<Akka.Hosting.ActorRegistry>(), seller.Clock);
+        tool.Break(true);
+        await CallAsync(session, ChannelLimits.RefundsPerWindow, isConcurrent: false);
+        Assert.False(await otherProcess.CoversAsync(RefundAllowances.GetKey(new(buyer.Id), "count"), 1, 1));
+
+        // These claims also cause a snapshot.
+        for (var n = 0; n < ChannelLimits.RefundsPerWindow / ChannelLimits.MinRefundWeight; n++)
+        {
+            Assert.Null(await otherProcess.AdmitClaimAsync(buyer.Id, $"{n}", 1));
+        }
+
+        await seller.KillAsync();
+        await seller.StartAsync();
+        await buyer.ReconnectAsync(seller);
+
+        Assert.Equal(ErrorCodes.RefundLimitReached, await session.InvokeAsync().ErrorCodeAsync());
+        Assert.Equal(ErrorCodes.RateLimited, (await seller.Get<DailyQuotas>().Refunds.AdmitClaimAsync(buyer.Id, "next", 1))?.Code);
+    }
+
+    [Fact]
+    public async Task Quote_with_refunds_does_not_pay_a_seller_that_has_ended_them()
+    {
+        var (buyer, seller, tool) = await Network.StartTradeAsync();
+        var session = await buyer.BeginAsync(seller);
+        await session.BuyAsync();
+        seller.Options = seller.Options with { RefundsFailedCalls = false };
+        await seller.RestartAsync();
+        await buyer.ReconnectAsync(seller);
+
+        Assert.Equal([ErrorCodes.PriceChanged, ErrorCodes.PriceChanged], await CallAsync(session, 2, isConcurrent: false));
+        await Network.PollAsync(() => SearchAsync(buyer), tools => tools is [{ NoRefunds: true }]);
+        await session.BuyAsync();
+        Assert.Equal(2, tool.Served);
+        await AssertPaidAsync(buyer, seller, 2 * Trading.Price);
     }
 
     [Fact]
@@ -174,6 +232,7 @@ public sealed class FairnessTests : VirtualTimeTest
         var (buyer, seller, tool) = await Network.StartTradeAsync();
         await buyer.DiscoverAsync(await seller.OfferAsync(tool.Url, "count", price), price);
         var sessions = await Task.WhenAll(Enumerable.Range(0, 30).Select(_ => buyer.BeginAsync(seller)));
+        tool.Padding = results > 0 ? 300_000 : 0;
         using var gate = tool.Close();
         var calls = Task.WhenAll(sessions.Select(session => session.InvokeAsync(key: key).ErrorCodeAsync()));
         await Network.PollAsync(buyer.SumChannelsAsync, sums => sums.Accepted == 30 * price);
@@ -199,6 +258,10 @@ public sealed class FairnessTests : VirtualTimeTest
         foreach (var session in sessions)
         {
             await Network.PollAsync(session.GetAsync, view => view.Trace is [var step] && step.Cost == ($"{step.Output}".Contains("served") ? price : 0));
+            if ((await session.GetAsync()).Trace[0].Cost > 0)
+            {
+                Assert.EndsWith(new string('.', tool.Padding), (await session.RecoverAsync()).Content, StringComparison.Ordinal);
+            }
         }
     }
 

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Client.Api;
 using Hyperspace.Libp2p.Relay;
 using Hyperspace.Libp2p.Switch;
@@ -41,6 +42,48 @@ public sealed class RelayLimitTests : VirtualTimeTest
         Assert.InRange(RelayedBytes - before, 0, Left + (2 * SwitchLimits.MaxCircuitWindow));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Keyed_calls_that_the_cap_stops_are_refunded_without_a_repeat_or_an_allowance(bool isSellerCapped)
+    {
+        await StartAsync(resultBytes: 400_000);
+        UseCap(isSellerCapped ? _market.Seller : _market.Buyer, TrafficLimits.RelayCapBytes - Left);
+        for (var n = 0; n < ChannelLimits.RefundsPerWindow; n++)
+        {
+            await _market.Seller.Get<DailyQuotas>().Refunds.AdmitClaimAsync(_market.Buyer.Id, $"{n}", ChannelLimits.FullClaimMicro);
+        }
+
+        var buying = Task.WhenAll(Enumerable.Range(0, 3).Select(_ => _market.BuyAsync(Product.KeyedTool)));
+        await Network.UntilAsync(() => _market.Started == 3);
+        _market.Release();
+
+        Assert.Single(await buying, order => order.Error is null);
+        await AssertOnlyResultsArePaidAsync(await buying);
+    }
+
+    [Theory]
+    [InlineData(false, "paid-tool")]
+    [InlineData(true, "paid-tool")]
+    [InlineData(false, "free-tool")]
+    public async Task Cancellation_at_the_cap_stops_the_tool_and_is_refunded(bool isSellerCapped, string tool)
+    {
+        await StartAsync(resultBytes: 10);
+        var session = await _market.Buyer.BeginAsync(_market.Seller);
+        var call = session.InvokeAsync(key: "key", tool: tool).ErrorCodeAsync();
+        await Network.UntilAsync(() => _market.Started == 1);
+        await Network.PassAsync(TimeSpan.FromSeconds(1));
+        UseCap(isSellerCapped ? _market.Seller : _market.Buyer, TrafficLimits.RelayCapBytes);
+
+        await _market.Buyer.CallAsync(new ToolCancel(session.Id, "key"));
+        await call;
+        await Network.PassAsync(TimeSpan.FromSeconds(5));
+
+        Assert.Contains("The tool was stopped", Assert.Single(await _market.Seller.CallAsync(new ToolCalls())).Error, StringComparison.Ordinal);
+        await session.UntilSpentAsync(0);
+        _market.Release();
+    }
+
     [Fact]
     public async Task Cap_puts_members_first_survives_a_restart_and_lets_membership_changes_pass()
     {
@@ -69,7 +112,7 @@ public sealed class RelayLimitTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Volunteer_sends_no_more_than_its_budget_and_the_lost_result_is_refunded_once_it_renews()
+    public async Task Volunteer_sends_no_more_than_its_budget_and_the_lost_result_is_refunded_from_its_reserve()
     {
         const int Share = 1_000_000;
         await StartAsync(resultBytes: 300_000, Share * RelayServiceLimits.BudgetShares);
@@ -83,9 +126,8 @@ public sealed class RelayLimitTests : VirtualTimeTest
         Assert.Null(delivered.Error);
         Assert.Contains(RelayCap.Remedy, lost.Error, StringComparison.Ordinal);
         Assert.InRange(RelayedBytes, Share / 2, 2 * Share);
-        _market.Relay!.Clock.Skew = TimeSpan.FromDays(1);
-        await _market.Seller.RestartAsync();
-        await _market.ConnectAsync();
+        Assert.Contains(RelayCap.Remedy, (await _market.BuyAsync(Product.Tool)).Error, StringComparison.Ordinal);
+        Assert.Equal(2, _market.Started);
         await AssertOnlyResultsArePaidAsync(delivered, lost);
     }
 

@@ -82,6 +82,7 @@ public sealed partial class DisclosureTests : RealTimeTest
         "selfImproving.get",
         "selfImproving.retract",
         "learning.retract",
+        "tool.recover",
         "tool.stream",
         "wallet.deployEscrow",
         "wallet.send",

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.DistributedData;
 using Akka.Event;
+using Akka.Hosting;
 using Google.Protobuf;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Engine;
@@ -15,6 +16,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
@@ -222,8 +224,10 @@ public class MemberToolCallTests(PostgresServer server)
         var (runs, earned) = (cluster.Tool.Served, await cluster.Gateway.SumAsync("payee", "spent"));
         using (var gate = cluster.Tool.Close())
         {
-            await PaidPair.WaitForFailureAsync(buyer.BuyAsync(cluster.Gateway, 1, timeoutMs: CountingTool.ShortDeadlineMs)!);
+            var call = buyer.BuyAsync(cluster.Gateway, 1);
             await gate.Reached;
+            buyer.Process.Services.GetRequiredService<ActorRegistry>().Get<ActorKeys.Tools>().Tell(new ToolCommands.Abort(new(buyer.Session), "1"), null);
+            await PaidPair.WaitForFailureAsync(call!);
         }
 
         await Eventually.TrueAsync(async () => await PostgresServer.QueryAsync<long>(cluster.Database, "SELECT count(*) FROM hyperspace.outcomes") == runs + 1);

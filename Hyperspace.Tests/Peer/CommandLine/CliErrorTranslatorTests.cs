@@ -15,6 +15,7 @@ public sealed class CliErrorTranslatorTests(PeerProcessFixture peer) : IClassFix
         "node.watch",
         "rpc.discover",
         "tool.cancel",
+        "tool.recover",
         "tool.stream",
     ];
 

@@ -95,7 +95,7 @@ public class StrangerFloodTests() : RealTimeTest(usesTcp: true)
             var method in typeof(RpcMethods).GetFields().Select(field => (string)field.GetValue(null)!).Except([RpcMethods.CircleLog, RpcMethods.ToolPurchase])
         )
         {
-            var isOpen = method is RpcMethods.CircleJoin or RpcMethods.ChannelStatus or RpcMethods.ChannelClose;
+            var isOpen = method is RpcMethods.CircleJoin or RpcMethods.ChannelStatus or RpcMethods.ChannelClose or RpcMethods.ToolResult or RpcMethods.ToolStop;
             var head = RpcFrames.EncodeRequest(method, new byte[100_000], HangGuard.Timeout, null)[..40];
             Assert.Equal((method, isOpen ? RpcStatus.ResourceExhausted : RpcStatus.PermissionDenied), (method, await SendAsync(head)));
         }

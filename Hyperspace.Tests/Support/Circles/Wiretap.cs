@@ -95,6 +95,10 @@ internal sealed class Wiretap
 
         public void ReserveRelayCap(int bytes) => inner.ReserveRelayCap(bytes);
 
+        public uint GetRelayRoom() => inner.GetRelayRoom();
+
+        public void SetCallersRelayRoom(uint bytes) => inner.SetCallersRelayRoom(bytes);
+
         public void Reset() => inner.Reset();
 
         public ValueTask DisposeAsync() => inner.DisposeAsync();

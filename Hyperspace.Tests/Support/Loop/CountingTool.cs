@@ -60,11 +60,6 @@ internal sealed class CountingTool : IAsyncDisposable
     public const string TooLarge = "too large",
         Cut = "cut";
 
-    /// <summary>
-    /// The deadline of a call that must time out while its tool runs. It is long enough for the call to be paid and to reach the tool on a busy machine.
-    /// </summary>
-    public const int ShortDeadlineMs = 5_000;
-
     /// <summary>Sets whether all subsequent calls fail.</summary>
     public void Break(bool isBroken) => _isBroken = isBroken;
 

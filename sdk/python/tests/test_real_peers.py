@@ -230,7 +230,10 @@ class RealPeers(unittest.TestCase):
             self.assertIn("unexpected error", crashed.error or "")
             self.assertIn("TypeError", logs.output[0])
 
-    def test_cancelled_call_stops_the_function(self) -> None:
+    def test_cancelled_call_stops_the_function_and_is_refunded(self) -> None:
+        async def refunds(peer: HAPClient) -> int:
+            return round(sum(channel.call_refunds for channel in await peer.micropayments.channel.list()) * 1_000_000)
+
         async def run() -> None:
             started, stopped = asyncio.Event(), asyncio.Event()
 
@@ -244,6 +247,7 @@ class RealPeers(unittest.TestCase):
 
             async with HAPClient(Path(self.directory.name, "provider")) as seller, HAPClient(Path(self.directory.name, "peer")) as buyer:
                 offer = await seller.tool.offer(hang, price=0.01)
+                before = [await refunds(buyer), await refunds(seller)]
                 call = asyncio.ensure_future(buyer.tool.call(offer, max_price=0.01, idempotency_key="sdk-auto-1"))
                 await started.wait()
                 with self.assertRaises(asyncio.TimeoutError):
@@ -252,6 +256,9 @@ class RealPeers(unittest.TestCase):
                 with self.assertRaisesRegex(HAPError, "was stopped|was canceled"):
                     await buyer.tool.call(offer, idempotency_key="sdk-auto-1")
                 await stopped.wait()
+                while await refunds(buyer) == before[0]:
+                    await asyncio.sleep(0.05)
+                self.assertEqual([micro + 10_000 for micro in before], [await refunds(buyer), await refunds(seller)])
 
         asyncio.run(asyncio.wait_for(run(), 120))
 

@@ -92,7 +92,7 @@ test('an offered function is called in one line, and a thrown error is refunded'
   assert.ok(!(await worker.tool.list()).some(tool => tool.id === offered.id))
 })
 
-test('an aborted call stops the function', { skip }, async () => {
+test('an aborted call stops the function and is refunded', { skip }, async () => {
   const abort = new AbortController()
   let stopped
   const hang = (_, { signal }) => {
@@ -102,10 +102,13 @@ test('an aborted call stops the function', { skip }, async () => {
   }
   const offered = await worker.tool.offer(hang, { description: 'Never returns.', price: 0.01 })
   const options = { maxPrice: 0.01, idempotencyKey: 'sdk-auto-1' }
+  const refunds = async peer => Math.round((await peer.micropayments.channel.list()).reduce((sum, channel) => sum + channel.callRefunds, 0) * 1e6)
+  const expected = [(await refunds(caller)) + 10_000, (await refunds(worker)) + 10_000]
   await assert.rejects(caller.tool.call(offered, {}, { ...options, signal: abort.signal }), { name: 'AbortError' })
   // After a mere disconnect, this retry would resume the call.
   await assert.rejects(caller.tool.call(offered, {}, options), /was stopped|was canceled/)
   await stopped
+  await eventually(async () => (await refunds(caller)) === expected[0] && (await refunds(worker)) === expected[1], 'refund on both peers')
   await offered.close()
 })
 

@@ -8,6 +8,7 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Micropayments.Sessions;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Tools.Common;
@@ -24,6 +25,7 @@ using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Endpoints.Pay;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Micropayments.Charge;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Host.Pay;
@@ -143,7 +145,7 @@ internal sealed class PayShop : IAsyncDisposable
             new ToolResultCache(PaidOutcomes.For(_engine.System)),
             _ => { },
             new CallLog(NullLogger.Instance, TimeProvider.System),
-            quotas: null!
+            _engine.Services.GetRequiredService<DailyQuotas>()
         );
         var key = ChallengeKey.LoadOrCreate(options.DataDirectory);
         _sales = new ToolSales { Shop = new HttpShop(seller, options.Pay!, Chain, Chain, new Escrows(null, null, null!), PayTo, key, NoLogger.Instance) };

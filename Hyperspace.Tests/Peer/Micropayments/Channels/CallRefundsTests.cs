@@ -1,11 +1,11 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Wire;
-using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Micropayments.Channels;
 
@@ -56,20 +56,12 @@ public class CallRefundsTests
     }
 
     [Fact]
-    public void Served_calls_cover_refunds_up_to_the_same_amount()
+    public void Overdrawn_allowance_recovers_within_about_a_day()
     {
-        var time = new FakeTimeProvider();
-        var allowances = new RefundAllowances(time);
-        for (var n = 0; n < 100; n++)
-        {
-            allowances.Spend("a", 100, 1);
-        }
-
-        allowances.Earn("a", 100);
-        allowances.Spend("a", 60, 1);
-        Assert.Equal((true, false, true), (allowances.Covers("a", 40, 1), allowances.Covers("a", 41, 1), allowances.Covers("b", 41, 1)));
-        time.Advance(ChannelLimits.RefundWindow * 1.1);
-        Assert.True(allowances.Covers("a", 41, 1));
+        var now = DateTimeOffset.UnixEpoch;
+        var spent = new RefundAllowance("a").Spend(100, now);
+        Assert.False(spent.Covers(1, now + ChannelLimits.RefundWindow));
+        Assert.True(spent.Covers(1, now + (ChannelLimits.RefundWindow * 1.1)));
     }
 
     [Fact]

@@ -4,7 +4,6 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Host;
-using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Micropayments.Channels;
 
 namespace Hyperspace.Tests.Tools.Invocation;
@@ -275,10 +274,11 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
         provider.Standing = _ => throw new RpcException(RpcStatus.Unavailable, "not now");
         var session = await BeginAsync(1m);
 
-        Assert.Contains(
-            CodeOf(await InvokeAsync(provider, session, timeoutMs: CountingTool.ShortDeadlineMs)),
-            (string?[])[ErrorCodes.PaymentPending, ErrorCodes.Timeout]
-        );
+        // A cancellation ends the call like its deadline, but only once the voucher has arrived.
+        var call = InvokeAsync(provider, session, key: "k");
+        await Eventually.TrueAsync(() => !provider.ReceivedCalls.IsEmpty);
+        await payer.CallAsync("tool.cancel", new JsonObject { ["sessionId"] = session, ["idempotencyKey"] = "k" });
+        Assert.Contains(CodeOf(await call), (string?[])[ErrorCodes.PaymentPending, ErrorCodes.Timeout]);
         Assert.Equal((0UL, Price), await BudgetAsync(session));
         Assert.Equal((0UL, Price, true), await ChannelAsync(provider));
 
@@ -332,7 +332,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
     private async Task<string> BeginAsync(decimal max) =>
         (await payer.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = max } }))["result"]!["id"]!.GetValue<string>();
 
-    private Task<JsonNode> InvokeAsync(HostilePeer provider, string session, int timeoutMs = HangGuard.Milliseconds, decimal? maxPrice = 10) =>
+    private Task<JsonNode> InvokeAsync(HostilePeer provider, string session, string? key = null, decimal? maxPrice = 10) =>
         payer.CallAsync(
             "tool.invoke",
             new JsonObject
@@ -341,7 +341,8 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
                 ["params"] = new JsonObject(),
                 ["sessionId"] = session,
                 ["maxPrice"] = maxPrice,
-                ["timeoutMs"] = timeoutMs,
+                ["timeoutMs"] = HangGuard.Milliseconds,
+                ["idempotencyKey"] = key,
             }
         );
 

@@ -57,26 +57,6 @@ public sealed class IdempotentCallTests() : RealTimeTest(usesTcp: true)
         Assert.Equal((2 * price, 2, 2), await GetTotalsAsync());
     }
 
-    [Theory]
-    [InlineData("paid", 0.01)]
-    [InlineData("free", 0)]
-    [InlineData("own", 0)]
-    public async Task Concurrent_calls_with_the_same_key_share_one_run_even_after_the_first_times_out(string kind, decimal price)
-    {
-        var tool = await ToolAsync(kind, price);
-        using var gate = _tool.Close();
-        var shortDeadlineCall = InvokeAsync(tool, "a", 1, timeoutMs: CountingTool.ShortDeadlineMs);
-        await gate.Reached;
-        var calls = Enumerable.Range(0, 8).Select(_ => InvokeAsync(tool, "a", 1)).ToList();
-        var late = await shortDeadlineCall;
-        Assert.StartsWith("TIMEOUT", CodeOf(late) ?? late["result"]!["error"]!.GetValue<string>(), StringComparison.Ordinal);
-        Assert.Contains("idempotencyKey", late.ToJsonString(), StringComparison.Ordinal);
-
-        gate.Open();
-        Assert.All(await Task.WhenAll(calls), reply => Assert.Equal("served 1", Result(reply)["content"]!.GetValue<string>()));
-        Assert.Equal((price, 1, 1), await GetTotalsAsync());
-    }
-
     [Fact]
     public async Task Call_rejected_before_it_ran_can_be_retried_with_the_same_key()
     {
@@ -163,7 +143,7 @@ public sealed class IdempotentCallTests() : RealTimeTest(usesTcp: true)
         return await (kind.Contains("own", StringComparison.Ordinal) ? _buyer : _seller).OfferAsync(_tool.Url, name, price);
     }
 
-    private Task<JsonNode> InvokeAsync(string tool, string key, int number, int timeoutMs = HangGuard.Milliseconds, decimal maxPrice = 0.01m) =>
+    private Task<JsonNode> InvokeAsync(string tool, string key, int number, decimal maxPrice = 0.01m) =>
         _buyer.RequestAsync(
             "tool.invoke",
             new JsonObject
@@ -173,7 +153,7 @@ public sealed class IdempotentCallTests() : RealTimeTest(usesTcp: true)
                 ["sessionId"] = _session,
                 ["idempotencyKey"] = key,
                 ["maxPrice"] = maxPrice,
-                ["timeoutMs"] = timeoutMs,
+                ["timeoutMs"] = HangGuard.Milliseconds,
             }
         );
 

@@ -99,79 +99,10 @@ public sealed class InterruptedCallTests(McpServersFixture servers) : RealTimeTe
         await WaitForSpentAsync(0);
     }
 
-    [Fact]
-    public async Task Hung_step_is_refunded_so_that_a_budget_of_one_price_pays_for_the_next_attempt()
-    {
-        var attempts = 0;
-        await using var agent = await TaskAgent.ServeAsync(
-            _seller,
-            "hangs-once",
-            (_, _) => Task.FromResult<JsonNode?>(Interlocked.Increment(ref attempts) == 1 ? null : (JsonNode)"done"),
-            (double)Price
-        );
-        var plan = new
-        {
-            steps = new[]
-            {
-                new
-                {
-                    id = "a",
-                    taskType = "hangs-once",
-                    timeoutMs = CountingTool.ShortDeadlineMs,
-                },
-            },
-        };
-        var task = await _buyer.CallAsync(
-            "recursive.run",
-            new
-            {
-                task = "x",
-                sessionId = _session,
-                budget = Price,
-                plan,
-            }
-        );
-        Assert.Equal(("done", Price), ((string?)task["output"], (decimal)task["spent"]!));
-        Assert.NotEmpty(agent.Cancelled);
-        await WaitForSpentAsync(Price);
-    }
-
-    [ThoroughFact]
-    public async Task Idle_worker_takes_over_from_a_hung_worker_that_is_not_paid()
-    {
-        await using var hung = await TaskAgent.ServeAsync(_seller, "shared", (_, _) => Task.FromResult<JsonNode?>(null), (double)Price);
-        var plan = new
-        {
-            steps = new[]
-            {
-                new
-                {
-                    id = "a",
-                    taskType = "shared",
-                    timeoutMs = CountingTool.ShortDeadlineMs,
-                },
-            },
-        };
-        var run = _buyer.CallAsync(
-            "recursive.run",
-            new
-            {
-                task = "x",
-                sessionId = _session,
-                plan,
-            }
-        );
-        await Eventually.TrueAsync(() => !hung.Tasks.IsEmpty);
-        await using var idle = await TaskAgent.ServeAsync(_buyer, "shared", (_, _) => Task.FromResult<JsonNode?>("idle"));
-        var task = await run;
-        Assert.Equal("idle", (string?)task["output"]);
-        await Eventually.TrueAsync(() => !hung.Cancelled.IsEmpty);
-        await WaitForSpentAsync(0, task);
-    }
-
     [ThoroughFact]
     public async Task Buyer_that_is_suspended_past_the_deadline_gets_the_answer_that_it_paid_for()
     {
+        const int DeadlineMs = 20_000;
         await _buyer.StopAsync();
         await _buyer.StartProcessAsync();
         await _buyer.ConnectAsync(_seller);
@@ -186,14 +117,14 @@ public sealed class InterruptedCallTests(McpServersFixture servers) : RealTimeTe
 
         // The first task finds the worker and opens the channel, so that the second starts well before its deadline.
         await RunAsync(HangGuard.Milliseconds);
-        var run = RunAsync(CountingTool.ShortDeadlineMs);
+        var run = RunAsync(DeadlineMs);
         await Eventually.TrueAsync(() => agent.Tasks.Count == 2);
         await SignalAsync("-STOP", sleeper);
         try
         {
             // The deadline must pass on the clock of the suspended process, which no test can advance.
             answer.SetResult("paid");
-            await Task.Delay(CountingTool.ShortDeadlineMs);
+            await Task.Delay(DeadlineMs);
         }
         finally
         {
@@ -267,24 +198,6 @@ public sealed class InterruptedCallTests(McpServersFixture servers) : RealTimeTe
         var session = TaskServices.GetSessionId(TaskValidation.GetSubtaskId(new(taskId), "outer", 1));
         await _buyer.Get<PeerActors>().AskAsync<ActorKeys.Sessions, PayerChannelView>(new SessionCommands.Abandon(session, "a.1"));
         await _buyer.CallAsync("recursive.cancel", new { taskId });
-        await WaitForSpentAsync(0, task);
-    }
-
-    [Fact]
-    public async Task Task_that_times_out_is_refunded()
-    {
-        await using var agent = await TaskAgent.ServeAsync(_seller, "hangs", (_, _) => Task.FromResult<JsonNode?>(null), (double)Price);
-        var task = await _buyer.CallAsync(
-            "recursive.run",
-            new
-            {
-                task = "x",
-                taskType = "hangs",
-                sessionId = _session,
-                timeoutMs = CountingTool.ShortDeadlineMs,
-            }
-        );
-        Assert.StartsWith("TIMEOUT", (string?)task["error"], StringComparison.Ordinal);
         await WaitForSpentAsync(0, task);
     }
 

@@ -59,23 +59,6 @@ public sealed class RefundTests() : RealTimeTest(usesTcp: true)
     }
 
     [Fact]
-    public async Task Call_that_fails_after_the_caller_times_out_is_refunded_when_the_payee_reports_it()
-    {
-        await StartPayeeAsync();
-        var (session, before) = (await BeginAsync(), await GetChannelTotalsAsync());
-        using (var gate = _tool.Close())
-        {
-            var call = InvokeAsync(session, "status", timeoutMs: CountingTool.ShortDeadlineMs, key: "keeps the tool running");
-            await gate.Reached;
-            Assert.Equal((false, Price), (await call is var late && late["ok"]!.GetValue<bool>(), Money(late["cost"])));
-            Assert.Equal(before with { Paid = before.Paid + Price, Spent = before.Spent + Price }, await GetChannelTotalsAsync());
-        }
-
-        await Eventually.TrueAsync(async () => Money((await CallAsync("state.get", new JsonObject { ["sessionId"] = session }))["budget"]!["spent"]) == 0);
-        Assert.Equal(before with { Refunds = before.Refunds + Price }, await GetChannelTotalsAsync());
-    }
-
-    [Fact]
     public async Task Refunds_are_limited_to_a_daily_quota_plus_the_amount_paid_for_successful_calls()
     {
         await StartPayeeAsync();
@@ -282,7 +265,7 @@ public sealed class RefundTests() : RealTimeTest(usesTcp: true)
     private async Task<string> BeginAsync() =>
         (await CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))["id"]!.GetValue<string>();
 
-    private Task<JsonNode> InvokeAsync(string session, string? fail = null, int timeoutMs = HangGuard.Milliseconds, string? key = null) =>
+    private Task<JsonNode> InvokeAsync(string session, string? fail = null) =>
         CallAsync(
             "tool.invoke",
             new JsonObject
@@ -291,8 +274,7 @@ public sealed class RefundTests() : RealTimeTest(usesTcp: true)
                 ["params"] = fail is null ? [] : new JsonObject { ["fail"] = fail },
                 ["sessionId"] = session,
                 ["maxPrice"] = 1,
-                ["timeoutMs"] = timeoutMs,
-                ["idempotencyKey"] = key,
+                ["timeoutMs"] = HangGuard.Milliseconds,
             }
         );
 

@@ -1,0 +1,69 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Tools.Sales;
+
+/// <summary>Serves the buyers that cannot repeat a call, because they have lost its parameters or a relay carries no more data.</summary>
+internal sealed class LostCallRpc(Seller seller, PaidOutcomes outcomes)
+{
+    /// <summary>Registers the handlers of <c>tool.stop</c> and <c>tool.result</c>.</summary>
+    public void Register(IRpc rpc)
+    {
+        ChannelRpc.Serve(rpc, RpcMethods.ToolStop, ToolInvocation.Parser, (request, caller, _) => Task.FromResult<IMessage>(Stop(request, caller)));
+        rpc.Handle(RpcMethods.ToolResult, (call, _) => SendResultAsync(call));
+    }
+
+    private ToolInvocationFrame Stop(ToolInvocation request, PayerId caller)
+    {
+        seller.Running.GetValueOrDefault(new(caller.Value, request.RequestId))?.Cancel(request.KeepIfCharged);
+        return new();
+    }
+
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> SendResultAsync(RpcCall call)
+    {
+        var query = ToolRpc.Parse(call.Payload, ChannelQuery.Parser, request => request.RequestId);
+        var caller = call.Caller.ToString();
+        var channel = ChannelIds.ToId(query.ChannelId.Span);
+        var standing = await FindResultAsync(caller, channel, query.RequestId).ConfigureAwait(false);
+        if (seller.CheckResponses(caller) is { } busy)
+        {
+            throw new RpcException(RpcStatus.ResourceExhausted, busy.Message);
+        }
+
+        var frame = standing.ToByteArray();
+        call.ReserveFrame(frame.Length);
+        if (!standing.RequestOutcome.IsEmpty && !seller.Channels.Unsent.TrySend(channel, query.RequestId))
+        {
+            throw new RpcException(RpcStatus.Unavailable, "The call is being refunded. Call channel.status.");
+        }
+
+        using var unsent = seller.Responses.Track(caller, frame.Length);
+        yield return frame;
+    }
+
+    private async Task<ChannelStanding> FindResultAsync(string caller, ChannelId channel, string requestId)
+    {
+        var reply = await seller.Channels.AskChannelAsync<PayeeChannelView>(new PayeeChannelCommands.Get(channel, requestId)).ConfigureAwait(false);
+        if (reply.Refusal is { Code: not ErrorCodes.ChannelNotFound } failure)
+        {
+            throw new RpcException(RpcStatus.Unavailable, failure.Message);
+        }
+
+        if (reply.Value is not { RequestPaid: true } view || view.PayerPeerId.Value != caller)
+        {
+            return new();
+        }
+
+        var outcome = view.RequestRefund is null ? await outcomes.FindResultAsync(view, requestId).ConfigureAwait(false) : null;
+        var standing = ChannelRpc.ToStanding(view);
+        standing.RequestOutcome = outcome?.ToByteString() ?? ByteString.Empty;
+        standing.RequestClaimable = view.RequestClaimable && seller.Peer.Options.RefundsFailedCalls;
+        return standing;
+    }
+}
