@@ -2878,6 +2878,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "tool.discover",
         "tool.list",
         "tool.price",
+        "tool.recover",
         "tool.register",
         "tool.unregister",
         "trust.list",

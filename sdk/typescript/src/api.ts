@@ -191,6 +191,7 @@ export const methods = {
   "tool.invoke": "idempotencyKey",
   "tool.list": true,
   "tool.price": true,
+  "tool.recover": true,
   "tool.register": true,
   "tool.stream": false,
   "tool.unregister": true,
@@ -533,6 +534,8 @@ export interface Api {
     list(params?: ToolListParams, options?: CallOptions): Promise<Tool[]>
     /** Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. If a caller agreed only to an earlier, lower price, its call fails with PRICE_CHANGED and costs nothing. */
     price(params: ToolPriceParams, options?: CallOptions): Promise<ToolOffer>
+    /** Returns the whole result of a lost call that the seller sent instead of a refund. Reading it costs nothing. The result is stored for up to a day. */
+    recover(params: ToolRecoverParams, options?: CallOptions): Promise<ToolResult>
     /** Registers a tool on this peer and offers it to its audience. Replaces any tool with the same name. */
     register(params: ToolRegisterParams, options?: CallOptions): Promise<ToolOffer>
     /** Calls a local or remote streaming tool. As the stream proceeds, upcoming tokens are paid for in advance from the session's budget. Over the WebSocket (/ws) or in an NDJSON response, tokens arrive as tool.tokens notifications with the fields "streamId", "texts", "total" and "cost". Otherwise, up to 1 MiB of tokens is collected in the "content" field of the result. The stream is aborted if the client reads too slowly. */
@@ -1880,6 +1883,14 @@ export interface ToolPriceParams {
   price: number | string
   /** The currency of the price. Defaults to the tool's current currency. */
   currency?: string | null | undefined
+}
+
+/** The parameters of tool.recover. */
+export interface ToolRecoverParams {
+  /** The ID of the call's session. */
+  sessionId: string
+  /** The ID in the first line of the call's output in the session's trace. */
+  resultId: string
 }
 
 /** The parameters of tool.register. */

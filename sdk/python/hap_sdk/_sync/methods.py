@@ -2243,6 +2243,16 @@ class ToolMethods(ToolMixin, Methods):
         params = {"name": name, "price": price, "currency": currency}
         return self._caller.call("tool.price", params, api.ToolOffer)
 
+    def recover(self, session_id: str, result_id: str) -> api.ToolResult:
+        """Returns the whole result of a lost call that the seller sent instead of a refund. Reading it costs nothing. The result is
+        stored for up to a day.
+
+        session_id: The ID of the call's session.
+        result_id: The ID in the first line of the call's output in the session's trace.
+        """
+        params = {"sessionId": session_id, "resultId": result_id}
+        return self._caller.call("tool.recover", params, api.ToolResult)
+
     def register(
         self,
         name: str,
