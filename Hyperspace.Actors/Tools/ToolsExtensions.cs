@@ -239,7 +239,7 @@ public static class ToolsExtensions
         peer.Rpc.Handle(RpcMethods.ToolInvoke, router is null ? handler.InvokeAsync : router.InvokeAsync);
         peer.Rpc.Handle(RpcMethods.ToolStream, handler.StreamAsync);
         peer.Rpc.Handle(RpcMethods.ToolStreamPay, (call, _) => handler.PayAsync(call));
-        new LostCallRpc(seller, PaidOutcomes.For(system)).Register(peer.Rpc);
+        new LostCallRpc(seller, PaidOutcomes.For(system)) { ForwardStop = router is null ? null : router.StopAsync }.Register(peer.Rpc);
         peer.Rpc.Handle(RpcMethods.CapabilitiesGet, new CapabilityServer(peer, catalog, localRecord, followers).ServeAsync);
         peer.Rpc.Handle(RpcMethods.CapabilitiesChanged, (call, _) => follower.ServeChangedAsync(call));
         peer.Rpc.Handle(RpcMethods.CapabilitiesCard, cards.ServeAsync);

@@ -101,13 +101,13 @@ internal sealed class OutboundCalls
         ValueTask<ICallEvent> NextAsync(CancellationToken stop) => _isStopped ? new(CallEvents.Failed.Lost(id)) : events.Reader.ReadAsync(stop);
     }
 
-    /// <summary>Calls the leader process and returns its single response message, or null if there is none.</summary>
+    /// <summary>Calls another process and returns its single response message, or null if there is none.</summary>
     /// <inheritdoc cref="CallAsync" path="/exception"/>
-    public async Task<TResponse?> AskAsync<TResponse>(IActorRef gateway, IInternalMessage request, CancellationToken cancellationToken)
+    public async Task<TResponse?> AskAsync<TResponse>(IActorRef target, IInternalMessage request, CancellationToken cancellationToken)
         where TResponse : class
     {
         object? response = null;
-        await foreach (var part in CallAsync(gateway, request, cancellationToken).ConfigureAwait(false))
+        await foreach (var part in CallAsync(target, request, cancellationToken).ConfigureAwait(false))
         {
             response = part;
         }

@@ -397,7 +397,12 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         if (request.Cancel && purchase.IsCapped)
         {
             // If this fails too, the refund claim still returns the money.
-            var stop = new ToolInvocation { RequestId = request.RequestId, KeepIfCharged = request.KeepIfCharged };
+            var stop = new ToolInvocation
+            {
+                RequestId = request.RequestId,
+                KeepIfCharged = request.KeepIfCharged,
+                Voucher = request.Voucher is { } voucher ? new() { ChannelId = voucher.ChannelId } : null,
+            };
             Task stopping = Services.Peer.Rpc.CallUnaryAsync(provider, RpcMethods.ToolStop, stop.ToByteArray(), CancelTimeout);
             await stopping.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

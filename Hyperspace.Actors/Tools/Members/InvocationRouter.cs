@@ -54,6 +54,16 @@ internal sealed class InvocationRouter(ActorSystem system, PeerCluster cluster, 
         }
     }
 
+    /// <summary>Forwards <c>tool.stop</c> to the member that was paid for the call, if there is one.</summary>
+    public async Task StopAsync(RpcCall call, ToolInvocation request, CancellationToken stop)
+    {
+        if (await FindPaidMemberAsync(call).ConfigureAwait(false) is { } member)
+        {
+            var forwarded = new StopInvocation(call.Caller.ToString(), request.RequestId, request.KeepIfCharged);
+            await cluster.Outbound.AskAsync<object>(member, forwarded, stop).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>Returns the response of the member that was paid for a call. Throws <paramref name="unknown"/> if there is no such member.</summary>
     private async IAsyncEnumerable<byte[]> JoinAsync(RpcCall call, RpcException unknown, [EnumeratorCancellation] CancellationToken stop)
     {
@@ -78,7 +88,7 @@ internal sealed class InvocationRouter(ActorSystem system, PeerCluster cluster, 
 
     private async Task<IActorRef?> FindPaidMemberAsync(RpcCall call)
     {
-        if (ReadHeader(call) is not { Voucher: { } voucher } request)
+        if (ReadHeader(call) is not { Voucher: { ChannelId.Length: 32 } voucher } request)
         {
             return null;
         }

@@ -9,6 +9,9 @@ namespace Hyperspace.Actors.Tools.Members;
 /// <summary>Forwards a repeated <c>tool.invoke</c> request to the member that was paid for it, which returns <see cref="InvocationFrame"/>s.</summary>
 internal sealed record JoinInvocation(string Caller, byte[] Payload, DateTimeOffset Deadline) : IInternalMessage;
 
+/// <summary>Forwards <c>tool.stop</c> to the member that was paid for the call. The response is empty.</summary>
+internal sealed record StopInvocation(string Caller, string RequestId, bool KeepsChargedRun) : IInternalMessage;
+
 /// <summary>A response frame of <c>tool.invoke</c>.</summary>
 internal sealed record InvocationFrame(byte[] Payload, bool IsLast) : IResponsePart
 {

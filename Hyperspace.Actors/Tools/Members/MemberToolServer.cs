@@ -73,6 +73,13 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
         }
     }
 
+    /// <summary>Stops a call that this member has sold.</summary>
+    public IAsyncEnumerable<object> StopAsync(StopInvocation call)
+    {
+        seller.Running.GetValueOrDefault(new(call.Caller, call.RequestId))?.Cancel(call.KeepsChargedRun);
+        return AsyncEnumerable.Empty<object>();
+    }
+
     /// <summary>Runs a tool for a call that the leader has validated and charged.</summary>
     public async IAsyncEnumerable<object> RunAsync(RunTool run, [EnumeratorCancellation] CancellationToken stop)
     {

@@ -59,6 +59,7 @@ internal static class MemberToolsExtensions
                 resolver.GetService<MemberToolSales>().Services = (server, pay => HttpShop.Create(seller, pay, resolver, log));
                 cluster.Tools.Subscribe(system, values => server.Update(ReplicatedTools.From(values)));
                 cluster.Inbound.Handle<JoinInvocation>(server.JoinAsync);
+                cluster.Inbound.Handle<StopInvocation>((call, _) => server.StopAsync(call));
                 cluster.Inbound.Handle<RunTool>(server.RunAsync);
                 CoordinatedShutdown
                     .Get(system)

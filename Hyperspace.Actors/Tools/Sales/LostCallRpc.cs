@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Channels;
@@ -12,17 +13,29 @@ namespace Hyperspace.Actors.Tools.Sales;
 /// <summary>Serves the buyers that cannot repeat a call, because they have lost its parameters or a relay carries no more data.</summary>
 internal sealed class LostCallRpc(Seller seller, PaidOutcomes outcomes)
 {
+    /// <summary>Stops a call that runs in another process. Null outside a cluster.</summary>
+    public Func<RpcCall, ToolInvocation, CancellationToken, Task>? ForwardStop { get; init; }
+
     /// <summary>Registers the handlers of <c>tool.stop</c> and <c>tool.result</c>.</summary>
     public void Register(IRpc rpc)
     {
-        ChannelRpc.Serve(rpc, RpcMethods.ToolStop, ToolInvocation.Parser, (request, caller, _) => Task.FromResult<IMessage>(Stop(request, caller)));
+        rpc.Handle(RpcMethods.ToolStop, StopAsync);
         rpc.Handle(RpcMethods.ToolResult, (call, _) => SendResultAsync(call));
     }
 
-    private ToolInvocationFrame Stop(ToolInvocation request, PayerId caller)
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> StopAsync(RpcCall call, [EnumeratorCancellation] CancellationToken stop)
     {
-        seller.Running.GetValueOrDefault(new(caller.Value, request.RequestId))?.Cancel(request.KeepIfCharged);
-        return new();
+        var request = ToolInvocation.Parser.ParsePayload(call.Payload.Span);
+        if (seller.Running.TryGetValue(new(call.Caller.ToString(), request.RequestId), out var sale))
+        {
+            sale.Cancel(request.KeepIfCharged);
+        }
+        else if (ForwardStop is not null)
+        {
+            await ForwardStop(call, request, stop).ConfigureAwait(false);
+        }
+
+        yield return new ToolInvocationFrame().ToByteArray();
     }
 
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> SendResultAsync(RpcCall call)

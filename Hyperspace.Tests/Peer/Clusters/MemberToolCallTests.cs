@@ -256,6 +256,27 @@ public class MemberToolCallTests(PostgresServer server)
     }
 
     [ThoroughFact]
+    public async Task Stop_request_to_the_leader_stops_and_refunds_a_run_on_a_member()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var member = await cluster.JoinAsync();
+        var buyer = await cluster.DirectBuyerAtAsync(member);
+        var (_, call, closed) = await HoldCallAsync(cluster, buyer, member);
+        using var gate = closed;
+        var (channel, paid) = ReadLastPayment(cluster);
+        var voucher = new Voucher { ChannelId = ByteString.CopyFrom(ChannelIds.ToBytes(channel)) };
+        var stop = new ToolInvocation { RequestId = paid.RequestId, Voucher = voucher };
+        var served = member.Status.ServedCallCount;
+
+        var rpc = buyer.Process.Services.GetRequiredService<IRpc>();
+        await rpc.CallUnaryAsync(PeerId.Parse(cluster.Gateway.Process.PeerId), RpcMethods.ToolStop, stop.ToByteArray(), HangGuard.Timeout);
+
+        // A cancellation at the buyer's deadline would count as another served call.
+        Assert.Equal(LocalCluster.Price, (await call)["refunded"]!.GetValue<decimal>());
+        Assert.Equal(served, member.Status.ServedCallCount);
+    }
+
+    [ThoroughFact]
     public async Task Member_withholds_the_result_of_a_call_that_was_refunded_as_lost()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
@@ -338,16 +359,21 @@ public class MemberToolCallTests(PostgresServer server)
         await cluster.ReferAsync(buyer, members.Single(member => member.ChannelsOf("payee-channels") > 0));
     }
 
-    /// <summary>Refunds a running call, as the leader does after it has removed the call's member.</summary>
-    private static async Task RefundLastCallAsync(LocalCluster cluster, PeerId buyer)
+    private static (ChannelId Channel, PayeeChannelEvents.VoucherTaken Paid) ReadLastPayment(LocalCluster cluster)
     {
         using var journal = new PostgresJournalReader(PostgresServer.Parse(cluster.Database), Journals.Payments);
-        var (channel, paid) = (
+        return (
             from row in journal.Read(0, int.MaxValue)
             let evt = LedgerProjection.Read(row)!
             from taken in (evt is ChannelBatch batch ? batch.Events : [evt]).OfType<PayeeChannelEvents.VoucherTaken>()
             select (new ChannelId(row.PersistenceId[PayeeChannelActor.PersistenceIdPrefix.Length..]), taken)
         ).Last();
+    }
+
+    /// <summary>Refunds a running call, as the leader does after it has removed the call's member.</summary>
+    private static async Task RefundLastCallAsync(LocalCluster cluster, PeerId buyer)
+    {
+        var (channel, paid) = ReadLastPayment(cluster);
         var identity = cluster.Gateway.Process.Services.GetRequiredService<PeerIdentity>();
         var now = cluster.Gateway.Process.Services.GetRequiredService<HybridClock>().Next();
         var price = Amount.MicroUsdc(paid.PriceMicro);
