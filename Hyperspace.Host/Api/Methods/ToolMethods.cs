@@ -81,12 +81,7 @@ internal static class ToolMethods
             ApiMethod.Create(
                 (Dto.ToolStream request, INotificationSink? client, CancellationToken ct) => ToolStreams.ServeAsync(request, client, actors, system, ct)
             ),
-            ApiMethod.Create(
-                async (Dto.ToolRecover request, CancellationToken ct) =>
-                    await RecoveredResults.FindAsync(system, await actors.GetSessionAsync(request.SessionId, ct), request.ResultId) is { } result
-                        ? ApiResults.From(result, "{}")
-                        : throw JsonRpcException.BadParams("The session has no stored result with this 'resultId'. Copy it from the trace within a day.")
-            ),
+            ApiMethod.Create((Dto.ToolRecover request, CancellationToken ct) => RecoverAsync(request, actors, system, ct)),
             ApiMethod.Create((Dto.BridgeRegisterMcpServer request, CancellationToken ct) => RegisterMcpServerAsync(request, actors, directory, ct)),
             ApiMethod.Create(
                 async (Dto.BridgeStoreMcpLogin request, CancellationToken ct) =>
@@ -278,5 +273,18 @@ internal static class ToolMethods
         }
 
         return Path.TrimEndingDirectorySeparator(folder);
+    }
+
+    private static async Task<Dto.ToolResult> RecoverAsync(Dto.ToolRecover request, PeerActors actors, ActorSystem system, CancellationToken ct)
+    {
+        var session = await actors.GetSessionAsync(request.SessionId, ct);
+        var result =
+            await RecoveredResults.FindAsync(system, session, request.ResultId)
+            ?? throw JsonRpcException.BadParams("The session has no stored result with this 'resultId'. Copy it from the trace within a day.");
+
+        // The ID names only the seller. The step names the tool, which may have read a web page.
+        var trackOutsideText = actors.Outside.Watch();
+        trackOutsideText(ApiResults.From(session).Trace.Where(step => $"{step.Output}".Contains(request.ResultId, StringComparison.Ordinal)));
+        return ApiResults.From(result, "{}");
     }
 }

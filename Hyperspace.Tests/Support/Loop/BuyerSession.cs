@@ -63,8 +63,9 @@ internal sealed class BuyerSession(TestPeer buyer, TestPeer seller, string id)
     }
 
     /// <summary>Returns the whole result that the last step of the trace names.</summary>
-    public async Task<ToolResult> RecoverAsync() =>
-        await buyer.CallAsync(new ToolRecover(id, $"{(await GetAsync()).Trace[^1].Output}".Split(']')[0].Split(' ')[^1]));
+    public async Task<ToolResult> RecoverAsync() => await buyer.CallAsync(await CreateRecoveryAsync());
+
+    public async Task<ToolRecover> CreateRecoveryAsync() => new(id, $"{(await GetAsync()).Trace[^1].Output}".Split(']')[0].Split(' ')[^1]);
 
     public Task<Session> GetAsync() => buyer.CallAsync(new StateGet(id));
 
