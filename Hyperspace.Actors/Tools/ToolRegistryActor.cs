@@ -332,7 +332,7 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         _projections.Apply(evt);
         if (evt is ToolRemoved removed)
         {
-            _seller.Backends.Remove(removed.Name);
+            _seller.Backends.Clear(removed.Name);
         }
     }
 

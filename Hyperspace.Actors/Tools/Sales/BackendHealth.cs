@@ -29,9 +29,6 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
     // Only offered tools have entries.
     private readonly ConcurrentDictionary<string, Failures> _failing = new();
 
-    // The tools that have handled a call, and whether their probes got status 500 even then.
-    private readonly ConcurrentDictionary<string, bool> _failsProbesWhenUp = new();
-
     /// <summary>Raised when a tool becomes unavailable or recovers.</summary>
     public event Action<BackendChanged>? Changed;
 
@@ -85,29 +82,8 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
         }
     }
 
-    /// <summary>Forgets a tool's failures, because its backend has handled a call.</summary>
-    public void RecordResponse(RegisteredTool tool)
-    {
-        var name = tool.Definition.Name;
-        _failsProbesWhenUp.GetOrAdd(name, false);
-        if (Find(tool) is { Probed: BackendStatus.Erring })
-        {
-            CalibrateAsync().LogFailure(peer.Log, "probe a tool's backend");
-        }
-
-        Clear(name);
-
-        async Task CalibrateAsync() => _failsProbesWhenUp[name] = await ProbeOnceAsync(tool).ConfigureAwait(false) == BackendStatus.Erring;
-    }
-
-    /// <summary>Forgets a tool that was removed.</summary>
-    public void Remove(string tool)
-    {
-        _failsProbesWhenUp.TryRemove(tool, out _);
-        Clear(tool);
-    }
-
-    private void Clear(string tool)
+    /// <summary>Forgets a tool's failures, because its backend has handled a call or the tool was removed.</summary>
+    public void Clear(string tool)
     {
         if (_failing.TryRemove(tool, out var failures) && failures.IsDown)
         {
@@ -137,7 +113,7 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
             failures.Count += calls;
             failures.Error = error;
             failures.Probed = probed;
-            if (IsConfirmed(name, failures) && failures is { IsDown: false, Count: >= ToolLimits.FailuresBeforeOutage })
+            if (IsConfirmed(failures, status) && failures is { IsDown: false, Count: >= ToolLimits.FailuresBeforeOutage })
             {
                 failures.IsDown = true;
                 failures.DownAt = peer.Time.GetTimestamp();
@@ -157,18 +133,9 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
         }
     }
 
-    private bool IsConfirmed(string tool, Failures failures)
-    {
-        var trusted = failures.TriedAt.Keys.Count(witness => witness != Strangers);
-        if (failures.Probed == BackendStatus.Down || trusted > 1)
-        {
-            return true;
-        }
-
-        // A working server can fail on a probe's empty body, so strangers alone cannot mark a tool that has worked.
-        var hasWorked = _failsProbesWhenUp.TryGetValue(tool, out var failsProbes);
-        return failures is { Probed: BackendStatus.Erring, ServerErrors: > 0 } && !failsProbes && (trusted > 0 || !hasWorked);
-    }
+    // A working server can fail on bad arguments and on a probe's empty body alike, so a probe confirms nothing if either got status 500.
+    private static bool IsConfirmed(Failures failures, BackendStatus call) =>
+        (call == BackendStatus.Down && failures.Probed == BackendStatus.Down) || failures.TriedAt.Keys.Count(witness => witness != Strangers) > 1;
 
     private string GetParty(string? caller) => caller is not null && peer.Directory.IsTrusted(caller) ? caller : Strangers;
 

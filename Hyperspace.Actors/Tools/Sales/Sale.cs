@@ -311,7 +311,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         }
         else if (error is null || ErrorText.HasCode(error, ErrorCodes.ToolFailed))
         {
-            seller.Backends.RecordResponse(Tool);
+            seller.Backends.Clear(Tool.Definition.Name);
         }
     }
 

@@ -1,10 +1,13 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Tokens;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Host.Api;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
@@ -37,6 +40,13 @@ public sealed class FairnessTests : VirtualTimeTest
             }
         });
         var session = await buyer.BeginAsync(seller);
+
+        if (status == 500)
+        {
+            var witness = await StartBuyerAsync("witness", seller);
+            await seller.TrustAsync(witness.Id);
+            await CallAsync(await witness.BeginAsync(seller), 1, isConcurrent: false);
+        }
 
         var errors = await CallAsync(session, 60, isConcurrent);
 
@@ -81,15 +91,17 @@ public sealed class FairnessTests : VirtualTimeTest
     }
 
     [Theory]
-    [InlineData(405, false)]
-    [InlineData(500, true)]
-    public async Task Arguments_that_cause_status_500_leave_a_working_tool_available(int probeStatus, bool areStrangers)
+    [InlineData(405, false, 1)]
+    [InlineData(500, false, 1)]
+    [InlineData(500, true, 0)]
+    [InlineData(502, true, 1)]
+    public async Task Arguments_that_cause_status_500_leave_a_working_tool_available(int probeStatus, bool areStrangers, int successes)
     {
         var (buyer, seller, _) = await Network.StartTradeAsync(areStrangers: areStrangers);
         var status = 200;
         await SellAsync(seller, buyer, context => context.Response.StatusCode = context.Request.Method == "POST" ? status : probeStatus);
         var session = await buyer.BeginAsync(seller);
-        await session.BuyAsync();
+        await session.BuyAsync(successes);
         status = 500;
 
         Assert.All(await CallAsync(session, 15, isConcurrent: false), code => Assert.Equal(ErrorCodes.ToolFailed, code));
@@ -263,6 +275,33 @@ public sealed class FairnessTests : VirtualTimeTest
                 Assert.EndsWith(new string('.', tool.Padding), (await session.RecoverAsync()).Content, StringComparison.Ordinal);
             }
         }
+    }
+
+    [Fact]
+    public async Task Recovered_result_of_a_web_tool_exposes_a_reader_that_never_saw_the_trace()
+    {
+        var (buyer, seller, tool) = await Network.StartTradeAsync(payee: options => options with { RefundsFailedCalls = false });
+        await buyer.DiscoverAsync(await seller.OfferAsync(tool.Url, "web_fetch", Trading.Price), Trading.Price);
+        var session = await buyer.BeginAsync(seller);
+        using var gate = tool.Close();
+        var call = session.InvokeAsync(tool: "web_fetch").ErrorCodeAsync();
+        await Network.UntilAsync(() => gate.IsReached);
+        await buyer.KillAsync();
+        await call;
+        gate.Open();
+        await buyer.StartAsync();
+        await buyer.ReconnectAsync(seller);
+        await Network.PollAsync(session.GetAsync, view => view.Trace is [{ Ok: true }]);
+
+        var created = await buyer.CallAsync(new TokenCreate("app"));
+        using var token = new ApiClient(buyer.CreateHttpClient(), buyer.Api.Address.Url, created.Secret);
+        var reader = LocalReader.ForToken(buyer.Get<ScopedTokens>().Authenticate(created.Secret)!.Id, isCodingAgent: false);
+        var request = await session.CreateRecoveryAsync();
+        Assert.True(buyer.Get<ExposureLog>().GetOrigin(reader) < TextOrigin.Web);
+
+        await Network.RunAsync(token.CallAsync(request));
+
+        Assert.Equal(TextOrigin.Web, buyer.Get<ExposureLog>().GetOrigin(reader));
     }
 
     [Fact]
