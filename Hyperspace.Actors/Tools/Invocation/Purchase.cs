@@ -52,8 +52,8 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     /// <summary>Whether the transport has found the seller unresponsive, so that another request would only wait again.</summary>
     public bool IsSellerLost => IsInterrupted && services.Peer.Switch.IsUnresponsive(seller);
 
-    /// <summary>Whether a limit such as the relay cap stopped a request, so that a repeat would be stopped too.</summary>
-    public bool IsCapped => Failure.Code == ErrorCodes.RateLimited;
+    /// <summary>Whether a limit such as the relay cap stopped any request so far, so that a repeat would be stopped too.</summary>
+    public bool IsCapped { get; private set; }
 
     /// <summary>Signs the first voucher. Returns a refusal if there is no voucher to send, in which case nothing must be settled.</summary>
     public async Task<Refusal?> PayAsync(Amount amount, PaymentTerms terms, IdentityBinding binding, string memo)
@@ -113,6 +113,7 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
             {
                 Failure = ToRefusal(e) with { IsUnsent = isCanceled || (IsUnread(e) && !hasFrames) };
                 IsInterrupted = e is RpcException { Status: RpcStatus.Unavailable };
+                IsCapped |= Failure.Code == ErrorCodes.RateLimited;
                 yield break;
             }
 

@@ -278,8 +278,7 @@ internal static class ToolMethods
     private static async Task<Dto.ToolResult> RecoverAsync(Dto.ToolRecover request, PeerActors actors, ActorSystem system, CancellationToken ct)
     {
         var session = await actors.GetSessionAsync(request.SessionId, ct);
-        var result =
-            await RecoveredResults.FindAsync(system, session, request.ResultId)
+        var result = await RecoveredResults.FindAsync(system, session, request.ResultId)
             ?? throw JsonRpcException.BadParams("The session has no stored result with this 'resultId'. Copy it from the trace within a day.");
 
         // The ID names only the seller. The step names the tool, which may have read a web page.
