@@ -23,6 +23,9 @@ public sealed class LifeCycleTests : IDisposable
     [ThoroughFact]
     public Task Service_keeps_the_shells_proxy_and_keys_in_private_and_is_rewritten_by_an_upgrade() => RunAsync("service");
 
+    [ThoroughFact]
+    public Task Setup_lists_a_repository_only_on_request_and_a_latecomer_gets_skills_from_an_always_on_member() => RunAsync("team");
+
     [Fact]
     public void Service_is_out_of_date_with_another_program_but_not_with_other_variables()
     {

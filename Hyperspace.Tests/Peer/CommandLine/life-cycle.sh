@@ -1,6 +1,6 @@
 #!/bin/bash
 # The life cycle of an installation, and the recipes in examples/. LifeCycleTests runs it as an ordinary user in new network and PID namespaces.
-# Usage, in an empty folder: life-cycle.sh BUILD REPOSITORY RUNTIME life_cycle|recipes|mishaps|service
+# Usage, in an empty folder: life-cycle.sh BUILD REPOSITORY RUNTIME life_cycle|recipes|mishaps|service|team
 set -Eeu
 root=$PWD build=$1 repository=$2 runtime=$3
 trap 'echo "Line $LINENO failed: $BASH_COMMAND" >&2' ERR
@@ -30,6 +30,7 @@ is_stopped() {
     echo '{"session_id":"'$SRANDOM'","cwd":"/","hook_event_name":"PreToolUse","tool_name":"Bash","tool_input":{"command":"make reset-db"}}' |
         sh -c "$(setting ~/.claude/settings.json 'hooks.PreToolUse[0].hooks[0].command')" | grep -q 'shared database'
 }
+is_waiting() { hyperspace status | has waiting; }
 add_lesson() { hyperspace lessons add 'Never run `make reset-db`: it wipes the shared database.'; }
 
 life_cycle() {
@@ -222,6 +223,42 @@ END
     HYPERSPACE_MODEL_KEY=rotated hyperspace doctor | has "lacks this shell's HYPERSPACE_MODEL_KEY"
     install --uninstall
     fails grep -r hunter ~/.hyperspace
+}
+
+team() {
+    login admin
+    install
+    git init -q shop
+    git -C shop remote add origin git@example.com:acme/shop
+    mkdir skill
+    printf -- '---\nname: skill\ndescription: Use to deploy.\n---\nDeploy on Tuesdays.\n' >skill/SKILL.md
+
+    # Only a person's answer lists the repository.
+    (cd shop && HYPERSPACE_APPROVE=1 hyperspace setup --yes --no-import)
+    hyperspace circle repos --json | has '[]'
+    (cd shop && printf 'y\ny\n' | TERM=dumb script -qec '~/.local/bin/hyperspace setup --no-import' /dev/null)
+    hyperspace circle repos --json | has acme/shop
+    hyperspace skills add skill
+    device=$(hyperspace circle invite team --device-of me)
+    admin=$(peer)
+
+    login server
+    install
+    hyperspace setup "$device" --always-on --yes
+    [ ! -e ~/.claude/settings.json ]
+    server=$(peer)
+    member=$(login admin && hyperspace circle invite team)
+    kill -9 "$admin"
+
+    # Bob has a circle of his own, and meets only the server.
+    login bob
+    install
+    hyperspace setup --yes --no-import
+    hyperspace setup --yes --no-import "$member"
+    eventually test -e ~/.claude/skills/skill/SKILL.md
+    kill -9 "$server"
+    add_lesson
+    eventually is_waiting
 }
 
 release 1
