@@ -145,12 +145,14 @@ public class HostileRpcTests(TargetPeer target)
     [Fact]
     public async Task Concurrent_calls_over_the_limit_of_256_are_rejected_while_other_peers_are_served()
     {
+        // Fewer than all strangers may open together. In a full pool, any stream of another peer would evict this connection.
+        const int Calls = 400;
         await using var neighbour = await HostileNeighbor.ConnectAsync(target);
         await using var other = await HostileNeighbor.ConnectAsync(target);
         using var enough = new CancellationTokenSource();
         var (exhausted, reset) = (0, 0);
         var calls = Enumerable
-            .Range(0, 2000)
+            .Range(0, Calls)
             .Select(_ =>
                 Task.Run(async () =>
                 {
@@ -178,8 +180,8 @@ public class HostileRpcTests(TargetPeer target)
             )
             .ToList();
 
-        await Eventually.TrueAsync(() => Volatile.Read(ref exhausted) + Volatile.Read(ref reset) >= 2000 - 256);
-        Assert.Equal(2000 - 256, exhausted + reset);
+        await Eventually.TrueAsync(() => Volatile.Read(ref exhausted) + Volatile.Read(ref reset) >= Calls - 256);
+        Assert.Equal(Calls - 256, exhausted + reset);
         Assert.True(exhausted > 0, "No call was rejected with ResourceExhausted.");
         Assert.Equal("Payload", await CallAsync(other, RpcFrames.EncodeRequest(RpcMethods.CapabilitiesGet, default, Deadline, null)));
         await target.AssertHealthyAsync();
