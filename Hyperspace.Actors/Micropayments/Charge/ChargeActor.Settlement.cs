@@ -12,13 +12,13 @@ internal sealed partial class ChargeActor
         Settle(_state.GetDue(_options, now));
         foreach (var refunded in _state.GetAbandonedRefunds(_options, now))
         {
-            PersistAndReply(new ChargeDecision(refunded, new object()), ActorRefs.Nobody);
+            ApplyAndPersist(refunded);
         }
     }
 
     private void Settle(IEnumerable<ChargePayment> payments)
     {
-        var written = payments.Where(payment => !_unwritten.Contains(payment.Authorization.PaymentId));
+        var written = payments.Where(payment => !_unpersistedServedIds.Contains(payment.Authorization.PaymentId));
         foreach (var payment in written.OrderBy(p => p.Authorization.ValidBefore).ToList())
         {
             if (_settling.Count >= MaxSettling)
@@ -60,7 +60,7 @@ internal sealed partial class ChargeActor
             Log.Warning("On-chain settlement of a payment from {0} failed; the amount is now owed by that payer: {1}", _state.PayerKey, failed.Reason);
         }
 
-        PersistAndReply(new ChargeDecision(evt, new object()), ActorRefs.Nobody);
+        ApplyAndPersist(evt);
     }
 
     private void UpdateSettlementTimer()

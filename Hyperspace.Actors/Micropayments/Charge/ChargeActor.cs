@@ -35,13 +35,22 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     private readonly ChargeTimeouts _times;
     private readonly ChargeSettler _settler;
     private readonly HashSet<string> _settling = new(StringComparer.Ordinal);
-    private readonly Queue<(IActorRef Sender, ChargeCommands.Accept Accept)> _unlisted = new();
-    private readonly HashSet<string> _unwritten = new(StringComparer.Ordinal);
+
+    // Payments that wait until the payer is on the list of charged payers.
+    private readonly Queue<(IActorRef Sender, ChargeCommands.Accept Accept)> _awaitingListing = new();
+
+    // A payment must not be settled until its Served event is in the journal.
+    private readonly HashSet<string> _unpersistedServedIds = new(StringComparer.Ordinal);
     private ChargeState _state;
-    private List<object> _events = [];
-    private List<(IActorRef To, object Reply)> _replies = [];
-    private List<(IActorRef To, object Reply)> _writing = [];
-    private int _pendingWrites;
+
+    // The next batch collects applied events and their replies while the current batch is written.
+    private List<object> _nextBatchEvents = [];
+    private List<(IActorRef To, object Reply)> _nextBatchReplies = [];
+
+    // The current batch's replies are sent when none of its events remains to be written.
+    private List<(IActorRef To, object Reply)> _currentBatchReplies = [];
+    private int _currentBatchRemaining;
+
     private bool _isListed;
     private long _snapshotAt;
     private DateTimeOffset _retriedAt;
@@ -99,7 +108,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
 
     private void Accept(ChargeCommands.Accept accept)
     {
-        if (_replies.Count + _unlisted.Count >= MaxWaiting)
+        if (_nextBatchReplies.Count + _awaitingListing.Count >= MaxWaiting)
         {
             Sender.Tell(
                 new Refusal(ErrorCodes.RateLimited, "Too many payments from this wallet address are waiting to be persisted. Nothing was charged. Try again.")
@@ -110,8 +119,8 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         if (!_isListed)
         {
             // Add the payer to the list before accepting a charge, so that its actor is reactivated after a restart.
-            _unlisted.Enqueue((Sender, accept));
-            if (_unlisted.Count == 1)
+            _awaitingListing.Enqueue((Sender, accept));
+            if (_awaitingListing.Count == 1)
             {
                 _registry
                     .Get<ActorKeys.ChargedPayers>()
@@ -128,7 +137,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     private void OnListed(Listed listed)
     {
         _isListed = listed.Ok;
-        while (_unlisted.TryDequeue(out var waiting))
+        while (_awaitingListing.TryDequeue(out var waiting))
         {
             if (listed.Ok)
             {
@@ -143,6 +152,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
 
     private void ProcessAccept(IActorRef sender, ChargeCommands.Accept accept)
     {
+        // The journal stores milliseconds, and the recovered state must equal the live state.
         var now = DateTimeOffset.FromUnixTimeMilliseconds(_time.GetUtcNow().ToUnixTimeMilliseconds());
         var decision = _state.Decide(accept, _options, now);
         if (decision.Reply is ChargeAccepted { WasServed: false, WasRefunded: false } accepted)
@@ -157,7 +167,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
                 _retriedAt = now;
                 foreach (var retried in _state.GetRetries(now))
                 {
-                    PersistAndReply(new ChargeDecision(retried, new object()), ActorRefs.Nobody);
+                    ApplyAndPersist(retried);
                 }
 
                 break;
@@ -171,15 +181,24 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
 
     private void PersistAndReply(ChargeDecision decision, IActorRef replyTo)
     {
-        _replies.Add((replyTo, decision.Reply));
+        _nextBatchReplies.Add((replyTo, decision.Reply));
         if (decision.Event is { } evt)
         {
-            _state = _state.Apply(evt);
-            _events.Add(evt);
-            if (evt is ChargeEvents.Served served)
-            {
-                _unwritten.Add(served.PaymentId);
-            }
+            ApplyAndPersist(evt);
+        }
+        else
+        {
+            Write();
+        }
+    }
+
+    private void ApplyAndPersist(object evt)
+    {
+        _state = _state.Apply(evt);
+        _nextBatchEvents.Add(evt);
+        if (evt is ChargeEvents.Served served)
+        {
+            _unpersistedServedIds.Add(served.PaymentId);
         }
 
         Write();
@@ -188,54 +207,64 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     /// <summary>Persists the pending events. If a write is already in progress, the events are written together after it completes.</summary>
     private void Write()
     {
-        if (_pendingWrites > 0)
+        if (_currentBatchRemaining > 0)
         {
             return;
         }
 
-        _writing = _replies;
-        _replies = [];
-        if (_events.Count == 0)
+        _currentBatchReplies = _nextBatchReplies;
+        _nextBatchReplies = [];
+        if (_nextBatchEvents.Count == 0)
         {
             SendReplies();
             return;
         }
 
-        var events = _events;
-        _events = [];
-        _pendingWrites = events.Count;
+        var events = _nextBatchEvents;
+        _nextBatchEvents = [];
+        _currentBatchRemaining = events.Count;
         PersistAllAsync(events, evt =>
         {
-            if (evt is ChargeEvents.Served served)
+            OnEventPersisted(evt);
+            _currentBatchRemaining--;
+            if (_currentBatchRemaining == 0)
             {
-                _unwritten.Remove(served.PaymentId);
-            }
-
-            if (evt is ChargeEvents.Accepted accepted)
-            {
-                PeerTelemetry.RecordIncome(accepted.Authorization.Value);
-            }
-            else if (evt is ChargeEvents.Refunded refunded && _state.Payments.TryGetValue(refunded.PaymentId, out var payment))
-            {
-                PeerTelemetry.RecordRefund(new Amount(payment.Micro, payment.Authorization.Value.Currency));
-            }
-            else if (evt is ChargeEvents.Served { UnusedMicro: > 0 } partly && _state.Payments.TryGetValue(partly.PaymentId, out payment))
-            {
-                PeerTelemetry.RecordRefund(new Amount(partly.UnusedMicro, payment.Authorization.Value.Currency));
-            }
-
-            ChargeFaults.HitAfter(evt);
-            if (--_pendingWrites == 0)
-            {
-                SendReplies();
                 OnBatchPersisted(events);
             }
         });
     }
 
+    private void OnEventPersisted(object evt)
+    {
+        if (evt is ChargeEvents.Served served)
+        {
+            _unpersistedServedIds.Remove(served.PaymentId);
+        }
+
+        RecordTelemetry(evt);
+        ChargeFaults.HitAfter(evt);
+    }
+
+    private void RecordTelemetry(object evt)
+    {
+        switch (evt)
+        {
+            case ChargeEvents.Accepted accepted:
+                PeerTelemetry.RecordIncome(accepted.Authorization.Value);
+                break;
+            case ChargeEvents.Refunded refunded when _state.Payments.TryGetValue(refunded.PaymentId, out var payment):
+                PeerTelemetry.RecordRefund(new Amount(payment.Micro, payment.Authorization.Value.Currency));
+                break;
+            case ChargeEvents.Served { UnusedMicro: > 0 } served when _state.Payments.TryGetValue(served.PaymentId, out var payment):
+                PeerTelemetry.RecordRefund(new Amount(served.UnusedMicro, payment.Authorization.Value.Currency));
+                break;
+        }
+    }
+
     private void OnBatchPersisted(List<object> events)
     {
-        if (LastSequenceNr - _snapshotAt >= Math.Max(MinEventsPerSnapshot, _state.Payments.Count) && _events.Count == 0)
+        SendReplies();
+        if (LastSequenceNr - _snapshotAt >= Math.Max(MinEventsPerSnapshot, _state.Payments.Count) && _nextBatchEvents.Count == 0)
         {
             _snapshotAt = LastSequenceNr;
             SaveSnapshot(new ChargeSnapshot(_state));
@@ -247,7 +276,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
             Settle(_state.GetDueAfter(events, _options, _time.GetUtcNow()));
         }
 
-        if (_events.Count > 0 || _replies.Count > 0)
+        if (_nextBatchEvents.Count > 0 || _nextBatchReplies.Count > 0)
         {
             Write();
         }
@@ -255,34 +284,34 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
 
     private void SendReplies()
     {
-        foreach (var (to, reply) in _writing)
+        foreach (var (to, reply) in _currentBatchReplies)
         {
             to.Tell(reply);
         }
 
-        _writing = [];
+        _currentBatchReplies = [];
     }
 
     protected override void ReplyWriteFailed()
     {
-        foreach (var (to, _) in _writing.Concat(_replies))
+        foreach (var (to, _) in _currentBatchReplies.Concat(_nextBatchReplies))
         {
             to.Tell(WriteFailedReply);
         }
 
-        foreach (var (to, _) in _unlisted)
+        foreach (var (to, _) in _awaitingListing)
         {
             to.Tell(WriteFailedReply);
         }
 
-        _writing = [];
-        _replies = [];
-        _unlisted.Clear();
+        _currentBatchReplies = [];
+        _nextBatchReplies = [];
+        _awaitingListing.Clear();
     }
 
     private void PassivateIfIdle()
     {
-        if (_state.UnsettledMicro > 0 || _pendingWrites > 0 || _unlisted.Count > 0 || !_state.InService.IsEmpty)
+        if (_state.UnsettledMicro > 0 || _currentBatchRemaining > 0 || _awaitingListing.Count > 0 || !_state.InService.IsEmpty)
         {
             return;
         }
