@@ -90,7 +90,7 @@ internal abstract class JournaledActor : PersistentActor
     {
         var remaining = events.Count;
         _replyTo = replyTo;
-        _pendingEvents = _pendingEvents + remaining;
+        _pendingEvents += remaining;
         PersistAll(events, written =>
         {
             CompletePendingEvent();

@@ -198,7 +198,14 @@ internal sealed record RatingBook
             var strength = total > 0 ? Math.Min(1, total) * Math.Min(1, GetTotalPaid(entries) / FullWeightMicroUnits) / total : 0;
             var contribution = new Tally(good, bad) * strength;
             var weight = getWeight(rater);
-            (trusted, strangers) = weight > 0 ? (trusted + (contribution * weight), strangers) : (trusted, strangers + contribution);
+            if (weight > 0)
+            {
+                trusted += contribution * weight;
+            }
+            else
+            {
+                strangers += contribution;
+            }
         }
 
         return trusted + strangers.CappedAt(MaxUntrustedWeight);

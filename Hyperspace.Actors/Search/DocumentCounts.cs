@@ -19,8 +19,8 @@ internal sealed record DocumentCounts(long Count, long Length, long[] DocumentFr
         var documentFrequencies = new long[terms];
         foreach (var counts in allCounts)
         {
-            count = count + counts.Count;
-            length = length + counts.Length;
+            count += counts.Count;
+            length += counts.Length;
             for (var i = 0; i < terms; i++)
             {
                 documentFrequencies[i] += counts.DocumentFrequencies[i];

@@ -265,7 +265,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private void Write(List<ISessionEvent> events, SessionState state)
     {
         events.ForEach(_ => _snapshotSchedule.RecordEvent(1));
-        var isSnapshotDue = state.Ended is null && _snapshotSchedule.IsDue(state.Trace.Count + state.Meters.Count);
+        var isSnapshotDue = state.Ended is null && _snapshotSchedule.TryBeginSnapshot(state.Trace.Count + state.Meters.Count);
         if (isSnapshotDue)
         {
             // The snapshot includes the running free operations, so their reservations must precede it in the journal.

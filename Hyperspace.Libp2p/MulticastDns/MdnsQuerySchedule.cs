@@ -36,7 +36,7 @@ internal sealed class MdnsQuerySchedule(TimeSpan maxInterval)
     {
         if (_sendRetries < MaxSendRetries)
         {
-            _sendRetries = _sendRetries + 1;
+            _sendRetries++;
             _interval = TimeSpan.Zero;
             DueAt = now + SendRetryDelay;
         }

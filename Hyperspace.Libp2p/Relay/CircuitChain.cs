@@ -112,9 +112,9 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
             plaintext = _arrived.Remove(_received, out var data) ? data.Span : default;
             if (data is not null)
             {
-                _received = _received + 1;
-                _arrivedBytes = _arrivedBytes - SizeOf(data);
-                _bytesToAcknowledge = _bytesToAcknowledge + SizeOf(data);
+                _received++;
+                _arrivedBytes -= SizeOf(data);
+                _bytesToAcknowledge += SizeOf(data);
                 Notify();
             }
 
@@ -242,7 +242,7 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
             circuit.InFlight += segment.IsAcknowledged ? 0 : 1;
         }
 
-        circuit.Sent = circuit.Sent + SizeOf(frame.Data);
+        circuit.Sent += SizeOf(frame.Data);
         _bytesToAcknowledge = 0;
         Notify();
         return frame;
@@ -259,7 +259,7 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
 
         _hasNewFrames = true;
         IsStalled = false;
-        circuit.Received = circuit.Received + SizeOf(frame.Data);
+        circuit.Received += SizeOf(frame.Data);
         _arrivedBytes += !frame.Data.IsEmpty && frame.Sequence >= _received && _arrived.TryAdd(frame.Sequence, frame.Data) ? SizeOf(frame.Data) : 0;
         while (_unacknowledged.TryPeek(out var oldest) && oldest.Sequence < frame.Received)
         {
@@ -276,7 +276,7 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     {
         var size = SizeOf(segment.Data);
         segment.IsAcknowledged = true;
-        _unacknowledgedBytes = _unacknowledgedBytes - size;
+        _unacknowledgedBytes -= size;
         segment.Circuit?.InFlight -= 1;
 
         // The window shrinks when data queues up at the relay, where a small call cannot overtake it. Only large segments are acknowledged immediately.

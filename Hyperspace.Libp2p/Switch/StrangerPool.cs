@@ -60,8 +60,8 @@ internal sealed class StrangerPool(Func<PeerId, bool> isTrusted, PeerTags tags)
         {
             if (_shares.Remove(connection, out var share))
             {
-                _streams = _streams - share.Streams;
-                _bytes = _bytes - share.Bytes;
+                _streams -= share.Streams;
+                _bytes -= share.Bytes;
                 share.IsRemoved = true;
             }
         }
@@ -109,10 +109,10 @@ internal sealed class StrangerPool(Func<PeerId, bool> isTrusted, PeerTags tags)
 
         if (!share.IsRemoved)
         {
-            share.Streams = share.Streams + streams;
-            share.Bytes = share.Bytes + bytes;
-            _streams = _streams + streams;
-            _bytes = _bytes + bytes;
+            share.Streams += streams;
+            share.Bytes += bytes;
+            _streams += streams;
+            _bytes += bytes;
         }
 
         return !share.Connection.IsEvicted;
@@ -168,8 +168,8 @@ internal sealed class StrangerPool(Func<PeerId, bool> isTrusted, PeerTags tags)
                     return _isEnded;
                 }
 
-                _streams = _streams + streams;
-                _bytes = _bytes + bytes;
+                _streams += streams;
+                _bytes += bytes;
                 return true;
             }
         }
@@ -192,7 +192,7 @@ internal sealed class StrangerPool(Func<PeerId, bool> isTrusted, PeerTags tags)
             {
                 var streams = keepsSlot ? 0 : _streams;
                 pool.TryTake(share, -streams, -_bytes, isAllocated: false);
-                _streams = _streams - streams;
+                _streams -= streams;
                 _bytes = 0;
                 _isEnded = true;
             }

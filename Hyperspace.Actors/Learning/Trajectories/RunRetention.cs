@@ -29,7 +29,7 @@ internal sealed class RunRetention(ExperienceLimits limits, Func<string, bool> i
     /// <summary>Returns the IDs to discard after one of this peer's runs was added.</summary>
     public List<string> SelectOwn(SqliteStatements file, StoredTrajectory run)
     {
-        if (!IsDue("own/" + run.TaskType, GetShare(run)))
+        if (!TryBeginCheck("own/" + run.TaskType, GetShare(run)))
         {
             return [];
         }
@@ -43,7 +43,7 @@ internal sealed class RunRetention(ExperienceLimits limits, Func<string, bool> i
     public void EvictCached(SqliteStatements file, StoredTrajectory run, bool isStranger, Action<string> delete)
     {
         var quota = GetMaxLogBytes(limits) * 4;
-        if (isStranger && IsDue("strangers", ((2.0 * run.Size) + RowOverheadBytes) / quota))
+        if (isStranger && TryBeginCheck("strangers", ((2.0 * run.Size) + RowOverheadBytes) / quota))
         {
             // An author's newest run is evicted only after the older runs of all authors.
             const string Strangers = """
@@ -64,12 +64,12 @@ internal sealed class RunRetention(ExperienceLimits limits, Func<string, bool> i
             evicted.ForEach(delete);
         }
 
-        if (IsDue("cached/" + run.TaskType, GetShare(run)))
+        if (TryBeginCheck("cached/" + run.TaskType, GetShare(run)))
         {
             Select(file, run.TaskType, IsCached, limits.MaxRecordsPerTaskType, limits.MaxRecordsPerAuthor).ForEach(delete);
         }
 
-        if (IsDue("all", 1.0 / limits.MaxRecords))
+        if (TryBeginCheck("all", 1.0 / limits.MaxRecords))
         {
             ShrinkLargestTaskTypes(file, delete);
         }
@@ -109,7 +109,7 @@ internal sealed class RunRetention(ExperienceLimits limits, Func<string, bool> i
     private double GetShare(StoredTrajectory run) =>
         Math.Max(1.0 / Math.Min(limits.MaxRecordsPerTaskType, limits.MaxRecordsPerAuthor), (double)run.Size / limits.MaxBytesPerTaskType);
 
-    private bool IsDue(string limit, double addedShare)
+    private bool TryBeginCheck(string limit, double addedShare)
     {
         if (_addedShares.Count >= MaxCounters)
         {

@@ -186,7 +186,7 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
         events.ForEach(ChannelFaults.HitAfter);
         events.ForEach(OnEventPersisted);
         _pace.RecordEvent(events.Count);
-        if (_pace.IsDue(TrackedRequestCount))
+        if (_pace.TryBeginSnapshot(TrackedRequestCount))
         {
             SaveSnapshot(_toSnapshot(written));
         }

@@ -14,16 +14,21 @@ internal sealed class SnapshotPolicy(int minEvents)
     /// <summary>Counts an event that was persisted or recovered.</summary>
     public void RecordEvent(int bytes)
     {
-        _events = _events + 1;
-        _bytes = _bytes + bytes;
+        _events++;
+        _bytes += bytes;
     }
 
     /// <summary>Returns whether a snapshot is due. If so, starts counting events toward the next one.</summary>
     /// <param name="bytes">The expected size of the snapshot, in bytes.</param>
-    public bool IsDue(long bytes)
+    public bool TryBeginSnapshot(long bytes)
     {
-        var due = _events >= minEvents && _bytes >= bytes;
-        (_events, _bytes) = due ? (0, 0) : (_events, _bytes);
-        return due;
+        if (_events < minEvents || _bytes < bytes)
+        {
+            return false;
+        }
+
+        _events = 0;
+        _bytes = 0;
+        return true;
     }
 }

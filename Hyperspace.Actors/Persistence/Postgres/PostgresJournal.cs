@@ -37,7 +37,7 @@ internal sealed class PostgresJournal(Config config) : SqlWriteJournal(config)
             {
                 // A retry resumes after this event.
                 fromSequenceNr = replayed.SequenceNr + 1;
-                max = max - 1;
+                max--;
                 recoveryCallback(replayed);
             }));
 

@@ -27,7 +27,7 @@ internal sealed class SponsoredTransactions(TimeProvider time)
             }
 
             _payers[payer] = used;
-            _total = _total + Cost;
+            _total += Cost;
             return true;
         }
     }

@@ -14,7 +14,7 @@ public class SnapshotPolicyTests
             // The state stays at the size of 100 events, because new events replace old content.
             pace.RecordEvent(50);
             written += 50;
-            if (pace.IsDue(5_000))
+            if (pace.TryBeginSnapshot(5_000))
             {
                 snapshots += 5_000;
             }
@@ -27,7 +27,7 @@ public class SnapshotPolicyTests
             .Count(_ =>
             {
                 pace.RecordEvent(50);
-                return pace.IsDue(1);
+                return pace.TryBeginSnapshot(1);
             });
         Assert.Equal(3, due);
     }
