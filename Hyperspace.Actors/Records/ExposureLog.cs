@@ -19,6 +19,9 @@ public sealed class ExposureLog
     // The end of an unnamed agent's context is unknown, so a working day is assumed.
     private const int UnnamedHours = 12;
 
+    // An agent's own text is never outside text, so the stored format uses this origin for a working tree.
+    private const TextOrigin CheckoutMarker = TextOrigin.Agent;
+
     private readonly Lock _gate = new();
     private readonly RecordExchange _records;
     private readonly TimeProvider _time;
@@ -34,21 +37,21 @@ public sealed class ExposureLog
 
     private long Hour => _time.GetUtcNow().ToUnixTimeSeconds() / 3600;
 
-    private List<Exposure> Entries =>
-        field ??= [.. _records.FindBySlot(Slot).FirstOrDefault(record => record.Audience.IsPrivate)?.TryParse(Exposures.Parser)?.Items ?? []];
+    private List<Exposure> Entries => field ??= Load();
 
     /// <summary>Records a hook's event. A call to the peer does not name its session, so it is attributed to the sessions that are calling.</summary>
     /// <param name="session">The session.</param>
-    /// <param name="isCalling">Whether a call to this peer starts (true) or has ended (false). Null for any other event.</param>
+    /// <param name="call">The event's effect on the session's call to this peer.</param>
     /// <param name="hasReadWeb">Whether the session reads a web page.</param>
     /// <param name="checkouts">The working trees of the session's folder and then of the event's folders. Null means no repository.</param>
-    public void OnSession(LocalReader session, bool? isCalling, bool hasReadWeb, IReadOnlyList<string?> checkouts)
+    public void OnSession(LocalReader session, PeerCallChange call, bool hasReadWeb, IReadOnlyList<string?> checkouts)
     {
         lock (_gate)
         {
             var known = _sessions.Find(other => other.Reader.Id == session.Id) ?? new Session(session, checkouts[0], Hour, IsCalling: false);
+            var isCalling = call == PeerCallChange.None ? known.IsCalling : call == PeerCallChange.Started;
             _sessions.Remove(known);
-            _sessions.Add(known with { Hour = Hour, IsCalling = isCalling ?? known.IsCalling });
+            _sessions.Add(known with { Hour = Hour, IsCalling = isCalling });
             _sessions.RemoveRange(0, Math.Max(0, _sessions.Count - MaxEntries));
             if (hasReadWeb)
             {
@@ -58,7 +61,7 @@ public sealed class ExposureLog
             // Most sessions never leave their repository, and their hooks must not wait for the disk.
             if (checkouts.Any(checkout => checkout is not null && checkout != known.Checkout))
             {
-                Add([.. checkouts.Append(known.Checkout).OfType<string>().Select(checkout => CreateEntry(session.Id, TextOrigin.Agent, checkout))]);
+                Add([.. checkouts.Append(known.Checkout).OfType<string>().Select(checkout => CreateEntry(session.Id, CheckoutMarker, checkout))]);
             }
         }
     }
@@ -93,11 +96,23 @@ public sealed class ExposureLog
         }
     }
 
-    private static bool IsCheckout(Exposure entry) => entry.Origin == TextOrigin.Agent;
+    private static bool IsCheckout(Exposure entry) => entry.Origin == CheckoutMarker;
 
     private static bool IsRun(Exposure entry) => entry.Reader.StartsWith(LocalReader.RunPrefix, StringComparison.Ordinal);
 
     private static bool IsClient(Exposure entry) => entry.Reader.StartsWith(LocalReader.ClientPrefix, StringComparison.Ordinal);
+
+    private List<Exposure> Load()
+    {
+        var stored = _records.FindBySlot(Slot).FirstOrDefault(record => record.Type == EnvelopeTypes.Exposures && record.Audience.IsPrivate);
+        if (stored is null)
+        {
+            return [];
+        }
+
+        // A malformed payload throws, because an empty log would make every reader trusted.
+        return [.. Exposures.Parser.ParseFrom(stored.Payload.Span).Items];
+    }
 
     private TextOrigin FindOrigin(LocalReader reader, bool includesOwn)
     {
@@ -105,6 +120,8 @@ public sealed class ExposureLog
         {
             var sessions = FindSessions(reader);
             var readings = Entries.Where(entry => sessions.Contains(entry.Reader) || MayBeSameAgent(entry, reader) || (includesOwn && IsOwn(entry, reader)));
+
+            // The least trusted reading decides. origin.proto orders the values: Agent < Web < Stranger.
             return readings.Select(entry => entry.Origin).DefaultIfEmpty(TextOrigin.Agent).Max();
         }
     }

@@ -54,9 +54,14 @@ internal sealed class HookResponder(
 
     private void Track(HookInput input, HookEvent observed)
     {
-        bool? isCalling = input.CallsPeer || observed is HookEvent.PromptSubmitted ? observed is HookEvent.ToolRequested : null;
+        var call = (observed, input.CallsPeer) switch
+        {
+            (HookEvent.ToolRequested, true) => PeerCallChange.Started,
+            (HookEvent.PromptSubmitted, _) or (_, true) => PeerCallChange.Ended,
+            _ => PeerCallChange.None,
+        };
         var places = new WorkPlaces(input, directory.Projects).List((observed as HookEvent.ToolRequested)?.Action);
-        exposures.OnSession(LocalReader.ForSession(input.Session, input.Folder), isCalling, input.ReadsWeb, places);
+        exposures.OnSession(LocalReader.ForSession(input.Session, input.Folder), call, input.ReadsWeb, places);
         if (observed is HookEvent.PromptSubmitted)
         {
             repositories.Remember(input.Folder);
