@@ -13,6 +13,7 @@ using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
 using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Members;
@@ -27,19 +28,23 @@ public sealed class MemberToolSales(ActorSystem system)
     private readonly ToolSales _sales = new();
     private readonly BorrowedLocks _locks = new(system);
 
-    /// <summary>The member's tools and the function that creates its payment methods. Set when the actor system starts.</summary>
-    internal (MemberToolServer Tools, Func<PayOptions, HttpShop> CreateShop) Services { private get; set; }
+    /// <summary>The member's tools. Set when the actor system starts.</summary>
+    internal MemberToolServer Tools { private get; set; } = null!;
+
+    /// <summary>Creates the member's payment methods. Set when the actor system starts.</summary>
+    internal Func<PayOptions, HttpShop> CreateShop { private get; set; } = null!;
 
     /// <summary>Starts selling, after the member has joined. Returns false if the leader does not sell over HTTP.</summary>
     public async Task<bool> TryStartAsync(PayOptions options)
     {
         // The leader accepts only the challenges that name its own URL.
-        if (await _cluster.Outbound.AskAsync<PayUrl>(_cluster.Gateway, new GetPayUrl(), CancellationToken.None).ConfigureAwait(false) is not { } leader)
+        var leader = await _cluster.Outbound.AskAsync<PayUrl>(_cluster.Gateway, new GetPayUrl(), CancellationToken.None).ConfigureAwait(false);
+        if (leader is null)
         {
             return false;
         }
 
-        _sales.Shop = Services.CreateShop(options with { PublicUrl = new Uri(leader.Url) });
+        _sales.Shop = CreateShop(options with { PublicUrl = new Uri(leader.Url) });
         _sales.Shop.Sold += (payer, micro) => system.Report(new VoucherCharged(payer, micro));
         return true;
     }
@@ -60,10 +65,9 @@ public sealed class MemberToolSales(ActorSystem system)
     /// <summary>Serves a request, or returns null if the leader must serve it. Cancellation stops only the wait for a sale that has started.</summary>
     public async Task<SaleResponse?> TryServeAsync(SaleRequest request, CancellationToken cancellationToken)
     {
-        if (
-            await Services.Tools.FindReadyToolAsync(request.Tool, cancellationToken).ConfigureAwait(false)
-            is not { Definition: { Streams: false, Price.IsZero: false, Audience.IsPublic: true } tool }
-        )
+        var ready = await Tools.FindReadyToolAsync(request.Tool, cancellationToken).ConfigureAwait(false);
+        var tool = ready?.Definition;
+        if (tool is null || tool.Streams || tool.Price.IsZero || !tool.Audience.IsPublic)
         {
             return null;
         }
@@ -76,11 +80,8 @@ public sealed class MemberToolSales(ActorSystem system)
         }
 
         // The signature is checked first, so that only a channel's payer can wait for its lock.
-        if (
-            request.FindBatchPayment() is not { } json
-            || BatchPayment.Read(json) is not { IsRefund: false, Deposit: null } payment
-            || !_sales.Shop!.GetBatchOffers(tool.Price).Any(offer => offer.Chain.ChainId == payment.Terms.ChainId && offer.Validate(payment) is null)
-        )
+        var payment = ReadVoucher(request);
+        if (payment is null || !MatchesOffer(payment, tool.Price))
         {
             return null;
         }
@@ -120,6 +121,15 @@ public sealed class MemberToolSales(ActorSystem system)
         }
     }
 
+    private static BatchPayment? ReadVoucher(SaleRequest request)
+    {
+        var payment = request.FindBatchPayment() is { } json ? BatchPayment.Read(json) : null;
+        return payment is { IsRefund: false, Deposit: null } ? payment : null;
+    }
+
+    private bool MatchesOffer(BatchPayment payment, Amount price) =>
+        _sales.Shop!.GetBatchOffers(price).Any(offer => offer.Chain.ChainId == payment.Terms.ChainId && offer.Validate(payment) is null);
+
     private async Task<SaleResponse?> SellAsync(SaleRequest request, BatchPayment payment, CancellationToken cancellationToken)
     {
         var get = new PayeeChannelCommands.Get(payment.ChannelId, null);
@@ -138,7 +148,7 @@ public sealed class MemberToolSales(ActorSystem system)
 
         var response = await _sales.ServeAsync(request, CancellationToken.None).ConfigureAwait(false);
         system.Report(new HttpResponseSent());
-        Services.Tools.CountServedCall();
+        Tools.CountServedCall();
         return response;
     }
 

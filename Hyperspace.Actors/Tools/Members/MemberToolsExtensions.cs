@@ -56,7 +56,9 @@ internal static class MemberToolsExtensions
                 var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache());
                 var seller = Seller.Create(system, resolver, peer, catalog);
                 var server = new MemberToolServer(cluster, catalog, servers, seller, peer);
-                resolver.GetService<MemberToolSales>().Services = (server, pay => HttpShop.Create(seller, pay, resolver, log));
+                var httpSales = resolver.GetService<MemberToolSales>();
+                httpSales.Tools = server;
+                httpSales.CreateShop = pay => HttpShop.Create(seller, pay, resolver, log);
                 cluster.Tools.Subscribe(system, values => server.Update(ReplicatedTools.From(values)));
                 cluster.Inbound.Handle<JoinInvocation>(server.JoinAsync);
                 cluster.Inbound.Handle<StopInvocation>((call, _) => server.StopAsync(call));
