@@ -26,7 +26,8 @@ internal sealed class RetentionActor : JournaledActor
     private readonly CancellationTokenSource _stopping = new();
     private readonly Queue<IActorRef> _waitingCallers = new();
     private RetentionState? _state;
-    private IActorRef? _sweepCaller;
+    private bool _isSweeping;
+    private IActorRef _sweepCaller = ActorRefs.Nobody;
     private long? _sweptAt;
     private RetentionMark? _persisted;
     private long _ticks;
@@ -50,7 +51,8 @@ internal sealed class RetentionActor : JournaledActor
         });
         Command<Sweep>(_ => Begin(Sender));
         Command<Measured>(OnMeasured);
-        Command<Swept>(End);
+        Command<Swept>(swept => End(swept, cause: null));
+        Command<SweepFailed>(failed => End(new Swept(failed.Cause.Message), failed.Cause));
         Command<GetStatus>(_ => Sender.Tell(new RetentionStatus(_state?.Shortened, _error)));
         Command<StopEntity>(_ => Context.Stop(Self));
     }
@@ -71,7 +73,7 @@ internal sealed class RetentionActor : JournaledActor
 
     private void Begin(IActorRef caller)
     {
-        if (_sweepCaller is not null)
+        if (_isSweeping)
         {
             if (!caller.IsNobody())
             {
@@ -81,9 +83,10 @@ internal sealed class RetentionActor : JournaledActor
             return;
         }
 
+        _isSweeping = true;
         _sweepCaller = caller;
         var state = _state;
-        Task.Run(() => MeasureAsync(state)).PipeTo(Self, failure: e => new Swept(e.Message));
+        Task.Run(() => MeasureAsync(state)).PipeTo(Self, failure: e => new SweepFailed(e));
     }
 
     private async Task<Measured> MeasureAsync(RetentionState? state)
@@ -102,16 +105,13 @@ internal sealed class RetentionActor : JournaledActor
         var next = measured.State.Advance(elapsed, _time.GetUtcNow(), measured.Positions, measured.UsedBytes, options);
         _sweptAt = now;
 
-        // An idle peer saves its age only daily. After a restart, the unsaved time counts as downtime.
-        var isIdle =
-            _persisted is { } last && measured.Positions == last.Positions with { Default = last.Positions.Default + 1 } && (next.Age - last.Age).Days == 0;
-        if (isIdle)
+        if (CanSkipPersist(measured.Positions, next.Age))
         {
             Run(next);
             return;
         }
 
-        PersistFor(_sweepCaller!, next, written =>
+        PersistFor(_sweepCaller, next, written =>
         {
             _persisted = new(written.Age, measured.Positions);
             DeleteMessages(LastSequenceNr - 1);
@@ -123,19 +123,33 @@ internal sealed class RetentionActor : JournaledActor
             _state = state;
             var stopping = _stopping.Token;
             Task.Run(() => _sweep.RunAsync(state.GetCutoffs(options), stopping), stopping)
-                .PipeTo(Self, success: error => new Swept(error), failure: e => new Swept(e.Message));
+                .PipeTo(Self, success: error => new Swept(error), failure: e => new SweepFailed(e));
         }
     }
 
-    private void End(Swept swept)
+    // An idle peer saves its age only daily. After a restart, the unsaved time counts as downtime.
+    private bool CanSkipPersist(JournalPositions positions, TimeSpan age)
+    {
+        if (_persisted is not { } last)
+        {
+            return false;
+        }
+
+        var afterOwnEvent = last.Positions with { Default = last.Positions.Default + 1 };
+        var isIdle = positions == afterOwnEvent;
+        var unsavedAge = age - last.Age;
+        return isIdle && unsavedAge.Days == 0;
+    }
+
+    private void End(Swept swept, Exception? cause)
     {
         if (swept.Error is not null)
         {
-            Log.Warning("Failed to delete some old records; will retry: {0}", swept.Error);
+            Log.Warning(cause, "Failed to delete some old records; will retry: {0}", swept.Error);
         }
 
-        _sweepCaller!.Tell(swept);
-        _sweepCaller = null;
+        _sweepCaller.Tell(swept);
+        _isSweeping = false;
         _error = swept.Error;
         if (_waitingCallers.TryDequeue(out var next))
         {
@@ -154,6 +168,8 @@ internal sealed class RetentionActor : JournaledActor
 
     /// <summary>Requests the <see cref="RetentionStatus"/>.</summary>
     public sealed record GetStatus;
+
+    private sealed record SweepFailed(Exception Cause);
 
     private sealed record Measured(RetentionState State, JournalPositions Positions, long UsedBytes);
 }
