@@ -14,7 +14,7 @@ namespace Hyperspace.Host.Cli.Common;
 /// submitted once the peer is available again.
 /// </summary>
 internal sealed class TaskWorker(
-    string data,
+    string dataDirectory,
     RecursiveServe terms,
     Func<AssignedTask, CancellationToken, Task<(JsonNode? Output, string? Error)>> execute,
     TextWriter log
@@ -36,7 +36,7 @@ internal sealed class TaskWorker(
         {
             try
             {
-                using var client = ApiClient.ForDataDirectory(data);
+                using var client = ApiClient.ForDataDirectory(dataDirectory);
                 await ServeAsync(client, cancellationToken);
             }
             catch (Exception e) when (IsPeerUnavailable(e) && !cancellationToken.IsCancellationRequested)
@@ -96,7 +96,7 @@ internal sealed class TaskWorker(
 
         try
         {
-            var (output, error) = await execute(task, cancellation.Token);
+            var (output, error) = await RunProgramAsync(task, cancellation.Token);
             if (!cancellation.IsCancellationRequested)
             {
                 await log.WriteLineAsync($"{id}: {(error is null ? "done" : Print.EscapeLine(error))}");
@@ -113,6 +113,20 @@ internal sealed class TaskWorker(
         }
     }
 
+    private async Task<(JsonNode? Output, string? Error)> RunProgramAsync(AssignedTask task, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await execute(task, cancellationToken);
+        }
+        catch (Exception e) when (e is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
+        {
+            // The message can contain local paths, so the caller receives only the exception's type.
+            await log.WriteLineAsync($"{task.TaskId}: {Print.EscapeLine(e.Message)}");
+            return (null, $"The worker failed to run the task ({e.GetType().Name}).");
+        }
+    }
+
     private async Task SubmitResultAsync(string id, JsonNode? output, string? error, CancellationToken cancellationToken)
     {
         IRequest<NotedTask> result = error is null ? new RecursiveComplete(id, Values.ToElement(output)) : new RecursiveFail(id, error);
@@ -120,7 +134,7 @@ internal sealed class TaskWorker(
         {
             try
             {
-                using var client = ApiClient.ForDataDirectory(data);
+                using var client = ApiClient.ForDataDirectory(dataDirectory);
                 await client.CallAsync(result, cancellationToken);
                 return;
             }
