@@ -218,19 +218,24 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
         Services = null;
         _status.IsMember = false;
-        if (joining.IsCompletedSuccessfully && await joining is { } selling)
+        try
         {
-            await selling.StopAsync(_status.LeaderGateway == gateway && !system.WhenTerminated.IsCompleted ? DrainTimeout : TimeSpan.Zero);
-            host.Services.GetRequiredService<MemberToolSales>().OnServerStopped();
+            if (joining.IsCompletedSuccessfully && await joining is { } selling)
+            {
+                await selling.StopAsync(_status.LeaderGateway == gateway && !system.WhenTerminated.IsCompleted ? DrainTimeout : TimeSpan.Zero);
+                host.Services.GetRequiredService<MemberToolSales>().OnServerStopped();
+            }
+
+            await LeaveAsync(system, gateway);
+            await host.StopAsync(CancellationToken.None);
         }
-
-        await LeaveAsync(system, gateway);
-        await host.StopAsync(CancellationToken.None);
-
-        // Rethrows the failure of the join, if any.
-        if (await joining is { } server)
+        finally
         {
-            await server.DisposeAsync();
+            // Rethrows the failure of the join, if any.
+            if (await joining is { } server)
+            {
+                await server.DisposeAsync();
+            }
         }
     }
 
