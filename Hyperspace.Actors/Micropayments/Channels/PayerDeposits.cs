@@ -20,7 +20,8 @@ internal sealed class PayerDeposits(PayerMachine machine)
     /// <summary>The refusal for a scoped token's payment that needs a deposit.</summary>
     public static readonly Refusal TokenCannotDeposit = new(
         ErrorCodes.PaymentOverDeposit,
-        "The payment needs a deposit, which a token cannot make. Ask the user to deposit with micropayments.channel.open and its 'chain' parameter."
+        "The payment needs a deposit, which a token cannot make. "
+            + "Ask the user to close any credit channel to this seller, and to call micropayments.channel.open with 'chain'."
     );
 
     private const int MaxAcknowledgmentRetries = 6;

@@ -100,7 +100,10 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
         if (remaining.IsZero || budget.MicroUnits > remaining.MicroUnits)
         {
             throw JsonRpcException.FromRefusal(
-                new(ErrorCodes.BudgetExceeded, $"The channel's budget is {budget}, but the token has {remaining} left of its limit. Use a smaller budget.")
+                new(
+                    ErrorCodes.BudgetExceeded,
+                    $"The channel's budget is {budget}, but the token has {remaining} left of its limit. Use a smaller budget or a new token."
+                )
             );
         }
     }
