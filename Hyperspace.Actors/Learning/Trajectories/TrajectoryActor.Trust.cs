@@ -30,7 +30,6 @@ internal sealed partial class TrajectoryActor
 
     private void RegisterTrustHandlers()
     {
-        _trustVersion = _services.Access.Directory.Version;
         Timers.StartPeriodicTimer(nameof(TrajectoryMessages.CheckTrust), TrajectoryMessages.CheckTrust.Instance, TrustCheckInterval);
         Receive<TrajectoryMessages.CheckTrust>(_ =>
         {

@@ -48,6 +48,9 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         _taskType = taskType;
         _services = services;
         _registry = registry;
+
+        // Read before any run is ranked, so that a change during the load is noticed.
+        _trustVersion = services.Access.Directory.Version;
         _state = CreateEmptyState();
         Loading();
     }
