@@ -71,7 +71,7 @@ internal sealed class QuotaActor : JournaledActor
         var allowance = _allowances.GetValueOrDefault(spend.Key) ?? new(spend.Key);
         if (spend.Weight <= 0 || _admittedClaims.Contains(spend))
         {
-            Sender.Tell(allowance);
+            Sender.Tell(new AllowanceStored(allowance.FullAt));
         }
         else if (spend.ClaimId is not null && !allowance.Covers(spend.Weight, now))
         {
@@ -83,7 +83,7 @@ internal sealed class QuotaActor : JournaledActor
             {
                 Store(written);
                 RememberClaim(spend);
-                Sender.Tell(written);
+                Sender.Tell(new AllowanceStored(written.FullAt));
                 SaveSnapshotEvery(SnapshotEvery, CreateSnapshot);
             });
         }

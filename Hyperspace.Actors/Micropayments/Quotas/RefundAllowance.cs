@@ -6,7 +6,7 @@ namespace Hyperspace.Actors.Micropayments.Quotas;
 /// <summary>An allowance of <see cref="ChannelLimits.RefundsPerWindow"/> refunds that refills continuously. Each change is persisted whole.</summary>
 /// <param name="Key">A payer for its claims, or a payer and a tool for its failed calls.</param>
 /// <param name="FullAt">The time at which the allowance is full again.</param>
-internal sealed record RefundAllowance(string Key, DateTimeOffset FullAt = default) : IInternalMessage
+internal sealed record RefundAllowance(string Key, DateTimeOffset FullAt = default)
 {
     /// <summary>The time in which an empty allowance becomes full.</summary>
     public static readonly TimeSpan Window = TimeSpan.FromDays(1);
@@ -22,11 +22,14 @@ internal sealed record RefundAllowance(string Key, DateTimeOffset FullAt = defau
     }
 }
 
-/// <summary>Counts a refund in <see cref="QuotaActor"/>. Replies with the persisted <see cref="RefundAllowance"/>, or with a refusal.</summary>
+/// <summary>Counts a refund in <see cref="QuotaActor"/>. Replies with <see cref="AllowanceStored"/>, or with a refusal.</summary>
 /// <param name="Key">The allowance's key.</param>
 /// <param name="Weight">The number of refunds, or 0 to read the allowance.</param>
 /// <param name="ClaimId">Identifies a claim, which counts once and is refused beyond the allowance. Null for a refund that is never refused.</param>
 internal sealed record SpendAllowance(string Key, double Weight, string? ClaimId = null) : IInternalMessage;
+
+/// <summary>The time at which a stored allowance is full again. The event cannot be the reply, because only the leader has its serializer.</summary>
+internal sealed record AllowanceStored(DateTimeOffset FullAt) : IInternalMessage;
 
 /// <summary>The snapshot of <see cref="QuotaActor"/>.</summary>
 internal sealed record QuotaSnapshot(QuotaState Totals, IReadOnlyList<RefundAllowance> Allowances);

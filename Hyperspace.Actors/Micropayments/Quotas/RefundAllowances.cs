@@ -95,15 +95,15 @@ internal sealed class RefundAllowances(IReadOnlyActorRegistry registry, TimeProv
             copy.IsLoaded |= stored is not null;
             if (stored?.FullAt > copy.Allowance.FullAt)
             {
-                copy.Allowance = stored;
+                copy.Allowance = copy.Allowance with { FullAt = stored.FullAt };
             }
         }
     }
 
-    private Task<Reply<RefundAllowance>> AskAsync(SpendAllowance spend, TimeSpan timeout) =>
+    private Task<Reply<AllowanceStored>> AskAsync(SpendAllowance spend, TimeSpan timeout) =>
         registry.TryGet<ActorKeys.Quotas>(out var quotas)
-            ? quotas.AskEntityAsync<RefundAllowance>(spend, timeout, static (_, _) => TimedOut)
-            : Task.FromResult<Reply<RefundAllowance>>(TimedOut);
+            ? quotas.AskEntityAsync<AllowanceStored>(spend, timeout, static (_, _) => TimedOut)
+            : Task.FromResult<Reply<AllowanceStored>>(TimedOut);
 
     private Copy GetCopy(string key)
     {

@@ -10,6 +10,7 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Ledger;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Contracts;
@@ -193,6 +194,16 @@ public class MemberToolCallTests(PostgresServer server)
 
         Assert.Equal(2 * LocalCluster.Price, (await buyer.BuyAsync(cluster.Gateway, 1))["cost"]!.GetValue<decimal>());
         Assert.Equal(served, member.Status.ServedCallCount);
+    }
+
+    [ThoroughFact]
+    public async Task Member_counts_a_claim_in_the_leaders_refund_allowance()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var member = await cluster.JoinAsync();
+        var allowances = member.Services.GetRequiredService<DailyQuotas>().Refunds;
+
+        await Eventually.TrueAsync(async () => await allowances.AdmitClaimAsync("payer", "claim", micro: 1) is null);
     }
 
     [ThoroughFact]
