@@ -1,5 +1,8 @@
+using System.Text;
 using Google.Protobuf;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
@@ -9,11 +12,18 @@ namespace Hyperspace.Actors.Records;
 
 /// <summary>
 /// Tracks the outside text that each local reader has received, and the repositories in which each coding agent's session has worked (ADR-0071).
-/// The log is a private record, because an agent's context outlives a restart of the peer. This type is thread-safe.
+/// The log is a private record, because an agent's context outlives a restart of the peer. If the record is lost, all coding agents count as
+/// exposed for a working day. This type is thread-safe.
 /// </summary>
 public sealed class ExposureLog
 {
+    /// <summary>The file with the log's version at the latest change for a coding agent. Without it, a lost log would look like an empty one.</summary>
+    internal const string VersionFileName = "exposures-version";
+
     private const string Slot = "exposures";
+
+    // The reader of the entry that replaces lost entries.
+    private const string LostReader = "lost/";
     private const int MaxEntries = 256;
 
     // The end of an unnamed agent's context is unknown, so a working day is assumed.
@@ -24,18 +34,22 @@ public sealed class ExposureLog
 
     private readonly Lock _gate = new();
     private readonly RecordExchange _records;
+    private readonly string _dataDirectory;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly List<Session> _sessions = [];
 
-    internal ExposureLog(RecordExchange records, TimeProvider time, ILogger<ExposureLog> log)
+    internal ExposureLog(RecordExchange records, string dataDirectory, TimeProvider time, ILogger<ExposureLog> log)
     {
         _records = records;
+        _dataDirectory = dataDirectory;
         _time = time;
         _log = log;
     }
 
     private long Hour => _time.GetUtcNow().ToUnixTimeSeconds() / 3600;
+
+    private string VersionPath => Path.Combine(_dataDirectory, VersionFileName);
 
     private List<Exposure> Entries => field ??= Load();
 
@@ -102,16 +116,63 @@ public sealed class ExposureLog
 
     private static bool IsClient(Exposure entry) => entry.Reader.StartsWith(LocalReader.ClientPrefix, StringComparison.Ordinal);
 
+    private static bool IsLoss(Exposure entry) => entry.Reader == LostReader;
+
+    private static bool MayAffectAgents(Exposure entry) => !IsClient(entry) && entry.Reader != LocalReader.ScriptId;
+
+    // The fixed width lets versions be compared as strings.
+    private static string GetVersion(SignedEnvelope record) => $"{record.Time.WallMs:x16}{record.Time.Counter:x8}";
+
+    private static List<Exposure>? TryParse(SignedEnvelope record)
+    {
+        try
+        {
+            return [.. Exposures.Parser.ParseFrom(record.Payload.Span).Items];
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null;
+        }
+    }
+
     private List<Exposure> Load()
     {
-        var stored = _records.FindBySlot(Slot).FirstOrDefault(record => record.Type == EnvelopeTypes.Exposures && record.Audience.IsPrivate);
-        if (stored is null)
+        var expected = File.Exists(VersionPath) ? File.ReadAllText(VersionPath) : null;
+
+        // A salvaged file can contain earlier versions, with or without the latest.
+        var versions = _records.FindBySlot(Slot).Where(record => record.Type == EnvelopeTypes.Exposures && record.Audience.IsPrivate);
+        if (versions.MaxBy(record => record.Time) is not { } stored)
         {
-            return [];
+            return expected is null ? [] : RecordLoss([]);
         }
 
-        // A malformed payload throws, because an empty log would make every reader trusted.
-        return [.. Exposures.Parser.ParseFrom(stored.Payload.Span).Items];
+        var entries = TryParse(stored);
+        if (entries is null || string.CompareOrdinal(GetVersion(stored), expected) < 0)
+        {
+            return RecordLoss(entries ?? []);
+        }
+
+        // The log comes from an earlier build, a backup or another process of the cluster.
+        if (expected is null && entries.Exists(MayAffectAgents))
+        {
+            WriteVersion(stored);
+        }
+
+        return entries;
+    }
+
+    private List<Exposure> RecordLoss(List<Exposure> remaining)
+    {
+        var notice =
+            "The log of the outside text that coding agents have read was lost. "
+            + $"For about {UnnamedHours} hours, their new lessons and notes are held as if they had read a stranger's text. "
+            + "Start new agent sessions, and review the held text with 'hyperspace lessons pending'.";
+        _log.LogWarning("{Notice}", notice);
+        TryWrite(DataNotices.FileName, () => DataNotices.Add(_dataDirectory, notice));
+
+        List<Exposure> entries = [.. remaining, CreateEntry(LostReader, TextOrigin.Stranger)];
+        SaveAsync(entries, affectsAgents: true).LogFailure(_log, "save that the log of outside text was lost");
+        return entries;
     }
 
     private TextOrigin FindOrigin(LocalReader reader, bool includesOwn)
@@ -119,6 +180,12 @@ public sealed class ExposureLog
         lock (_gate)
         {
             var sessions = FindSessions(reader);
+            var isAgent = !reader.IsIsolated && (reader.Id != LocalReader.ScriptId || sessions.Count > 0);
+            if (isAgent && Entries.Exists(entry => IsLoss(entry) && IsRecent(entry.Hour)))
+            {
+                return TextOrigin.Stranger;
+            }
+
             var readings = Entries.Where(entry => sessions.Contains(entry.Reader) || MayBeSameAgent(entry, reader) || (includesOwn && IsOwn(entry, reader)));
 
             // The least trusted reading decides. origin.proto orders the values: Agent < Web < Stranger.
@@ -195,20 +262,42 @@ public sealed class ExposureLog
 
         // Each group has its own limit, so that many short-lived clients or sessions cannot erase an agent's reading.
         var newestFirst = Entries.Concat(added).Reverse().DistinctBy(entry => (entry.Reader, entry.Origin, entry.Folder, entry.HasSession));
-        var groups = newestFirst.GroupBy(entry => (IsClient(entry), IsCheckout(entry)));
+        var groups = newestFirst.GroupBy(entry => (IsClient(entry), IsCheckout(entry), IsLoss(entry)));
         var kept = groups.SelectMany(group => group.Take(MaxEntries)).Reverse().ToList();
         Entries.Clear();
         Entries.AddRange(kept);
-        SaveAsync(new Exposures { Items = { Entries } }).LogFailure(_log, "save that an agent has read outside text");
+        SaveAsync(Entries, added.Exists(MayAffectAgents)).LogFailure(_log, "save that an agent has read outside text");
     }
 
     // The text may have been paid for, so a full disk must not withhold it.
-    private async Task SaveAsync(Exposures all)
+    private async Task SaveAsync(List<Exposure> entries, bool affectsAgents)
     {
+        var all = new Exposures { Items = { entries } };
         var record = _records.Sign(EnvelopeTypes.Exposures, all.ToByteArray(), Audience.Private, Slot);
+        if (affectsAgents)
+        {
+            // The version is written first, so that a failed save counts as a loss after a restart.
+            WriteVersion(record);
+        }
+
         if (await _records.PublishAsync(record).ConfigureAwait(false) is { Refusal: { } refusal })
         {
             _log.LogWarning("Failed to save that an agent has read outside text. Restart the agent if you restart the peer. {Reason}", refusal.Message);
+        }
+    }
+
+    private void WriteVersion(SignedEnvelope record) =>
+        TryWrite(VersionFileName, () => PrivateFiles.Write(VersionPath, Encoding.UTF8.GetBytes(GetVersion(record))));
+
+    private void TryWrite(string fileName, Action write)
+    {
+        try
+        {
+            write();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _log.LogWarning("Failed to write {File}. Check the disk. {Reason}", fileName, e.Message);
         }
     }
 

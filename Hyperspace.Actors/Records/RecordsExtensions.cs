@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Records;
 
-/// <summary>Adds the record store to a peer, and declares its file.</summary>
+/// <summary>Adds the record store to a peer, and declares its files.</summary>
 public static partial class RecordsExtensions
 {
     /// <inheritdoc cref="StoreManifest"/>
@@ -19,7 +19,8 @@ public static partial class RecordsExtensions
                 Owner = Primitive.Records,
                 SharedTables = () => RecordTable.Shared,
                 Salvage = RecordTable.Salvage,
-            }
+            },
+            new DataFile(ExposureLog.VersionFileName)
         );
 
     /// <summary>Registers <see cref="RecordStore"/>, <see cref="RecordExchange"/>, <see cref="OutcomeLog"/> and <see cref="CircleModeration"/>.</summary>
@@ -31,6 +32,7 @@ public static partial class RecordsExtensions
             )
             .AddSingleton(s => new ExposureLog(
                 s.GetRequiredService<RecordExchange>(),
+                s.GetRequiredService<PeerOptions>().DataDirectory,
                 s.GetRequiredService<TimeProvider>(),
                 s.GetRequiredService<ILogger<ExposureLog>>()
             ))

@@ -1,5 +1,7 @@
 using System.Text.Json;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Records;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
@@ -131,6 +133,76 @@ public sealed class CallerTests : VirtualTimeTest, IDisposable
         Assert.Matches("for the circle", await RememberAsync(CreateAgent() with { Folder = _git["blog"] }));
     }
 
+    [Theory]
+    [InlineData("damaged")]
+    [InlineData("malformed")]
+    [InlineData("outdated")]
+    public async Task Lost_log_holds_only_agents_text_across_a_restart_and_for_a_limited_time(string loss)
+    {
+        await CreateAgent().CallAsync(_read);
+        var records = _ada.Get<RecordExchange>();
+        var first = Assert.Single(records.FindBySlot("exposures"));
+        var agent = CreateAgent() with { Folder = _git["blog"] };
+        await agent.CallAsync(_read);
+        switch (loss)
+        {
+            case "damaged":
+                DamageLog();
+                break;
+            case "malformed":
+                await records.PublishAsync(records.Sign(first.Type, new byte[] { 0xFF }, first.Audience, first.SlotOrId));
+                break;
+            default:
+                await records.DiscardAsync([Assert.Single(records.FindBySlot(first.SlotOrId)).Id]);
+                await records.PublishAsync(first);
+                break;
+        }
+
+        await _ada.RestartAsync();
+        var program = agent with { User = "program", Client = "sdk" };
+        Assert.Equal("public", (await program.CallAsync(CreateNote("public"))).Audience);
+        Assert.Equal("team", await WriteAsync(program with { Client = null }));
+        Assert.Equal("team", await WriteAsync(agent with { User = "person" }));
+        Assert.True(await IsLossReportedAsync());
+
+        await _ada.RestartAsync();
+        Assert.True(await agent.CallAsync(new LessonsAdd("Planted.")) is { Audience: "private", HeldFor: "team" });
+
+        _ada.Clock.Skew = TimeSpan.FromHours(13);
+        await _ada.RestartAsync();
+        Assert.Equal("team", await WriteAsync(agent));
+    }
+
+    [Theory]
+    [InlineData("agent", FileDamage.Missing, true)]
+    [InlineData("agent", FileDamage.Header, false)]
+    [InlineData("program", FileDamage.Missing, false)]
+    [InlineData("person", FileDamage.Missing, false)]
+    public async Task Damaged_file_holds_text_only_if_an_agents_reading_is_lost(string reader, FileDamage damage, bool isLost)
+    {
+        await new TestCaller(_ada, reader, _git["shop"]).CallAsync(_read);
+        await _ada.StopAsync();
+        _ada.Disk.Damage(RecordStore.FileName, damage);
+        await _ada.StartAsync();
+        await _ada.CallAsPersonAsync(new CircleAddRepository(_git.Create("wiki")));
+
+        Assert.Equal(isLost ? "private" : "team", await WriteAsync(CreateAgent() with { Folder = _git["wiki"] }));
+        Assert.Equal(isLost, await IsLossReportedAsync());
+    }
+
+    [Fact]
+    public async Task Log_without_a_version_file_is_accepted_and_its_later_loss_is_detected()
+    {
+        await CreateAgent().CallAsync(_read);
+        File.Delete(Path.Combine(_ada.DataDirectory, ExposureLog.VersionFileName));
+        await _ada.RestartAsync();
+        Assert.Equal("team", await WriteAsync(CreateAgent() with { Folder = _git["blog"] }));
+
+        DamageLog();
+        await _ada.RestartAsync();
+        Assert.Matches("stays private", await RememberAsync(CreateAgent()));
+    }
+
     [Fact]
     public async Task Only_a_person_opens_the_dashboard_or_binds_a_token_or_a_folder_to_a_circle()
     {
@@ -155,6 +227,15 @@ public sealed class CallerTests : VirtualTimeTest, IDisposable
 
     private static async Task AssertRefusedAsync<T>(TestCaller caller, IRequest<T> request) =>
         Assert.Matches("[Oo]nly a person", (await Assert.ThrowsAsync<CommandException>(() => caller.CallAsync(request))).Message);
+
+    private void DamageLog()
+    {
+        const string Damage = "UPDATE records SET bytes = zeroblob(length(bytes)) WHERE slot = 'exposures'";
+        SqliteFile.Open(Path.Combine(_ada.DataDirectory, RecordStore.FileName), Damage).Dispose();
+    }
+
+    private async Task<bool> IsLossReportedAsync() =>
+        (await _ada.CallAsync(new NodeDiagnose())).Findings.Any(finding => finding.Problem.Contains("log of the outside text", StringComparison.Ordinal));
 
     private TestCaller CreateAgent() => new(_ada, "agent", _git["shop"]);
 
