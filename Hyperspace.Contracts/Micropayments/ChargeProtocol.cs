@@ -120,8 +120,11 @@ public static class ChargeCommands
 /// <param name="WasServed">Whether the request was already served.</param>
 public sealed record ChargeAccepted(PayerKey PayerKey, string PaymentId, bool IsDuplicate, bool WasServed)
 {
-    /// <summary>Whether the payment was refunded because the tool failed on an earlier attempt of the same request.</summary>
+    /// <summary>Whether the payment was refunded because an earlier attempt of the same request failed or was interrupted.</summary>
     public bool WasRefunded { get; init; }
+
+    /// <summary>Whether the payment was accepted before a restart and has no outcome. The request may have run, so it must not start again.</summary>
+    public bool WasInterrupted { get; init; }
 }
 
 /// <summary>Reports whether a failed request was charged.</summary>

@@ -23,7 +23,8 @@ public sealed class PaymentFaultTests() : RealTimeTest(usesTcp: true)
     private TestPeer _buyer = null!;
     private TestPeer _seller = null!;
 
-    public static TheoryData<string> Points => [.. ChargeFaults.All.Where(point => point != ChargeFaults.Refunded), .. FetchFaults.All];
+    public static TheoryData<string> Points =>
+        [.. ChargeFaults.All.Where(point => point is not (ChargeFaults.Accepted or ChargeFaults.Ran or ChargeFaults.Refunded)), .. FetchFaults.All];
 
     public override async Task DisposeAsync()
     {
@@ -42,7 +43,7 @@ public sealed class PaymentFaultTests() : RealTimeTest(usesTcp: true)
         var last = await Network.PollAsync(() => FetchAsync(session, point), answer => answer.EndsWith(" paid", StringComparison.Ordinal));
         await session.UntilSpentAsync(Price);
         await AssertSettledOnceAsync();
-        Assert.Equal(Expected(point), (last, tool.Served));
+        Assert.Equal(("200 paid", 1), (last, tool.Served));
     }
 
     /// <summary>
@@ -58,23 +59,27 @@ public sealed class PaymentFaultTests() : RealTimeTest(usesTcp: true)
         tool.Break(false);
 
         await RecoverAsync(victim);
-        Assert.Equal("402 refused", await FetchAsync(session, "given-back"));
+        Assert.Equal("409 refused", await FetchAsync(session, "given-back"));
         Assert.Equal("200 paid", await FetchAsync(session, "given-back"));
         await AssertSettledOnceAsync();
         Assert.Equal((Price, Price), await session.GetBudgetAsync());
     }
 
-    /// <summary>
-    /// Returns the expected final response and the number of tool runs for the single payment. A seller that is killed while a tool runs cannot determine how
-    /// far the tool got, so it runs the tool again: two runs are better for the payer than none. A call that was journaled as served never runs again, because
-    /// its result was journaled with it.
-    /// </summary>
-    private static (string Answer, int Runs) Expected(string point) =>
-        point switch
-        {
-            ChargeFaults.Ran => ("200 paid", 2),
-            _ => ("200 paid", 1),
-        };
+    /// <summary>The restarted seller cannot determine whether the tool ran, so it refunds the call at both points. Only a new payment runs the tool.</summary>
+    [ThoroughTheory]
+    [InlineData(ChargeFaults.Accepted, 0)]
+    [InlineData(ChargeFaults.Ran, 1)]
+    public async Task Call_interrupted_by_a_seller_crash_is_refunded_and_not_run_again(string point, int runs)
+    {
+        var (victim, tool, session) = await StartAsync(point);
+        Assert.StartsWith("PAYMENT_PENDING", await FetchAsync(session, point), StringComparison.Ordinal);
+
+        await RecoverAsync(victim);
+        Assert.Equal(("409 refused", runs), (await FetchAsync(session, point), tool.Served));
+        Assert.Equal(("200 paid", runs + 1), (await FetchAsync(session, point), tool.Served));
+        await AssertSettledOnceAsync();
+        Assert.Equal((Price, Price), await session.GetBudgetAsync());
+    }
 
     /// <summary>
     /// Makes settlement fail on chain by moving the buyer's tokens away, then funds the buyer again. The buyer's next request makes the seller settle the

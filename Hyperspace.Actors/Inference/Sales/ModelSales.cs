@@ -164,7 +164,7 @@ public sealed class ModelSales
 
     private async Task<SaleResponse?> SellForPermitAsync(HttpShop shop, Checkout checkout, Quote? quote, string product, string? fingerprint)
     {
-        // The journal accepts an unserved permit again, so that a request can be retried after a crash.
+        // The journal accepts a permit again while its request is running, but a retry cannot join a completion.
         var (permit, problem) = checkout.Authorize(product, fingerprint!, key: null);
         if (permit is null || !_permitsInUse.TryAdd((permit.Account, permit.RequestId), true))
         {
@@ -176,7 +176,7 @@ public sealed class ModelSales
             var refusal = await permit.ValidateAsync().ConfigureAwait(false) ?? await permit.AcceptAsync(isRetry: false).ConfigureAwait(false);
             if (permit.IsUsed || refusal?.Code == ErrorCodes.AlreadyServed)
             {
-                refusal = Reused;
+                refusal = await permit.RefundUnservedAsync().ConfigureAwait(false) ?? Reused;
             }
 
             if (refusal is not null)

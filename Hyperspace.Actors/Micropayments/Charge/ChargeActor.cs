@@ -155,7 +155,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         // The journal stores milliseconds, and the recovered state must equal the live state.
         var now = DateTimeOffset.FromUnixTimeMilliseconds(_time.GetUtcNow().ToUnixTimeMilliseconds());
         var decision = _state.Decide(accept, _options, now);
-        if (decision.Reply is ChargeAccepted { WasServed: false, WasRefunded: false } accepted)
+        if (decision.Reply is ChargeAccepted { IsDuplicate: false } accepted)
         {
             _state = _state with { InService = _state.InService.Add(accepted.PaymentId) };
         }

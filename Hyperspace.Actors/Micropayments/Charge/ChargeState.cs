@@ -53,8 +53,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
     public ulong OwedMicro { get; init; }
 
     /// <summary>
-    /// The payments for the requests that this process is currently serving. The set is deliberately not persisted. It is empty after a crash, which lets a
-    /// payer retry an interrupted request.
+    /// The payments for the requests that this process is currently serving. The set is deliberately not persisted. It is empty after a crash, which
+    /// identifies the interrupted requests.
     /// </summary>
     public ImmutableHashSet<string> InService { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
@@ -168,7 +168,14 @@ internal sealed record ChargeState(PayerKey PayerKey)
     }
 
     private ChargeAccepted CreateRepeatedReply(ChargePayment payment) =>
-        new(PayerKey, payment.Authorization.PaymentId, IsDuplicate: true, payment.IsServed) { WasRefunded = payment.Settlement == SettlementStatus.Refunded };
+        new(PayerKey, payment.Authorization.PaymentId, IsDuplicate: true, payment.IsServed)
+        {
+            WasRefunded = payment.Settlement == SettlementStatus.Refunded,
+            WasInterrupted = IsInterrupted(payment),
+        };
+
+    private bool IsInterrupted(ChargePayment payment) =>
+        payment is { Settlement: SettlementStatus.Open, IsServed: false } && !InService.Contains(payment.Authorization.PaymentId);
 
     public ChargeDecision Decide(ChargeCommands.Served served)
     {
@@ -257,12 +264,12 @@ internal sealed record ChargeState(PayerKey PayerKey)
     public IEnumerable<ChargePayment> GetSettleable(DateTimeOffset now) => Open.Select(id => Payments[id]).Where(p => CanSettle(p, now));
 
     /// <summary>
-    /// Returns refund events for payments whose requests were interrupted when this peer stopped. The payer may still retry such a request, so a payment is not
-    /// refunded until the time when it would normally be settled.
+    /// Returns refund events for payments whose requests were interrupted when this peer stopped. If only the actor restarted, such a request can still
+    /// finish, so a payment is not refunded until the time when it would normally be settled.
     /// </summary>
     public IReadOnlyList<ChargeEvents.Refunded> GetAbandonedRefunds(PayOptions options, DateTimeOffset now) =>
         [
-            .. Open.Where(id => Payments[id] is { IsServed: false } payment && !InService.Contains(id) && IsDue(payment, options, now))
+            .. Open.Where(id => IsInterrupted(Payments[id]) && IsDue(Payments[id], options, now))
                 .Select(id => new ChargeEvents.Refunded(id, "This peer stopped before it served the request.", now)),
         ];
 

@@ -34,14 +34,20 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
         ErrorCodes.PeerUnreachable,
         "Could not check the payment because the chain is unreachable. Nothing was charged. Try again."
     );
+    private static readonly Refusal Unserved = new(
+        ErrorCodes.AlreadyServed,
+        "An earlier attempt of this request failed or was interrupted, and may have run. Nothing was charged, and its payment will never be collected. "
+            + "To run the request again, send it with a new payment."
+    );
 
     private readonly ChargeAuthorization _authorization = charge.Authorization;
     private readonly PayerKey _payer = charge.Authorization.PayerKey;
     private PaymentProblem? _invalid;
+    private bool _wasInterrupted;
 
     public override string Account => _payer.Value;
 
-    /// <summary>Whether an earlier request with this payment failed and was refunded.</summary>
+    /// <summary>Whether an earlier request with this payment failed or was interrupted, and was refunded.</summary>
     public bool WasRefunded { get; private set; }
 
     /// <summary>Converts the refusal of a sale to a payment problem. Returns null if a new payment would not fix the error.</summary>
@@ -52,9 +58,6 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
             ErrorCodes.PaymentInsufficient => PaymentProblem.Insufficient(refusal.Message),
             ErrorCodes.Conflict when key is not null => null,
             ErrorCodes.PayerOwes or ErrorCodes.InvalidAmount or ErrorCodes.Conflict => PaymentProblem.NotVerified(refusal.Message),
-            ErrorCodes.AlreadyServed when WasRefunded => PaymentProblem.NotVerified(
-                "This payment was refunded after a failed call and cannot be reused. To pay again, answer a new payment challenge."
-            ),
             _ => null,
         };
 
@@ -121,11 +124,39 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
         {
             RequestId = accepted.PaymentId;
             IsRetry = accepted.IsDuplicate;
-            IsUsed = accepted.WasServed || accepted.WasRefunded;
+            IsUsed = accepted.WasServed || accepted.WasRefunded || accepted.WasInterrupted;
             WasRefunded = accepted.WasRefunded;
+            _wasInterrupted = accepted.WasInterrupted;
         }
 
         return reply.Refusal;
+    }
+
+    public override async ValueTask<Reply<ToolOutcome>> ReplayAsync(ToolOutcome? stored)
+    {
+        if (stored is null && await RefundUnservedAsync().ConfigureAwait(false) is { } refusal)
+        {
+            return refusal;
+        }
+
+        return await base.ReplayAsync(stored).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Ensures that a used payment is refunded if its request was not served. Returns the refusal for the retry, or null if the request was served. The request
+    /// must not be running in this process.
+    /// </summary>
+    public async Task<Refusal?> RefundUnservedAsync()
+    {
+        if (!_wasInterrupted)
+        {
+            return WasRefunded ? Unserved : null;
+        }
+
+        // The refund is journaled before it is reported, so that a late result cannot be charged.
+        var reply = await AskAsync<ChargeEnded>(new ChargeCommands.Failed(_payer, RequestId, "The request was interrupted.")).ConfigureAwait(false);
+        WasRefunded = reply.Value is { IsRefunded: true };
+        return WasRefunded ? Unserved : Unknown;
     }
 
     public override async ValueTask<Refusal?> SettleAsync(Amount total, PaidOutcome? result = null)

@@ -85,8 +85,8 @@ public sealed class PayFailureTests : IAsyncLifetime
         // After a restart the cached response is gone. The refunded credential is rejected and the client must pay again.
         await _shop.RestartAsync();
         using var late = await _shop.PostAsync(mpp: credential);
-        Assert.Equal(HttpStatusCode.PaymentRequired, late.StatusCode);
-        Assert.Contains("was refunded", await late.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Equal(HttpStatusCode.Conflict, late.StatusCode);
+        Assert.Contains("Nothing was charged", await late.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
     [Fact]

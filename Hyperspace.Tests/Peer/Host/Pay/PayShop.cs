@@ -103,7 +103,8 @@ internal sealed class PayShop : IAsyncDisposable
         string? mpp = null,
         string? x402 = null,
         string? key = null,
-        string? xPayment = null
+        string? xPayment = null,
+        CancellationToken cancellationToken = default
     )
     {
         var request = new HttpRequestMessage(HttpMethod.Post, Url(tool)) { Content = new StringContent(body) };
@@ -117,7 +118,7 @@ internal sealed class PayShop : IAsyncDisposable
             }
         }
 
-        return Client.SendAsync(request);
+        return Client.SendAsync(request, cancellationToken);
     }
 
     private async Task OpenAsync()

@@ -92,9 +92,9 @@ public sealed class PayTests : IAsyncLifetime
     public async Task Ten_thousand_challenges_have_distinct_ids()
     {
         var ids = new ConcurrentBag<string>();
-        await Parallel.ForEachAsync(Enumerable.Range(0, 10_000), new ParallelOptions { MaxDegreeOfParallelism = 32 }, async (_, _) =>
+        await Parallel.ForEachAsync(Enumerable.Range(0, 10_000), new ParallelOptions { MaxDegreeOfParallelism = 32 }, async (_, stop) =>
         {
-            using var response = await _shop.PostAsync();
+            using var response = await _shop.PostAsync(cancellationToken: stop);
             ids.Add(MppChallenge.ReadAll([response.Challenge()]).Single().Id);
         });
         Assert.Equal(10_000, ids.Distinct(StringComparer.Ordinal).Count());
@@ -217,6 +217,38 @@ public sealed class PayTests : IAsyncLifetime
         gate.SetResult();
         Assert.Contains("run 1", await BodyAsync(credential, null, "k"), StringComparison.Ordinal);
         Assert.Equal(1, _shop.Echo.Runs);
+    }
+
+    [Theory]
+    [InlineData(false, null)]
+    [InlineData(true, null)]
+    [InlineData(true, "k")]
+    public async Task Interrupted_call_is_refunded_and_runs_again_only_for_a_new_payment(bool isX402, string? key)
+    {
+        using var unpaid = await _shop.PostAsync();
+        var mpp = isX402 ? null : _payer.Mpp(unpaid.Challenge());
+        var x402 = isX402 ? _payer.X402(unpaid.Required(), DateTimeOffset.UtcNow) : null;
+        _shop.Echo.Gate = new TaskCompletionSource();
+        using var gone = new CancellationTokenSource();
+        var call = _shop.PostAsync(mpp: mpp, x402: x402, key: key, cancellationToken: gone.Token);
+        await Eventually.TrueAsync(() => _shop.Echo.Runs > 0);
+        await gone.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
+
+        // The first retry causes the refund, and the second finds it in the journal.
+        for (var i = 0; i < 2; i++)
+        {
+            await _shop.RestartAsync();
+            _shop.Echo.Gate = EchoRunner.Open();
+            using var retry = await _shop.PostAsync(mpp: mpp, x402: x402, key: key);
+            Assert.Equal((HttpStatusCode.Conflict, 1), (retry.StatusCode, _shop.Echo.Runs));
+            Assert.Contains("Nothing was charged", await retry.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+            Assert.Equal((1, 0UL), await ChargesAsync());
+        }
+
+        Assert.Empty(_shop.Chain.Submitted);
+        Assert.Contains("run 2", await BodyAsync(null, _payer.X402(unpaid.Required(), DateTimeOffset.UtcNow), "k"), StringComparison.Ordinal);
+        Assert.Equal((2, 1000UL), await ChargesAsync());
     }
 
     [Fact]

@@ -45,7 +45,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
 
         await _engine.RestartAsync();
         replies = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => AskAsync(Accept(1, "a"))));
-        Assert.All(replies, reply => Assert.Equal(new ChargeAccepted(_payer.Key, Id(1), IsDuplicate: true, WasServed: false), reply));
+        Assert.All(replies, reply => Assert.Equal(new ChargeAccepted(_payer.Key, Id(1), IsDuplicate: true, WasServed: false) { WasInterrupted = true }, reply));
         await AskAsync(new ChargeCommands.Served(_payer.Key, Id(1)));
 
         await _engine.RestartAsync();

@@ -54,13 +54,13 @@ public class ChargeStateTests
     }
 
     [Fact]
-    public void Only_the_same_request_can_reuse_a_credential_after_a_crash_before_service()
+    public void Unserved_payment_is_reported_as_interrupted_after_a_crash()
     {
         var state = Accepted(new ChargeState(Payer.Key), 1, "a") with { InService = [] };
         Assert.Equal(ErrorCodes.Conflict, Refused(state, Accept(1, "b")));
         var decision = state.Decide(Accept(1, "a"), Options, Now);
         Assert.Null(decision.Event);
-        Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), IsDuplicate: true, WasServed: false), decision.Reply);
+        Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), IsDuplicate: true, WasServed: false) { WasInterrupted = true }, decision.Reply);
     }
 
     [Fact]
@@ -304,6 +304,26 @@ public class ChargeStateTests
             Assert.True(state.UnsettledMicro <= Options.MaxUnsettledMicro || state.Payments.Values.Any(p => p.Attempt > 0));
             Assert.Equal(state.UnsettledMicro, state.UnsettledByToken.Values.Aggregate(0UL, (a, b) => a + b));
             Assert.True(state.Open.SetEquals(state.Payments.Where(p => p.Value.Settlement == SettlementStatus.Open).Select(p => p.Key)));
+        }
+    }
+
+    [Property]
+    public void No_payment_from_before_a_crash_can_start_a_run(byte[] outcomes, bool signsAgain)
+    {
+        var state = new ChargeState(Payer.Key);
+        foreach (var (nonce, outcome) in outcomes.Take(4).Index())
+        {
+            state = Accepted(state, nonce, "a", $"k{nonce}");
+            state = (outcome % 3) switch
+            {
+                0 => Served(state, nonce),
+                1 => state.Apply(state.Decide(Failed(nonce), Now).Event!),
+                _ => state,
+            };
+            state = ((ChargeSnapshot)ChargeJournal.Format.FromBytes("charge-snapshot:1", ChargeJournal.Format.ToBytes(new ChargeSnapshot(state)))).State;
+
+            var retry = Assert.IsType<ChargeAccepted>(state.Decide(Accept(signsAgain ? 99 : nonce, "a", $"k{nonce}"), Options, Now).Reply);
+            Assert.Equal((outcome % 3 == 0, outcome % 3 == 1 && !signsAgain, outcome % 3 == 2), (retry.WasServed, retry.WasRefunded, retry.WasInterrupted));
         }
     }
 
