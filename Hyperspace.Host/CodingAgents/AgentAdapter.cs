@@ -15,6 +15,9 @@ internal abstract class AgentAdapter(UserEnvironment user, string name, string t
     /// <summary>The variables that the agent sets for its shell commands.</summary>
     public abstract IReadOnlyList<string> ShellVariables { get; }
 
+    /// <summary>The strings that identify the agent in the User-Agent header of its model requests, in any case.</summary>
+    public virtual IReadOnlyList<string> UserAgents => [Name];
+
     /// <summary>The folder of the skills that only this agent loads.</summary>
     public string SkillsFolder => Path.Combine(Folder, "skills");
 
@@ -29,6 +32,9 @@ internal abstract class AgentAdapter(UserEnvironment user, string name, string t
 
     /// <summary>The instruction file that the agent loads in every project.</summary>
     public abstract string UserInstructions { get; }
+
+    /// <summary>The agent's own instruction files, which can be imported as lessons.</summary>
+    public virtual InstructionPaths ProjectInstructions => new(@"AGENTS\.md");
 
     /// <summary>Whether an instruction file can include another with <c>@PATH</c>.</summary>
     public virtual bool ImportsInstructions => false;

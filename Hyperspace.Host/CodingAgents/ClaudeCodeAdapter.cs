@@ -23,6 +23,9 @@ internal sealed partial class ClaudeCodeAdapter(UserEnvironment user)
 
     public override IReadOnlyList<string> ShellVariables => ["CLAUDECODE"];
 
+    // The common prefix of claude-cli and claude-code.
+    public override IReadOnlyList<string> UserAgents => ["claude-c"];
+
     public override string SharedSkillsFolder => SkillsFolder;
 
     // Only some older versions used the XDG folder.
@@ -30,6 +33,9 @@ internal sealed partial class ClaudeCodeAdapter(UserEnvironment user)
         [Path.Combine(Folder, "projects"), Path.Combine(User.Home, DefaultFolder, "projects"), Path.Combine(User.ConfigFolder, Id, "projects")];
 
     public override string UserInstructions => Path.Combine(Folder, "CLAUDE.md");
+
+    public override InstructionPaths ProjectInstructions =>
+        new(@"(?:\.claude/)?CLAUDE(?:\.local)?\.md|\.claude/(?:rules|projects/[^/]+/memory)/.+\.mdc?", DefaultFolder, "CLAUDE.local.md");
 
     public override bool ImportsInstructions => true;
 

@@ -30,6 +30,8 @@ internal sealed class CodexAdapter(UserEnvironment user) : AgentAdapter(user, "c
 
     public override string UserInstructions => Path.Combine(Folder, "AGENTS.md");
 
+    public override InstructionPaths ProjectInstructions => new(@"AGENTS(?:\.override)?\.md", PersonalFile: "AGENTS.override.md");
+
     public override string HookFile => Path.Combine(Folder, "hooks.json");
 
     public override IReadOnlyList<HookSubscription> Hooks => [new("UserPromptSubmit"), new("SessionStart"), new("PreToolUse"), new("PostToolUse")];

@@ -17,6 +17,8 @@ internal sealed partial class CopilotAdapter(UserEnvironment user)
 
     public override string UserInstructions => Path.Combine(Folder, "copilot-instructions.md");
 
+    public override InstructionPaths ProjectInstructions => new(@"\.github/(?:copilot-instructions\.md|instructions/.+\.mdc?)", ".github");
+
     public override string HookFile => Path.Combine(Folder, "hooks", "hyperspace.json");
 
     public override IReadOnlyList<HookSubscription> Hooks =>

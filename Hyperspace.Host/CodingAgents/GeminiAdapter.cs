@@ -18,9 +18,13 @@ internal sealed partial class GeminiAdapter(UserEnvironment user)
 
     public override IReadOnlyList<string> ShellVariables => ["GEMINI_CLI"];
 
+    public override IReadOnlyList<string> UserAgents => ["gemini-cli", "geminicli"];
+
     public override string SharedSkillsFolder => Path.Combine(User.GetPath(Variable, ""), ".agents", "skills");
 
     public override string UserInstructions => Path.Combine(Folder, "GEMINI.md");
+
+    public override InstructionPaths ProjectInstructions => new(@"GEMINI\.md");
 
     public override bool ImportsInstructions => true;
 

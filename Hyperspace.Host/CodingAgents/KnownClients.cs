@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Hyperspace.Actors.Configuration;
 
 namespace Hyperspace.Host.CodingAgents;
@@ -13,6 +14,20 @@ internal static class KnownClients
 
     /// <summary>The variables that coding agents set in their shells, including agents without an adapter.</summary>
     public static string[] ShellVariables => ["AI_AGENT", "CURSOR_AGENT", "QWEN_CODE", .. Agents.SelectMany(agent => agent.ShellVariables)];
+
+    /// <summary>The strings that identify coding agents in a User-Agent header, including agents without an adapter.</summary>
+    public static string[] UserAgents => ["cursor", "qwen-code", "qwencode", .. Agents.SelectMany(agent => agent.UserAgents)];
+
+    /// <summary>The names of the Markdown files without an extension from which clients without an adapter read instructions.</summary>
+    public static string[] RuleFiles => [".cursorrules", ".windsurfrules", ".clinerules"];
+
+    /// <summary>The instruction files in a project, including those of clients without an adapter.</summary>
+    public static InstructionPaths[] ProjectInstructions =>
+        [
+            new(@"\.cursor/rules/.+\.mdc?", ".cursor"),
+            .. RuleFiles.Select(name => new InstructionPaths(Regex.Escape(name))),
+            .. Agents.Select(agent => agent.ProjectInstructions),
+        ];
 
     /// <summary>Returns a user's coding agents.</summary>
     public static IReadOnlyList<AgentAdapter> LocateAgents(UserEnvironment user) =>

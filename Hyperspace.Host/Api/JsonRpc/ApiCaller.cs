@@ -1,10 +1,10 @@
-using System.Text.RegularExpressions;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Tokens;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.CodingAgents;
 using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Host.Api.JsonRpc;
@@ -29,7 +29,7 @@ internal enum CallerKind
 /// <param name="Scope">The scope of the client's token, or null for the owner.</param>
 /// <param name="Audience">The only audience that the client may use, or null if its token is not bound.</param>
 /// <param name="TokenId">The ID of the client's scoped token, or null if it has none.</param>
-internal sealed partial record ApiCaller(TokenScope? Scope, Audience? Audience = null, string? TokenId = null)
+internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, string? TokenId = null)
 {
     /// <summary>The message that refuses a program's approval.</summary>
     public const string PersonRequired = "Only a person can approve this. Nothing was changed. Ask the user to do it in their own terminal.";
@@ -128,6 +128,8 @@ internal sealed partial record ApiCaller(TokenScope? Scope, Audience? Audience =
     private static string? Read(HttpRequest http, string header) =>
         http.Headers[header].ToString() is { Length: > 0 } value ? Uri.UnescapeDataString(value) : null;
 
+    private static bool NamesCodingAgent(string userAgent) => KnownClients.UserAgents.Any(name => userAgent.Contains(name, StringComparison.OrdinalIgnoreCase));
+
     private CallerKind GetKind(HttpRequest http) =>
         Read(http, RequestScope.UserHeader) switch
         {
@@ -137,7 +139,7 @@ internal sealed partial record ApiCaller(TokenScope? Scope, Audience? Audience =
             "agent" => CallerKind.CodingAgent,
 
             // A stranger's model controls the whole agent that it serves, including that agent's MCP calls and shell.
-            _ when http.Path.StartsWithSegments("/v1") && AgentProduct().IsMatch(http.Headers.UserAgent.ToString()) => CallerKind.CodingAgent,
+            _ when http.Path.StartsWithSegments("/v1") && NamesCodingAgent(http.Headers.UserAgent.ToString()) => CallerKind.CodingAgent,
             _ => CallerKind.Program,
         };
 
@@ -149,7 +151,4 @@ internal sealed partial record ApiCaller(TokenScope? Scope, Audience? Audience =
             { IsCodingAgent: true } => LocalReader.ForCodingAgent(Read(http, RequestScope.RunHeader), Folder),
             _ => LocalReader.ForScript(Folder),
         };
-
-    [GeneratedRegex("claude-c|codex|gemini-?cli|opencode|copilot|cursor|qwen-?code", RegexOptions.IgnoreCase)]
-    private static partial Regex AgentProduct();
 }

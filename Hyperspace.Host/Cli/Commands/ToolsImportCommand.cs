@@ -5,6 +5,7 @@ using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Mcp.Import;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
@@ -21,7 +22,7 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
         var from = new Option<string?>("--from")
         {
             Description =
-                "Import the servers of an MCP client (claude, cursor, vscode, codex, gemini, opencode, windsurf) or of a configuration file. "
+                $"Import the servers of an MCP client ({string.Join(", ", KnownClients.All.Select(client => client.Name))}) or of a configuration file. "
                 + "All enabled tools are imported. They are private unless you pass --audience.",
         };
         var input = new Option<string[]>("--input") { Description = "The value of an ${input:ID} variable, as ID=VALUE. Can be repeated." };

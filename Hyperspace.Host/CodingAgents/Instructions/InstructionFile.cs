@@ -10,10 +10,13 @@ namespace Hyperspace.Host.CodingAgents.Instructions;
 /// <summary>A file with instructions or memories for a coding agent.</summary>
 /// <param name="FullName">The file's canonical path.</param>
 /// <param name="Root">The root of the project to which the file applies, or else the file's folder.</param>
-internal sealed partial record InstructionFile(string FullName, string Root)
+internal sealed record InstructionFile(string FullName, string Root)
 {
     private const int MaxBytes = 1024 * 1024;
     private const int MaxDepth = 8;
+
+    private static readonly InstructionPaths[] ClientPaths = KnownClients.ProjectInstructions;
+    private static readonly Regex KnownPath = new($"^(?<location>.*?/)??(?:{string.Join('|', ClientPaths.Select(paths => paths.Pattern))})$");
 
     /// <summary>The canonical paths of the files that clients load in every project.</summary>
     public static IEnumerable<string> UserFiles => KnownClients.Agents.Select(agent => FilePaths.ResolveLinks(agent.UserInstructions));
@@ -22,10 +25,10 @@ internal sealed partial record InstructionFile(string FullName, string Root)
     public string Source => IsInRepository ? RelativePath : $"{Path.GetFileName(FullName)}#{PathHash}";
 
     /// <summary>The subfolder of the project to which the file applies, or an empty string for the whole project.</summary>
-    public string Location => IsInRepository ? KnownPath().Match(RelativePath).Groups["location"].Value : "";
+    public string Location => IsInRepository ? KnownPath.Match(RelativePath).Groups["location"].Value : "";
 
     /// <summary>Whether the file belongs to the user instead of the team.</summary>
-    public bool IsPersonal => !IsInRepository || Path.GetFileName(FullName) is "CLAUDE.local.md" or "AGENTS.override.md";
+    public bool IsPersonal => !IsInRepository || ClientPaths.Any(paths => paths.PersonalFile == Path.GetFileName(FullName));
 
     // A client's own files stay personal in a repository of dotfiles.
     private bool IsInRepository =>
@@ -41,8 +44,11 @@ internal sealed partial record InstructionFile(string FullName, string Root)
     private string RelativePath => Path.GetRelativePath(Root, FullName).Replace('\\', '/');
 
     /// <summary>Returns whether a path names instructions instead of a transcript.</summary>
-    public static bool IsMarkdown(string path) =>
-        Path.GetExtension(path).ToLowerInvariant() is ".md" or ".mdc" or ".markdown" or ".cursorrules" or ".windsurfrules" or ".clinerules";
+    public static bool IsMarkdown(string path)
+    {
+        var extension = Path.GetExtension(path).ToLowerInvariant();
+        return extension is ".md" or ".mdc" or ".markdown" || KnownClients.RuleFiles.Contains(extension);
+    }
 
     /// <summary>Describes a file. An agent's memories of the current project belong to that project.</summary>
     public static InstructionFile At(string path, GitRepository? current)
@@ -65,8 +71,8 @@ internal sealed partial record InstructionFile(string FullName, string Root)
         };
         var files = new FileSystemEnumerable<string>(folder, (ref entry) => entry.ToFullPath(), options)
         {
-            ShouldIncludePredicate = (ref entry) => !entry.IsDirectory && KnownPath().IsMatch(entry.ToFullPath().Replace('\\', '/')),
-            ShouldRecursePredicate = (ref entry) => IsSearched(entry.FileName) && !Path.Exists(Path.Combine(entry.ToFullPath(), ".git")),
+            ShouldIncludePredicate = (ref entry) => !entry.IsDirectory && KnownPath.IsMatch(entry.ToFullPath().Replace('\\', '/')),
+            ShouldRecursePredicate = (ref entry) => IsSearched(entry.FileName.ToString()) && !Path.Exists(Path.Combine(entry.ToFullPath(), ".git")),
         };
         return files.Order(StringComparer.Ordinal);
     }
@@ -91,18 +97,11 @@ internal sealed partial record InstructionFile(string FullName, string Root)
             _ => File.ReadAllText(FullName),
         };
 
-    private static bool IsSearched(ReadOnlySpan<char> folderName) =>
+    private static bool IsSearched(string folderName) =>
         folderName switch
         {
-            ".claude" or ".cursor" or ".github" => true,
             "node_modules" or "vendor" or "site-packages" => false,
-            _ => !folderName.StartsWith('.'),
+            ['.', ..] => ClientPaths.Any(paths => paths.HiddenFolder == folderName),
+            _ => true,
         };
-
-    [GeneratedRegex(
-        @"^(?<location>.*?/)??(?:(?:AGENTS(?:\.override)?|(?:\.claude/)?CLAUDE(?:\.local)?|GEMINI|\.github/copilot-instructions)\.md"
-            + @"|\.(?:cursor|windsurf|cline)rules"
-            + @"|\.(?:cursor/rules|claude/rules|claude/projects/[^/]+/memory|github/instructions)/.+\.mdc?)$"
-    )]
-    private static partial Regex KnownPath();
 }

@@ -35,6 +35,31 @@ public sealed class InstructionTests : IDisposable
         Assert.Equal(200, lessons.Sum(lesson => lesson.AsSpan().Count("table")));
     }
 
+    [Theory]
+    [InlineData("AGENTS.md", false)]
+    [InlineData("AGENTS.override.md", true)]
+    [InlineData("CLAUDE.local.md", true)]
+    [InlineData(".claude/CLAUDE.md", false)]
+    [InlineData(".claude/rules/db/money.md", false)]
+    [InlineData("GEMINI.md", false)]
+    [InlineData(".github/copilot-instructions.md", false)]
+    [InlineData(".github/instructions/money.md", false)]
+    [InlineData(".cursor/rules/money.mdc", false)]
+    [InlineData(".clinerules", false)]
+    public void File_of_each_client_is_found_and_applies_to_its_folder(string name, bool isPersonal)
+    {
+        _project.CreateSubdirectory(".git");
+        var path = Path.Combine(_project.FullName, "src", name);
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        File.WriteAllText(path, Money);
+        File.WriteAllText(Path.Combine(_project.FullName, "README.md"), Money);
+
+        var file = new InstructionFile(Assert.Single(InstructionFile.FindIn(_project.FullName, isRecursive: true)), _project.FullName);
+
+        Assert.Equal("src/", file.Location);
+        Assert.Equal(isPersonal, file.IsPersonal);
+    }
+
     [Fact]
     public void Rule_in_a_subfolder_counts_as_loaded()
     {
