@@ -1,4 +1,5 @@
 using Akka.Event;
+using Hyperspace.Libp2p;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Common;
@@ -10,24 +11,10 @@ public static partial class TaskLogging
     /// <param name="task">The running task.</param>
     /// <param name="log">The owner's log.</param>
     /// <param name="action">The words that complete "Failed to", for example "save the outcomes".</param>
-    public static void LogFailure(this Task task, ILoggingAdapter log, string action) => OnFailure(task, error => log.Warning(error, "Failed to {0}.", action));
+    public static void LogFailure(this Task task, ILoggingAdapter log, string action) => task.OnFailure(error => log.Warning(error, "Failed to {0}.", action));
 
     /// <inheritdoc cref="LogFailure(Task, ILoggingAdapter, string)"/>
-    public static void LogFailure(this Task task, ILogger log, string action) => OnFailure(task, error => LogFailed(log, error, action));
-
-    private static void OnFailure(Task task, Action<Exception> report) =>
-        _ = task.ContinueWith(
-            failed =>
-            {
-                if (failed.Exception?.InnerException is { } error and not (OperationCanceledException or ObjectDisposedException))
-                {
-                    report(error);
-                }
-            },
-            CancellationToken.None,
-            TaskContinuationOptions.OnlyOnFaulted | TaskContinuationOptions.ExecuteSynchronously,
-            TaskScheduler.Default
-        );
+    public static void LogFailure(this Task task, ILogger log, string action) => task.OnFailure(error => LogFailed(log, error, action));
 
     [LoggerMessage(EventId = 3190, Level = Microsoft.Extensions.Logging.LogLevel.Warning, Message = "Failed to {Action}.")]
     private static partial void LogFailed(ILogger logger, Exception exception, string action);

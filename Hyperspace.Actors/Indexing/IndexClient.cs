@@ -1,8 +1,10 @@
 using System.Threading.Channels;
 using Google.Protobuf;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
+using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Indexing;
 
@@ -11,7 +13,8 @@ namespace Hyperspace.Actors.Indexing;
 /// <param name="network">The switch, which supplies round-trip times.</param>
 /// <param name="onUnreachable">Called for each peer that could not be dialed during an operation in which another peer responded.</param>
 /// <param name="time">The time provider.</param>
-internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUnreachable, TimeProvider time)
+/// <param name="log">The log for failures of background requests.</param>
+internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUnreachable, TimeProvider time, ILogger log)
 {
     /// <summary>
     /// The minimum round-trip time to assume for a new peer. Measurements alone could be too low, because all measured peers may be on the local network.
@@ -37,7 +40,7 @@ internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUn
         {
             foreach (var step in lookup.Next())
             {
-                _ = SendAsync(step, operation.CreateRequest(step));
+                SendAsync(step, operation.CreateRequest(step)).LogFailure(log, "send an index request");
             }
 
             if (lookup.IsFinished || await events.Reader.ReadAsync(cancellationToken).ConfigureAwait(false) is not { } apply)

@@ -44,7 +44,7 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
         _node.Stored += entry => _subscriptions.FindAll(s => s.Type == entry.Envelope.Type).ForEach(s => s.Handler(entry.Envelope));
         _publications = new Publications(_node);
         _sync = new ShardSync(_node);
-        _client = new IndexClient(rpc, network, routing.Forget, time);
+        _client = new IndexClient(rpc, network, routing.Forget, time, logger);
         foreach (var method in new[] { RpcMethods.IndexFind, RpcMethods.IndexGet, RpcMethods.IndexSearch, RpcMethods.IndexPut, RpcMethods.IndexSync })
         {
             rpc.Handle(method, (call, _) => new[] { Serve(call) }.ToAsyncEnumerable());

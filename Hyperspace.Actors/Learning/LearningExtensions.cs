@@ -140,7 +140,13 @@ public static class LearningExtensions
         services.AddSingleton<DeliveryLog>();
         services.AddSingleton<HookAdvisor>();
         services.AddSingleton(s => new LessonInventory(Catalog(s), Peers(s)));
-        services.AddSingleton(s => new RecallSearch(Catalog(s), Peers(s), s.GetRequiredService<TimeProvider>(), s.GetService<VectorStore>()));
+        services.AddSingleton(s => new RecallSearch(
+            Catalog(s),
+            Peers(s),
+            s.GetRequiredService<TimeProvider>(),
+            s.GetService<VectorStore>(),
+            s.GetService<ILogger<RecallSearch>>()
+        ));
         services.AddSingleton(s => new LessonSelector(Catalog(s), Search(s), Peers(s)));
         services.AddSingleton(s => new LessonConflicts(Search(s), Catalog(s), Peers(s)));
         services.AddSingleton(s => new LessonOutcomes(

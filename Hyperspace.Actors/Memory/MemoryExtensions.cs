@@ -69,7 +69,8 @@ public static class MemoryExtensions
                     resolver.GetService<ITrafficBudget>(),
                     directory,
                     resolver.GetService<RecordExchange>(),
-                    Random.Shared
+                    Random.Shared,
+                    Logging.GetLogger(system, typeof(MemoryServices))
                 )
                 {
                     SharedList = resolver.GetService<ISharedListEraser>(),

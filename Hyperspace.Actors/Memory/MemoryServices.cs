@@ -1,3 +1,4 @@
+using Akka.Event;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
@@ -32,6 +33,7 @@ namespace Hyperspace.Actors.Memory;
 /// <param name="Directory">The user's circles and trust settings.</param>
 /// <param name="Records">Stores the notes of this peer and of its circles.</param>
 /// <param name="Random">The random source for jitter, which keeps peers from acting simultaneously.</param>
+/// <param name="Log">The log for failures of background work.</param>
 internal sealed record MemoryServices(
     PeerIdentity Identity,
     HybridClock Clock,
@@ -51,7 +53,8 @@ internal sealed record MemoryServices(
     ITrafficBudget Budget,
     IPeerDirectory Directory,
     RecordExchange Records,
-    Random Random
+    Random Random,
+    ILoggingAdapter Log
 )
 {
     /// <summary>The timeout for a request to an actor or another peer.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Memory.Placement;
@@ -145,7 +146,7 @@ internal sealed class NetworkRecall(MemoryServices services)
     )
     {
         // The lookup estimates the size of the network for later searches.
-        _ = services.Ring.LookUpAsync(services.Options.CheckInterval, cancellationToken);
+        services.Ring.LookUpAsync(services.Options.CheckInterval, cancellationToken).LogFailure(services.Log, "look up the ring");
         IndexKey[] terms = [.. request.Terms.Take(MemoryLimits.MaxPrefixes).Select(RingRecords.GetTermKey)];
         var postings = await services.Index.SearchAsync(terms, onProgress: null, cancellationToken).ConfigureAwait(false);
         var keys = RankAuthors(postings.Items, RingRecords.GetKey(services.LocalPeerId));

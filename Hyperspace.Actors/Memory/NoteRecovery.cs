@@ -57,6 +57,7 @@ internal sealed class NoteRecovery(MemoryServices services, IActorRef actor, boo
                 }
 
                 _catchUps[peer] = Task.Run(() => CatchUpAsync(peer));
+                _catchUps[peer].LogFailure(services.Log, "fetch a replica's notes");
             }
 
             // A failed attempt is repeated before the next repair.

@@ -16,6 +16,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using TraceActivity = System.Diagnostics.Activity;
 
 namespace Hyperspace.Host.Process;
@@ -130,7 +131,8 @@ internal static class ApiServer
 
         // Each call starts its own trace instead of joining the trace of a request that can last for days.
         TraceActivity.Current = null;
-        using var client = new JsonRpcSocketConnection(socket, ended.Token);
+        var log = context.RequestServices.GetRequiredService<ILogger<JsonRpcSocketConnection>>();
+        using var client = new JsonRpcSocketConnection(socket, log, ended.Token);
         await client.RunAsync(dispatcher);
     }
 

@@ -430,7 +430,7 @@ public sealed class GossipSubService : IPubSub, ISwitchObserver, IAsyncDisposabl
             _router.RemovePeer(peer, now);
         }
 
-        _ = link.StopAsync();
+        link.StopAsync().OnFailure(e => _options.Logger?.LogError(e, "Failed to write to a GossipSub peer."));
     }
 
     private void OnStreamReopened(PeerLink link)
@@ -497,7 +497,7 @@ public sealed class GossipSubService : IPubSub, ISwitchObserver, IAsyncDisposabl
 
                     break;
                 case GossipEffectKind.Connect:
-                    _ = _dialer.ConnectAsync(effect.Peer, effect.SignedRecord);
+                    _dialer.ConnectAsync(effect.Peer, effect.SignedRecord).OnFailure(e => _options.Logger?.LogError(e, "Failed to dial a GossipSub peer."));
                     break;
                 case GossipEffectKind.Deliver or GossipEffectKind.Validate:
                     inbox!.Add(effect);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Hyperspace.Libp2p.PubSub;
+using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.GossipSub;
 
@@ -60,7 +61,7 @@ internal sealed class MessageDelivery(
             else
             {
                 await validators.AcquireSlotAsync(cancellationToken).ConfigureAwait(false);
-                _ = ValidateInBackgroundAsync(from, message, delivery);
+                ValidateInBackgroundAsync(from, message, delivery).OnFailure(e => options.Logger?.LogError(e, "Failed to deliver a GossipSub message."));
             }
         }
 

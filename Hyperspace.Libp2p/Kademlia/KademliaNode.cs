@@ -122,7 +122,7 @@ internal sealed class KademliaNode : IAsyncDisposable
 
         if (shouldProbe)
         {
-            _ = ProbeAsync(questionable.Peer);
+            ProbeAsync(questionable.Peer).OnFailure(e => _logger.LogError(e, "Failed to probe a Kademlia peer."));
         }
 
         return isFirstEntry;

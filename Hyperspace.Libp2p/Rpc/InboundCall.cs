@@ -314,20 +314,18 @@ internal sealed class InboundCall(
     }
 
     private void Abandon(IAsyncEnumerator<ReadOnlyMemory<byte>> frames, Task<bool> next, RpcCall call) =>
-        _ = next.ContinueWith(
-            async ended =>
-            {
-                if (ended.Exception?.InnerException is { } e and not OperationCanceledException)
-                {
-                    logger.LogWarning(e, "RPC handler for {Method} failed after the server had stopped waiting for its result.", call.Method);
-                }
+        DisposeAfterAsync(frames, next, call).OnFailure(e => logger.LogWarning(e, "Failed to dispose the RPC handler for {Method}.", call.Method));
 
-                await frames.DisposeAsync().ConfigureAwait(false);
-            },
-            CancellationToken.None,
-            TaskContinuationOptions.None,
-            TaskScheduler.Default
-        );
+    private async Task DisposeAfterAsync(IAsyncEnumerator<ReadOnlyMemory<byte>> frames, Task next, RpcCall call)
+    {
+        await next.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        if (next.Exception?.InnerException is { } e and not OperationCanceledException)
+        {
+            logger.LogWarning(e, "RPC handler for {Method} failed after the server had stopped waiting for its result.", call.Method);
+        }
+
+        await frames.DisposeAsync().ConfigureAwait(false);
+    }
 
     // The caller sends nothing after the request. A reset means cancellation, any data is a protocol error, and a half-close is ignored. Read without a token,
     // because canceling the read would throw two exceptions per call.

@@ -1,6 +1,7 @@
 using Hyperspace.Libp2p.Noise;
 using Hyperspace.Libp2p.Traffic;
 using Hyperspace.Libp2p.Yamux;
+using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Switch;
 
@@ -8,7 +9,8 @@ namespace Hyperspace.Libp2p.Switch;
 /// The write path of a connection. Writers share a bounded buffer, and a flush sends one buffer while the next fills. <see cref="Sending"/> and the
 /// asynchronous methods take the connection's lock. Use the other members under that lock.
 /// </summary>
-internal sealed class ConnectionWriter(PeerConnection connection, Lock gate, YamuxSession session, IFrameChannel channel, TimeProvider time) : IDisposable
+internal sealed class ConnectionWriter(PeerConnection connection, Lock gate, YamuxSession session, IFrameChannel channel, TimeProvider time, ILogger logger)
+    : IDisposable
 {
     /// <summary>The maximum number of frame bytes buffered for the socket. Beyond this limit, writers wait.</summary>
     private const int MaxPendingBytes = 256 * 1024;
@@ -299,8 +301,13 @@ internal sealed class ConnectionWriter(PeerConnection connection, Lock gate, Yam
                 batch.Clear();
             }
         }
-        catch (Exception e) when (PeerConnection.IsEndOfConnection(e))
+        catch (Exception e)
         {
+            if (!PeerConnection.IsEndOfConnection(e))
+            {
+                logger.LogError(e, "Closing the connection with {Peer} because of an internal error", connection.RemotePeer);
+            }
+
             connection.Abort(e as IOException ?? new IOException("The connection was closed.", e), isByRemote: true);
             lock (gate)
             {

@@ -411,7 +411,7 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
         Responsiveness.OnMeasured(connection.RemotePeer, connection.Liveness.RoundTrip);
         Recovery.WatchPath(connection);
         Relayed.Start(connection, upgraded);
-        _ = _trimming.RunAsync();
+        _trimming.RunAsync().OnFailure(e => Logger.LogError(e, "Failed to trim the connections."));
         if (Table.GetConnections(connection.RemotePeer).Count > 1)
         {
             // The peer may have changed networks and silently lost its other connections.

@@ -60,7 +60,7 @@ internal sealed class PeerConnection
         IsLoopback = IsOnThisMachine(upgraded.RemoteAddress);
         _dispatcher = new StreamDispatcher(this, host, _backlog);
         _session = new YamuxSession(!upgraded.Inbound, options.Yamux, _dispatcher);
-        Writer = new ConnectionWriter(this, _gate, _session, _channel, _time);
+        Writer = new ConnectionWriter(this, _gate, _session, _channel, _time, _logger);
         Liveness = new ConnectionLiveness(_session, upgraded.HandshakeRoundTrip, IsLoopback, _time, _startedAt);
         Traffic = new ConnectionTraffic(host.Traffic, upgraded.Inbound, _time);
     }

@@ -1,11 +1,14 @@
 using System.Collections.Concurrent;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Actors.Learning.Retrieval;
 
@@ -23,6 +26,7 @@ public sealed class RecallSearch
 
     private readonly Lock _gate = new();
     private readonly IPeerDirectory _directory;
+    private readonly ILogger _log;
     private readonly TimeProvider _time;
     private readonly VectorStore? _vectors;
     private readonly Dictionary<string, CatalogEntry> _entries = [];
@@ -35,11 +39,12 @@ public sealed class RecallSearch
     private int _isIndexing;
 
     /// <summary>Creates a search that stays up to date with the catalog.</summary>
-    internal RecallSearch(LessonCatalog catalog, IPeerDirectory directory, TimeProvider time, VectorStore? vectors = null)
+    internal RecallSearch(LessonCatalog catalog, IPeerDirectory directory, TimeProvider time, VectorStore? vectors = null, ILogger? log = null)
     {
         _directory = directory;
         _time = time;
         _vectors = vectors;
+        _log = log ?? NullLogger.Instance;
         catalog.Observe(OnChange);
     }
 
@@ -228,14 +233,16 @@ public sealed class RecallSearch
         if (_unindexed >= MinChangesForBackgroundIndexing && Interlocked.Exchange(ref _isIndexing, 1) == 0)
         {
             _unindexed = 0;
-            _ = Task.Run(() =>
-            {
-                lock (_gate)
-                {
-                    Volatile.Write(ref _isIndexing, 0);
-                    ApplyChanges();
-                }
-            });
+            Task.Run(IndexChanges).LogFailure(_log, "index the lessons");
+        }
+    }
+
+    private void IndexChanges()
+    {
+        lock (_gate)
+        {
+            Volatile.Write(ref _isIndexing, 0);
+            ApplyChanges();
         }
     }
 

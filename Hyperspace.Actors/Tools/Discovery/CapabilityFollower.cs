@@ -169,6 +169,7 @@ internal sealed class CapabilityFollower(PeerServices peer, CapabilityStore stor
             {
                 var request = Task.Run(() => FollowAsync(provider, mode));
                 _inFlight[request] = provider;
+                request.LogFailure(peer.Log, "follow a provider");
                 _ = request.ContinueWith(done => _inFlight.TryRemove(done, out _), TaskScheduler.Default);
             }
         }

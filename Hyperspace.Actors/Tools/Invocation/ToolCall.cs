@@ -120,7 +120,7 @@ internal abstract class ToolCall : IDisposable
     {
         if (_aborted.TrySetResult())
         {
-            _ = _timer.CancelAsync();
+            _timer.CancelAsync().LogFailure(Services.Peer.Log, "cancel a tool call");
         }
     }
 

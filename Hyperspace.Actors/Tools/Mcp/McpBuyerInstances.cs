@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Contracts;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 
@@ -28,6 +29,9 @@ internal sealed class McpBuyerInstances : IAsyncDisposable
         _create = create;
         _timer = time.CreateTimer(_ => StopIdle(), null, IdleCheckInterval, IdleCheckInterval);
     }
+
+    /// <summary>Logs a failure to stop an instance.</summary>
+    public Action<string>? Warn { get; init; }
 
     /// <summary>
     /// Returns a refusal if the buyer needs a new instance of the server and the instance limit is reached. No slot is reserved, because the call has not
@@ -151,6 +155,7 @@ internal sealed class McpBuyerInstances : IAsyncDisposable
             {
                 _instances.Remove(key);
                 _stopping[key] = Task.Run(() => instance.Server.DisposeAsync().AsTask());
+                _stopping[key].OnFailure(e => Warn?.Invoke($"Failed to stop a buyer's MCP server: {instance.Server.Redact(e.Message)}"));
             }
         }
     }

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 
@@ -135,6 +136,7 @@ internal sealed class McpServer(
                 _connection = null;
                 _handshake = new McpServerHandshake(spec, sandbox, login, time, onToolsListed);
                 _opening = Task.Run(() => OpenAsync(_handshake, broken), CancellationToken.None);
+                _opening.OnFailure(e => warn($"Failed to start the MCP server {spec.Label}: {Redact(e.Message)}"));
             }
 
             opening = _opening;

@@ -30,7 +30,8 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
     public McpLoginStore? Logins { get; init; }
 
     /// <summary>The buyers' instances of the stateful servers.</summary>
-    public McpBuyerInstances Buyers => LazyInitializer.EnsureInitialized(ref _buyers, ref _buyersGate, () => new McpBuyerInstances(time, CreateForBuyer));
+    public McpBuyerInstances Buyers =>
+        LazyInitializer.EnsureInitialized(ref _buyers, ref _buyersGate, () => new McpBuyerInstances(time, CreateForBuyer) { Warn = warn });
 
     /// <summary>The sandbox for stdio servers.</summary>
     public McpSandbox Sandbox => sandbox;

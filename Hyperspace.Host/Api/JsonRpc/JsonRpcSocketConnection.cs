@@ -1,5 +1,7 @@
 using System.Net.WebSockets;
 using System.Threading.Channels;
+using Hyperspace.Actors.Common;
+using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
@@ -7,7 +9,7 @@ namespace Hyperspace.Host.Api.JsonRpc;
 /// Serves JSON-RPC on one WebSocket connection. A limited number of calls run concurrently, and a call counts toward the limit until its reply is sent. A
 /// single writer sends all messages. If the client reads too slowly, notifications can be dropped, but replies never are.
 /// </summary>
-internal sealed class JsonRpcSocketConnection(WebSocket socket, CancellationToken aborted) : INotificationSink, IDisposable
+internal sealed class JsonRpcSocketConnection(WebSocket socket, ILogger log, CancellationToken aborted) : INotificationSink, IDisposable
 {
     private readonly CancellationTokenSource _closed = CancellationTokenSource.CreateLinkedTokenSource(aborted);
     private readonly SemaphoreSlim _callSlots = new(ApiLimits.MaxConcurrentCalls);
@@ -31,7 +33,7 @@ internal sealed class JsonRpcSocketConnection(WebSocket socket, CancellationToke
             while (await ReceiveAsync() is { } message)
             {
                 await _callSlots.WaitAsync(Closed);
-                _ = ServeAsync(dispatcher, message);
+                ServeAsync(dispatcher, message).LogFailure(log, "serve a WebSocket request");
             }
         }
         catch (Exception e) when (e is WebSocketException or OperationCanceledException)

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using Akka.Event;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Host.Api.Health;
@@ -13,7 +15,7 @@ namespace Hyperspace.Host.Api.Methods;
 /// Provides a summary of the connected peers for clients that poll frequently. Each request pings only a limited number of peers in the background, so network
 /// traffic does not grow with the number of peers. The peers with the oldest latency measurements are pinged first.
 /// </summary>
-internal sealed class NeighborMonitor(ISwitch network, NetworkMonitor monitor, PingService ping, PeerActors actors, TimeProvider time)
+internal sealed class NeighborMonitor(ISwitch network, NetworkMonitor monitor, PingService ping, PeerActors actors, TimeProvider time, ILoggingAdapter log)
 {
     /// <summary>The maximum number of pings that one request starts.</summary>
     private const int MaxPingsPerRequest = 32;
@@ -67,7 +69,9 @@ internal sealed class NeighborMonitor(ISwitch network, NetworkMonitor monitor, P
             .Where(p => !_latencies.TryGetValue(p, out var known) || time.GetElapsedTime(known.At, now) > LatencyMaxAge)
             .OrderBy(p => _latencies.GetValueOrDefault(p)?.At ?? long.MinValue)
             .Take(MaxPingsPerRequest);
-        _ = Task.WhenAll(due.Select(PingAsync)).ContinueWith(_ => Interlocked.Exchange(ref _pinging, 0), TaskScheduler.Default);
+        var pings = Task.WhenAll(due.Select(PingAsync));
+        pings.LogFailure(log, "ping the neighbors");
+        _ = pings.ContinueWith(_ => Interlocked.Exchange(ref _pinging, 0), TaskScheduler.Default);
     }
 
     private async Task PingAsync(PeerId peer)

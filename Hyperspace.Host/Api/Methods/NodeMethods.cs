@@ -46,7 +46,7 @@ internal sealed class NodeMethods(
     private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(2);
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
-    private readonly NeighborMonitor _neighbours = new(network, monitor, ping, actors, time);
+    private readonly NeighborMonitor _neighbours = new(network, monitor, ping, actors, time, system.Log);
 
     public IEnumerable<ApiMethod> All() =>
         [

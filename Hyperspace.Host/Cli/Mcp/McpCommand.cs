@@ -40,7 +40,7 @@ internal static class McpCommand
             var warmUp = peer.WarmUpAsync(cli.Token);
 
             // After a failed restart, the next tool call reports the reason.
-            _ = BackgroundPeer.SuperviseAsync(cli.Data, cli.Token);
+            BackgroundPeer.SuperviseAsync(cli.Data, cli.Token).OnFailure(e => Terminal.Error.WriteLine($"Failed to supervise the peer. {e}"));
             using var input = new StreamReader(Terminal.OpenStandardInput(), new UTF8Encoding(false));
             await using var output = Terminal.OpenStandardOutput();
             try

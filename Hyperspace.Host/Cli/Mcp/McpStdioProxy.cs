@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Mcp;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Mcp;
 
@@ -46,6 +47,7 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
             await _inFlightSlots.WaitAsync(cancellationToken);
             var call = ServeAsync(line, lists, cancellationToken);
             calls[call] = true;
+            call.OnFailure(e => Terminal.Error.WriteLine($"Failed to serve an MCP request. {e}"));
             _ = call.ContinueWith(
                 ended =>
                 {
