@@ -46,13 +46,14 @@ internal sealed class ShopFigures : IAsyncDisposable
         // The thresholds exceed the benchmark's total spending, so nothing is settled during the measurement. The mppx server does not settle either.
         var shop = new IPEndPoint(IPAddress.Loopback, PaidPair.FreePort());
         var peer = await ChildPeer.StartAsync(
-            new ChildPeerOptions(
-                "shop",
-                data.FullName,
-                Arguments: ["--pay-listen", shop.ToString(), "--pay-max-unsettled", "100000", "--pay-settle-at", "90000", "--pay-rate", "100000"]
-            )
+            new ChildPeerOptions("shop", data.FullName, Arguments: ["--pay-listen", shop.ToString()])
             {
-                Environment = environment ?? new Dictionary<string, string>(),
+                Environment = new Dictionary<string, string>(environment ?? new Dictionary<string, string>())
+                {
+                    ["HYPERSPACE_PAY_MAX_UNSETTLED"] = "100000",
+                    ["HYPERSPACE_PAY_SETTLE_AT"] = "90000",
+                    ["HYPERSPACE_PAY_RATE"] = "100000",
+                },
             },
             cancellationToken
         );

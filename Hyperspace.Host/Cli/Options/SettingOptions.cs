@@ -7,10 +7,10 @@ namespace Hyperspace.Host.Cli.Options;
 /// <summary>Creates and reads the command-line options of settings.</summary>
 internal static class SettingOptions
 {
-    /// <summary>Adds an option for each setting to a command and its subcommands.</summary>
+    /// <summary>Adds the options of settings to a command and its subcommands.</summary>
     public static Command WithSettings(this Command command, IEnumerable<Setting> settings, bool isHidden = false)
     {
-        foreach (var setting in settings)
+        foreach (var setting in settings.Where(setting => setting.HasOption))
         {
             Option option = setting.Type switch
             {

@@ -416,24 +416,28 @@ internal static class PeerSettings
             "The public URL that clients use to reach --pay-listen (default: http://IP:PORT)",
             (o, v) => o.Pay is null ? o : o with { Pay = o.Pay with { PublicUrl = v } }
         ),
-        Define(
+        ConfigOnly(
             "pay-max-unsettled",
             Usdc,
             Usdc.Format!(Pay.MaxUnsettledMicro),
             "With --pay-listen, the maximum amount that one payer may owe before on-chain settlement. A single call may cost more",
             (o, v) => o.Pay is null ? o : o with { Pay = o.Pay with { MaxUnsettledMicro = v } }
         ),
-        Define("pay-settle-at", Usdc, Usdc.Format!(Pay.SettleAtMicro), "With --pay-listen, the unsettled amount per payer that triggers settlement", (o, v) =>
-            o.Pay is null ? o : o with { Pay = o.Pay with { SettleAtMicro = v } }
+        ConfigOnly(
+            "pay-settle-at",
+            Usdc,
+            Usdc.Format!(Pay.SettleAtMicro),
+            "With --pay-listen, the unsettled amount per payer that triggers settlement",
+            (o, v) => o.Pay is null ? o : o with { Pay = o.Pay with { SettleAtMicro = v } }
         ),
-        Define(
+        ConfigOnly(
             "pay-settle-after",
             Number(1, 1_000_000),
             $"{Pay.SettleAfter.TotalSeconds}",
             "With --pay-listen, the number of seconds after which a payment is settled regardless of its amount",
             (o, v) => o.Pay is null ? o : o with { Pay = o.Pay with { SettleAfter = TimeSpan.FromSeconds(v) } }
         ),
-        Define(
+        ConfigOnly(
             "pay-rate",
             Number(1, 1_000_000),
             $"{Pay.RequestsPerSecond}",
@@ -463,6 +467,12 @@ internal static class PeerSettings
             ReadShared = shared is null ? null : options => type.Format!(shared(options)),
         };
     }
+
+    private static Setting ConfigOnly<T>(string name, SettingType<T> type, string initial, string help, Func<PeerOptions, T, PeerOptions> apply) =>
+        Define(name, type, initial, help, apply) with
+        {
+            HasOption = false,
+        };
 
     private static Setting Deployment<T>(string name, SettingType<T> type, string initial, string help, Func<PeerOptions, T, PeerOptions>? apply = null) =>
         Define(name, type with { Rank = null }, initial, help, apply) with

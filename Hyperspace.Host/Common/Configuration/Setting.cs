@@ -62,6 +62,9 @@ internal sealed record Setting(string Name, SettingType Type, string Default, st
     /// <summary>Whether the setting describes the deployment, such as a port or a credential. Its variable always applies and is never saved.</summary>
     public bool IsDeployment { get; init; }
 
+    /// <summary>Whether the setting has a command-line option. Otherwise, only <c>config</c> and the variable set it.</summary>
+    public bool HasOption { get; init; } = true;
+
     /// <summary>The name of the command-line option.</summary>
     public string Option => $"--{Name}";
 

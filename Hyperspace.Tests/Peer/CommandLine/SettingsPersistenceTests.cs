@@ -46,6 +46,13 @@ public sealed class SettingsPersistenceTests : IDisposable
     }
 
     [Fact]
+    public void Thresholds_of_HTTP_sales_have_no_start_option()
+    {
+        var options = StartCommand.Create().Options.Select(option => option.Name);
+        Assert.Equal(["--pay-listen", "--pay-url"], options.Where(name => name.StartsWith("--pay-", StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public async Task Every_option_survives_restarts_and_a_restore()
     {
         Start(Strict);
@@ -228,7 +235,7 @@ public sealed class SettingsPersistenceTests : IDisposable
     }
 
     private static string[] GetArguments(Func<Setting, string?>? values) =>
-        [.. PeerSettings.All.SelectMany(setting => values?.Invoke(setting) is { } value ? (string[])[setting.Option, value] : [])];
+        [.. PeerSettings.All.SelectMany(setting => setting.HasOption && values?.Invoke(setting) is { } value ? (string[])[setting.Option, value] : [])];
 
     private string Strict(Setting setting) => GetSamples(setting).Strict;
 
@@ -280,9 +287,18 @@ public sealed class SettingsPersistenceTests : IDisposable
     {
         var parsed = new RootCommand { StartCommand.Create() }.Parse(["start", .. GetArguments(options)]);
         Assert.Empty(parsed.Errors);
-        return new Settings(data ?? Data, SettingOptions.Read(parsed), isAutomatic, name =>
-            variables?.Invoke(PeerSettings.All.Single(s => s.Variable == name))
-        );
+        var given = SettingOptions.Read(parsed);
+
+        // Settings without an option bypass the parser, so that the same rules are checked for them.
+        foreach (var setting in PeerSettings.All.Where(setting => !setting.HasOption))
+        {
+            if (options?.Invoke(setting) is { } value)
+            {
+                given[setting] = value;
+            }
+        }
+
+        return new Settings(data ?? Data, given, isAutomatic, name => variables?.Invoke(PeerSettings.All.Single(s => s.Variable == name)));
     }
 
     /// <summary>Runs the steps of a successful <c>start</c> that concern settings, without opening any port.</summary>

@@ -51,7 +51,7 @@ internal sealed class TestPeer
     private static readonly JsonSerializerOptions RequestJson = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
     private readonly Action<IServiceCollection>? _configureServices;
-    private readonly Dictionary<string, string> _arguments = [];
+    private readonly Dictionary<Setting, string> _settings = [];
     private MemoryHttp _http = new();
     private PeerProcess? _process;
 
@@ -167,11 +167,11 @@ internal sealed class TestPeer
         return relay;
     }
 
-    /// <summary>Sets a command-line option for later starts. Unlike <see cref="Options"/>, it also applies to a child process.</summary>
+    /// <summary>Changes the setting <c>--NAME</c> for later starts. Unlike <see cref="Options"/>, it also applies to a child process.</summary>
     public TestPeer Set(string option, string value)
     {
         var setting = PeerSettings.All.Single(setting => setting.Option == option);
-        (Options, _arguments[option]) = (setting.Apply(Options, setting.CreateValue(value, option)), value);
+        (Options, _settings[setting]) = (setting.Apply(Options, setting.CreateValue(value, option)), value);
         return this;
     }
 
@@ -180,8 +180,9 @@ internal sealed class TestPeer
     {
         Assert.True(Network.UsesTcp, "A child process requires a network that uses TCP.");
         Network.History.Add($"{Name} starts in a child process");
-        string[] arguments = [.. _arguments.SelectMany(option => (string[])[option.Key, option.Value])];
-        Child = await ChildPeer.StartAsync(new(Name, DataDirectory, Arguments: arguments, IsFaultInjectionEnabled: true), default);
+        string[] arguments = [.. _settings.Where(s => s.Key.HasOption).SelectMany(s => (string[])[s.Key.Option, s.Value])];
+        var variables = _settings.Where(s => !s.Key.HasOption).ToDictionary(s => s.Key.Variable, s => s.Value);
+        Child = await ChildPeer.StartAsync(new(Name, DataDirectory, Arguments: arguments, IsFaultInjectionEnabled: true) { Environment = variables }, default);
         (Id, Api) = (Child.PeerId, new ApiClient(Child.ApiUrl, Child.Token));
     }
 
