@@ -81,7 +81,7 @@ internal static class ClusterCommand
                     };
                     var report =
                         parsed.GetValue(tools) ? await new SharedToolsPart(server).RunAsync(cancellationToken)
-                        : parsed.GetValue(http) ? await new HttpSalesPart(server, program).RunAsync(cancellationToken)
+                        : parsed.GetValue(http) ? await new HttpSalesPart(server, progress, program).RunAsync(cancellationToken)
                         : parsed.GetValue(throughput) ? await new ThroughputPart(server, progress, program).RunAsync(cancellationToken)
                         : await scenario.RunAsync(TimeSpan.FromMinutes(parsed.GetValue(minutes)), cancellationToken);
                     Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : report.ToMarkdown());

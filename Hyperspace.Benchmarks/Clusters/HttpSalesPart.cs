@@ -12,7 +12,7 @@ namespace Hyperspace.Benchmarks.Clusters;
 /// Measures the CPU time of selling a stateless MCP tool to x402 <c>batch-settlement</c> clients, with one process and with three. A sale is a challenge
 /// followed by a paid request. In the cluster, the buyers connect to the two members.
 /// </summary>
-internal sealed class HttpSalesPart(LocalPostgres server, string? program)
+internal sealed class HttpSalesPart(LocalPostgres server, Action<string> progress, string? program)
 {
     private const int Buyers = 8;
     private const ulong Price = 10;
@@ -20,6 +20,7 @@ internal sealed class HttpSalesPart(LocalPostgres server, string? program)
 
     public async Task<FigureReport> RunAsync(CancellationToken cancellationToken)
     {
+        progress("installing and starting the chain");
         await using var chain = await LocalChain.StartBaseAsync();
         var chains = Path.GetTempFileName();
         try
@@ -40,13 +41,16 @@ internal sealed class HttpSalesPart(LocalPostgres server, string? program)
 
     private async Task<(double PerSecond, double LeaderMs, double MembersMs)> MeasureAsync(LocalChain chain, string chains, int members, CancellationToken stop)
     {
+        progress($"{members} members: starting the leader");
         var (database, urls) = (await server.CreateDatabaseAsync(), new List<Uri>());
         var leader = CreateEnvironment();
         await using var pair = await PaidPair.StartAsync(side => side == "payee" ? leader : new Dictionary<string, string>(), program, program);
         await SharedToolsPart.RegisterAsync(pair.Payee, Price / 1_000_000m, stop);
+        progress($"{members} members: waiting for the members");
         await using var processes = await ClusterProcesses.StartAsync(pair, database, members, createEnvironment: CreateEnvironment);
         await processes.WaitForMembersAsync();
 
+        progress($"{members} members: depositing");
         var wallet = Hex.Parse((await pair.Payee.Api.CallAsync("wallet.get"))!["address"]!.GetValue<string>());
         await chain.CallRpcAsync("anvil_setBalance", Hex.Encode(wallet), "0xde0b6b3a7640000");
         var buyers = Enumerable.Range(0, Buyers).Select(i => new BatchBuyer($"{members}-{i}", chain.Options, wallet, wallet)).ToList();
@@ -59,11 +63,13 @@ internal sealed class HttpSalesPart(LocalPostgres server, string? program)
         }
 
         // The first period warms up the JIT. The queries make the ledger post every sale so far, so that this deferred work is counted.
+        progress($"{members} members: buying");
         await BuyAsync();
         await pair.Payee.Api.CallAsync("ledger.balances", [], stop);
         var (leaderBefore, membersBefore) = (LoopScenario.GetCpuMs(pair.Payee), await processes.GetMemberCpuMsAsync());
         var sales = await BuyAsync();
         await pair.Payee.Api.CallAsync("ledger.balances", [], stop);
+        progress($"{members} members: stopping after {sales} sales");
         return (
             sales / Duration.TotalSeconds,
             (LoopScenario.GetCpuMs(pair.Payee) - leaderBefore) / sales,
