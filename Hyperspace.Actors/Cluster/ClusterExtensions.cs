@@ -136,7 +136,7 @@ internal static class ClusterExtensions
     }
 
     // The cluster is small and is founded during downtime, so the delays that help a large cluster converge are shortened. The shard coordinators run on the
-    // gateway and never move, so their state needs no majority.
+    // gateway and never move, so their state uses Akka's smallest quorum. Each shard allocation still waits for a simple majority of the processes.
     private static string GetSettings(PeerCluster cluster) =>
         $$"""
             akka {
