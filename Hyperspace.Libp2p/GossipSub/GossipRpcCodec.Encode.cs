@@ -6,12 +6,16 @@ namespace Hyperspace.Libp2p.GossipSub;
 
 internal static partial class GossipRpcCodec
 {
+    private const int WireTypeBits = 3;
+    private const int TagSize = 1;
+    private const int MaxFieldHeaderSize = 8;
+
     /// <summary>Writes the length prefix and header of an RPC that contains only this message. The caller appends the message bytes.</summary>
     public static int WriteMessageHeader(Span<byte> destination, SignedMessage message)
     {
         var length = message.Encoded.Length;
-        var written = Varint.Write(destination, (ulong)(1 + Varint.SizeOf((ulong)length) + length));
-        destination[written++] = (2 << 3) | WireReader.LengthDelimited;
+        var written = Varint.Write(destination, (ulong)(TagSize + Varint.SizeOf((ulong)length) + length));
+        destination[written++] = (RpcField.Publish << WireTypeBits) | WireReader.LengthDelimited;
         return written + Varint.Write(destination[written..], (ulong)length);
     }
 
@@ -24,9 +28,9 @@ internal static partial class GossipRpcCodec
         var subscriptions = new ArrayBufferWriter<byte>();
         var control = new ArrayBufferWriter<byte>();
         var item = new ArrayBufferWriter<byte>();
-        var info = new ArrayBufferWriter<byte>();
+        var peerInfo = new ArrayBufferWriter<byte>();
 
-        void FlushOver(int limit)
+        void FlushIfLargerThan(int limit)
         {
             if (subscriptions.WrittenCount + control.WrittenCount > limit)
             {
@@ -40,7 +44,7 @@ internal static partial class GossipRpcCodec
         {
             WriteBytesField(to, field, item.WrittenSpan);
             item.ResetWrittenCount();
-            FlushOver(maxSize);
+            FlushIfLargerThan(maxSize);
         }
 
         void AddIds(int controlField, string? topic, int idField, IReadOnlyList<ReadOnlyMemory<byte>> ids)
@@ -49,7 +53,7 @@ internal static partial class GossipRpcCodec
             {
                 if (topic is not null)
                 {
-                    WriteStringField(item, 1, topic);
+                    WriteStringField(item, IHaveField.Topic, topic);
                 }
 
                 do
@@ -63,41 +67,41 @@ internal static partial class GossipRpcCodec
 
         foreach (var subscription in rpc.Subscriptions ?? [])
         {
-            WriteVarintField(item, 1, subscription.Subscribe ? 1u : 0u);
-            WriteStringField(item, 2, subscription.Topic);
-            Add(subscriptions, 1);
+            WriteVarintField(item, SubscriptionField.Subscribe, subscription.Subscribe ? 1u : 0u);
+            WriteStringField(item, SubscriptionField.Topic, subscription.Topic);
+            Add(subscriptions, RpcField.Subscriptions);
         }
 
         foreach (var topic in rpc.Graft ?? [])
         {
-            WriteStringField(item, 1, topic);
-            Add(control, 3);
+            WriteStringField(item, GraftField.Topic, topic);
+            Add(control, ControlField.Graft);
         }
 
         foreach (var prune in rpc.Prune ?? [])
         {
-            WritePrune(item, info, prune);
-            Add(control, 4);
+            WritePrune(item, peerInfo, prune);
+            Add(control, ControlField.Prune);
         }
 
         foreach (var ihave in rpc.IHave ?? [])
         {
-            AddIds(1, ihave.Topic, 2, ihave.Ids);
+            AddIds(ControlField.IHave, ihave.Topic, IHaveField.MessageIds, ihave.Ids);
         }
 
-        AddIds(2, null, 1, rpc.IWant ?? []);
-        AddIds(5, null, 1, rpc.IDontWant ?? []);
-        FlushOver(0);
+        AddIds(ControlField.IWant, topic: null, IdListField.MessageIds, rpc.IWant ?? []);
+        AddIds(ControlField.IDontWant, topic: null, IdListField.MessageIds, rpc.IDontWant ?? []);
+        FlushIfLargerThan(0);
         return frames;
     }
 
     private static byte[] CreateControlFrame(ArrayBufferWriter<byte> subscriptions, ArrayBufferWriter<byte> control)
     {
-        var body = new ArrayBufferWriter<byte>(subscriptions.WrittenCount + control.WrittenCount + 8);
+        var body = new ArrayBufferWriter<byte>(subscriptions.WrittenCount + control.WrittenCount + MaxFieldHeaderSize);
         body.Write(subscriptions.WrittenSpan);
         if (control.WrittenCount > 0)
         {
-            WriteBytesField(body, 3, control.WrittenSpan);
+            WriteBytesField(body, RpcField.Control, control.WrittenSpan);
         }
 
         var frame = new byte[Varint.SizeOf((ulong)body.WrittenCount) + body.WrittenCount];
@@ -106,36 +110,36 @@ internal static partial class GossipRpcCodec
         return frame;
     }
 
-    private static void WritePrune(ArrayBufferWriter<byte> item, ArrayBufferWriter<byte> info, Prune prune)
+    private static void WritePrune(ArrayBufferWriter<byte> item, ArrayBufferWriter<byte> peerInfo, Prune prune)
     {
-        WriteStringField(item, 1, prune.Topic);
+        WriteStringField(item, PruneField.Topic, prune.Topic);
         foreach (var (peer, record) in prune.Peers ?? [])
         {
-            WriteBytesField(info, 1, peer.Bytes.Span);
+            WriteBytesField(peerInfo, PeerInfoField.PeerId, peer.Bytes.Span);
             if (record is not null)
             {
-                WriteBytesField(info, 2, record);
+                WriteBytesField(peerInfo, PeerInfoField.SignedRecord, record);
             }
 
-            WriteBytesField(item, 2, info.WrittenSpan);
-            info.ResetWrittenCount();
+            WriteBytesField(item, PruneField.Peers, peerInfo.WrittenSpan);
+            peerInfo.ResetWrittenCount();
         }
 
         if (prune.BackoffSeconds is { } backoff)
         {
-            WriteVarintField(item, 3, backoff);
+            WriteVarintField(item, PruneField.Backoff, backoff);
         }
     }
 
     private static void WriteVarintField(ArrayBufferWriter<byte> to, int field, ulong value)
     {
-        Varint.Write(to, (ulong)(field << 3));
+        Varint.Write(to, (ulong)(field << WireTypeBits));
         Varint.Write(to, value);
     }
 
     private static void WriteBytesField(ArrayBufferWriter<byte> to, int field, ReadOnlySpan<byte> value)
     {
-        Varint.Write(to, (ulong)((field << 3) | WireReader.LengthDelimited));
+        Varint.Write(to, (ulong)((field << WireTypeBits) | WireReader.LengthDelimited));
         Varint.Write(to, (ulong)value.Length);
         to.Write(value);
     }

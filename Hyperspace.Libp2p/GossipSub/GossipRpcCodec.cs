@@ -22,14 +22,18 @@ internal static partial class GossipRpcCodec
 
             switch (field)
             {
-                case 1 when CheckItemLimit(rpc, rpc.Subscriptions):
+                case RpcField.Subscriptions when IsFull(rpc.Subscriptions):
+                case RpcField.Publish when IsFull(rpc.Messages):
+                    rpc.ExceedsLimits = true;
+                    break;
+                case RpcField.Subscriptions:
                     if (!ReadSubscription(rpc, bytes, topics, parameters.MaxTopicLength))
                     {
                         return null;
                     }
 
                     break;
-                case 2 when CheckItemLimit(rpc, rpc.Messages):
+                case RpcField.Publish:
                     if (SignedMessage.Parse(bytes, topics, parameters.MaxTopicLength, parameters.MessageIdForm, parameters.MessageId) is not { } message)
                     {
                         return null;
@@ -38,7 +42,7 @@ internal static partial class GossipRpcCodec
                     rpc.Messages ??= new List<SignedMessage>(1);
                     rpc.Messages.Add(message);
                     break;
-                case 3:
+                case RpcField.Control:
                     if (!ReadControl(rpc, bytes, topics, parameters.MaxTopicLength))
                     {
                         return null;
@@ -51,12 +55,9 @@ internal static partial class GossipRpcCodec
         return reader.IsMalformed ? null : rpc;
     }
 
-    private static bool CheckItemLimit<T>(GossipRpc rpc, List<T>? list)
-    {
-        var hasCapacity = list is null || list.Count < GossipSubLimits.MaxItems;
-        rpc.ExceedsLimits |= !hasCapacity;
-        return hasCapacity;
-    }
+    private static bool IsFull<T>(List<T>? items) => items is { Count: >= GossipSubLimits.MaxItems };
+
+    private static bool IsValidId(ReadOnlySpan<byte> id) => id.Length is > 0 and <= GossipSubLimits.MaxIdLength;
 
     private static bool ReadSubscription(GossipRpc rpc, ReadOnlySpan<byte> encoded, TopicTable topics, int maxTopicLength)
     {
@@ -67,10 +68,10 @@ internal static partial class GossipRpcCodec
         {
             switch (field, type)
             {
-                case (1, WireReader.VarintType):
+                case (SubscriptionField.Subscribe, WireReader.VarintType):
                     subscribe = value != 0;
                     break;
-                case (2, WireReader.LengthDelimited):
+                case (SubscriptionField.Topic, WireReader.LengthDelimited):
                     topic = ReadTopic(bytes, topics, maxTopicLength);
                     break;
             }
@@ -87,21 +88,44 @@ internal static partial class GossipRpcCodec
 
     private static bool ReadControl(GossipRpc rpc, ReadOnlySpan<byte> encoded, TopicTable topics, int maxTopicLength)
     {
-        var ihaveIds = 0;
+        var ihaveIdCount = 0;
         var pxPeerCount = 0;
         var reader = new WireReader(encoded);
         while (reader.TryReadField(out var field, out var type, out _, out var bytes))
         {
-            var ok = (field, type) switch
+            if (type != WireReader.LengthDelimited)
             {
-                (1, WireReader.LengthDelimited) when CheckItemLimit(rpc, rpc.IHave) => ReadIHave(rpc, bytes, topics, maxTopicLength, ref ihaveIds),
-                (2, WireReader.LengthDelimited) => ReadIds(rpc.IWant ??= [], bytes),
-                (3, WireReader.LengthDelimited) when CheckItemLimit(rpc, rpc.Graft) => ReadGraft(rpc, bytes, topics, maxTopicLength),
-                (4, WireReader.LengthDelimited) when CheckItemLimit(rpc, rpc.Prune) => ReadPrune(rpc, bytes, topics, maxTopicLength, ref pxPeerCount),
-                (5, WireReader.LengthDelimited) => ReadIds(rpc.IDontWant ??= [], bytes),
-                _ => true,
-            };
-            if (!ok)
+                continue;
+            }
+
+            var isWellFormed = true;
+            switch (field)
+            {
+                case ControlField.IHave when IsFull(rpc.IHave):
+                case ControlField.Graft when IsFull(rpc.Graft):
+                case ControlField.Prune when IsFull(rpc.Prune):
+                    rpc.ExceedsLimits = true;
+                    break;
+                case ControlField.IHave:
+                    isWellFormed = ReadIHave(rpc, bytes, topics, maxTopicLength, ref ihaveIdCount);
+                    break;
+                case ControlField.IWant:
+                    rpc.IWant ??= [];
+                    isWellFormed = ReadIds(rpc.IWant, bytes);
+                    break;
+                case ControlField.Graft:
+                    isWellFormed = ReadGraft(rpc, bytes, topics, maxTopicLength);
+                    break;
+                case ControlField.Prune:
+                    isWellFormed = ReadPrune(rpc, bytes, topics, maxTopicLength, ref pxPeerCount);
+                    break;
+                case ControlField.IDontWant:
+                    rpc.IDontWant ??= [];
+                    isWellFormed = ReadIds(rpc.IDontWant, bytes);
+                    break;
+            }
+
+            if (!isWellFormed)
             {
                 return false;
             }
@@ -110,25 +134,24 @@ internal static partial class GossipRpcCodec
         return !reader.IsMalformed;
     }
 
-    private static bool ReadIHave(GossipRpc rpc, ReadOnlySpan<byte> encoded, TopicTable topics, int maxTopicLength, ref int total)
+    private static bool ReadIHave(GossipRpc rpc, ReadOnlySpan<byte> encoded, TopicTable topics, int maxTopicLength, ref int ihaveIdCount)
     {
         string? topic = null;
         var ids = new List<ReadOnlyMemory<byte>>();
         var reader = new WireReader(encoded);
         while (reader.TryReadField(out var field, out var type, out _, out var bytes))
         {
-            if (type == WireReader.LengthDelimited && field == 1)
+            switch (field, type)
             {
-                topic = ReadTopic(bytes, topics, maxTopicLength);
-            }
-            else if (type == WireReader.LengthDelimited && field == 2)
-            {
+                case (IHaveField.Topic, WireReader.LengthDelimited):
+                    topic = ReadTopic(bytes, topics, maxTopicLength);
+                    break;
+
                 // Excess ids are not penalized, because an honest peer may announce thousands of ids for each of several topics.
-                if (total < GossipSubLimits.MaxItems && bytes.Length is > 0 and <= GossipSubLimits.MaxIdLength)
-                {
-                    total++;
+                case (IHaveField.MessageIds, WireReader.LengthDelimited) when ihaveIdCount < GossipSubLimits.MaxItems && IsValidId(bytes):
+                    ihaveIdCount++;
                     ids.Add(bytes.ToArray());
-                }
+                    break;
             }
         }
 
@@ -141,18 +164,13 @@ internal static partial class GossipRpcCodec
         return !reader.IsMalformed;
     }
 
-    /// <summary>Reads the message ids (field 1) of an IWANT or IDONTWANT.</summary>
+    /// <summary>Reads the message ids of an IWANT or IDONTWANT.</summary>
     private static bool ReadIds(List<ReadOnlyMemory<byte>> ids, ReadOnlySpan<byte> encoded)
     {
         var reader = new WireReader(encoded);
         while (reader.TryReadField(out var field, out var type, out _, out var bytes))
         {
-            if (
-                field == 1
-                && type == WireReader.LengthDelimited
-                && ids.Count < GossipSubLimits.MaxItems
-                && bytes.Length is > 0 and <= GossipSubLimits.MaxIdLength
-            )
+            if (field == IdListField.MessageIds && type == WireReader.LengthDelimited && !IsFull(ids) && IsValidId(bytes))
             {
                 ids.Add(bytes.ToArray());
             }
@@ -166,13 +184,17 @@ internal static partial class GossipRpcCodec
         var reader = new WireReader(encoded);
         while (reader.TryReadField(out var field, out var type, out _, out var bytes))
         {
-            if (field != 1 || type != WireReader.LengthDelimited)
+            if (field != GraftField.Topic || type != WireReader.LengthDelimited)
             {
                 continue;
             }
 
             // A GRAFT may list several topics. Each counts toward the limit.
-            if (CheckItemLimit(rpc, rpc.Graft) && ReadTopic(bytes, topics, maxTopicLength) is { } topic)
+            if (IsFull(rpc.Graft))
+            {
+                rpc.ExceedsLimits = true;
+            }
+            else if (ReadTopic(bytes, topics, maxTopicLength) is { } topic)
             {
                 rpc.Graft ??= [];
                 rpc.Graft.Add(topic);
@@ -192,10 +214,10 @@ internal static partial class GossipRpcCodec
         {
             switch (field, type)
             {
-                case (1, WireReader.LengthDelimited):
+                case (PruneField.Topic, WireReader.LengthDelimited):
                     topic = ReadTopic(bytes, topics, maxTopicLength);
                     break;
-                case (2, WireReader.LengthDelimited) when pxPeerCount < GossipSubLimits.MaxPxPeers:
+                case (PruneField.Peers, WireReader.LengthDelimited) when pxPeerCount < GossipSubLimits.MaxPxPeers:
                     pxPeerCount++;
                     peers ??= [];
                     if (!ReadPxPeer(peers, bytes))
@@ -204,7 +226,7 @@ internal static partial class GossipRpcCodec
                     }
 
                     break;
-                case (3, WireReader.VarintType):
+                case (PruneField.Backoff, WireReader.VarintType):
                     backoff = value;
                     break;
             }
@@ -228,10 +250,10 @@ internal static partial class GossipRpcCodec
         {
             switch (field, type)
             {
-                case (1, WireReader.LengthDelimited):
+                case (PeerInfoField.PeerId, WireReader.LengthDelimited):
                     id = bytes;
                     break;
-                case (2, WireReader.LengthDelimited):
+                case (PeerInfoField.SignedRecord, WireReader.LengthDelimited):
                     record = bytes;
                     break;
             }
@@ -253,4 +275,63 @@ internal static partial class GossipRpcCodec
     /// <summary>Returns the topic name, or null if it is empty, too long or not valid UTF-8.</summary>
     private static string? ReadTopic(ReadOnlySpan<byte> utf8, TopicTable topics, int maxLength) =>
         utf8.Length == 0 || utf8.Length > maxLength ? null : topics.Find(utf8);
+
+    /// <summary>The field numbers of <c>RPC</c> (libp2p/specs pubsub).</summary>
+    private static class RpcField
+    {
+        public const int Subscriptions = 1;
+        public const int Publish = 2;
+        public const int Control = 3;
+    }
+
+    /// <summary>The field numbers of <c>RPC.SubOpts</c>.</summary>
+    private static class SubscriptionField
+    {
+        public const int Subscribe = 1;
+        public const int Topic = 2;
+    }
+
+    /// <summary>The field numbers of <c>ControlMessage</c>.</summary>
+    private static class ControlField
+    {
+        public const int IHave = 1;
+        public const int IWant = 2;
+        public const int Graft = 3;
+        public const int Prune = 4;
+        public const int IDontWant = 5;
+    }
+
+    /// <summary>The field numbers of <c>ControlIHave</c>.</summary>
+    private static class IHaveField
+    {
+        public const int Topic = 1;
+        public const int MessageIds = 2;
+    }
+
+    /// <summary>The field numbers of <c>ControlIWant</c> and <c>ControlIDontWant</c>.</summary>
+    private static class IdListField
+    {
+        public const int MessageIds = 1;
+    }
+
+    /// <summary>The field numbers of <c>ControlGraft</c>.</summary>
+    private static class GraftField
+    {
+        public const int Topic = 1;
+    }
+
+    /// <summary>The field numbers of <c>ControlPrune</c>.</summary>
+    private static class PruneField
+    {
+        public const int Topic = 1;
+        public const int Peers = 2;
+        public const int Backoff = 3;
+    }
+
+    /// <summary>The field numbers of <c>PeerInfo</c>.</summary>
+    private static class PeerInfoField
+    {
+        public const int PeerId = 1;
+        public const int SignedRecord = 2;
+    }
 }
