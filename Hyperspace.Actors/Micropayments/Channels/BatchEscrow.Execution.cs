@@ -7,6 +7,9 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <summary>The part of the escrow that runs an operation. It repeats the operation's steps until the confirmed chain state shows the result.</summary>
 internal sealed partial class BatchEscrow
 {
+    // Polling starts at a fraction of the poll interval, and backs off to the whole interval.
+    private const int InitialPollDivisor = 16;
+
     private async Task<(EscrowResult Result, bool HasNoRoute)> ExecuteAsync(BatchOperation operation, bool isPeerOnly = false)
     {
         var started = _services.Time.GetTimestamp();
@@ -17,30 +20,41 @@ internal sealed partial class BatchEscrow
                 var block = await _node.Confirmed.GetAsync(CancellationToken.None).ConfigureAwait(false);
                 var state = await ReadStateAsync(operation, block).ConfigureAwait(false);
                 var step = operation.Decide(state);
-                if (step.Result is { } result)
+                if (step.Result is { Refusal: not null } refused)
                 {
-                    return (result.Refusal is null ? new(null, await FindTransactionAsync(operation, block).ConfigureAwait(false)) : result, false);
+                    return (refused, HasNoRoute: false);
+                }
+
+                if (step.Result is not null)
+                {
+                    var hash = await FindTransactionAsync(operation, block).ConfigureAwait(false);
+                    return (new EscrowResult(Refusal: null, hash), HasNoRoute: false);
                 }
 
                 if (_services.Time.GetElapsedTime(started) >= _services.Timeouts.Operation)
                 {
-                    return (EscrowResult.Pending($"The {operation.Name} is not confirmed on chain {Chain.ChainId} yet. The peer keeps checking."), false);
+                    var pending = EscrowResult.Pending($"The {operation.Name} is not confirmed on chain {Chain.ChainId} yet. The peer keeps checking.");
+                    return (pending, HasNoRoute: false);
                 }
 
                 // Steps are signed only from confirmed state, which a reorg cannot make unsafe. Unconfirmed changes may already be this step's effect.
                 if (Chain.Confirmations > 0 && await HasProgressedAsync(operation, state).ConfigureAwait(false))
                 {
                     await Task.Delay(_services.Timeouts.PollInterval, _services.Time).ConfigureAwait(false);
+                    continue;
                 }
-                else if (await SendAsync(operation, step, state, isPeerOnly).ConfigureAwait(false) is { } obstacle)
+
+                var obstacle = await SendAsync(operation, step, state, isPeerOnly).ConfigureAwait(false);
+                if (obstacle is not null)
                 {
-                    return (obstacle, !obstacle.IsFailed);
+                    return (obstacle, HasNoRoute: !obstacle.IsFailed);
                 }
             }
         }
         catch (IOException e)
         {
-            return (EscrowResult.Pending($"The status of the {operation.Name} is unknown until the chain can be read. {e.Message}"), false);
+            var pending = EscrowResult.Pending($"The status of the {operation.Name} is unknown until the chain can be read. {e.Message}");
+            return (pending, HasNoRoute: false);
         }
     }
 
@@ -53,8 +67,8 @@ internal sealed partial class BatchEscrow
     private async Task<bool> HasProgressedAsync(BatchOperation operation, BatchState state, TimeSpan wait = default)
     {
         var started = _services.Time.GetTimestamp();
-        var delay = _services.Timeouts.PollInterval / 16;
-        while (!operation.HasProgressed(state, await ReadStateAsync(operation, null).ConfigureAwait(false)))
+        var delay = _services.Timeouts.PollInterval / InitialPollDivisor;
+        while (!operation.HasProgressed(state, await ReadStateAsync(operation, block: null).ConfigureAwait(false)))
         {
             if (_services.Time.GetElapsedTime(started) >= wait)
             {

@@ -51,7 +51,8 @@ internal sealed class DepositPlanner(PayerContext payer, IEscrows escrows, IChai
 
         // Peers do not relay tiny deposits, which would also cost more gas than they are worth.
         var max = targetMicro - state.UnspentMicro;
-        var min = Math.Clamp(ChannelLimits.MinRelayedMicro, priceMicro - Math.Min(state.UnspentMicro, priceMicro), max);
+        var shortfall = priceMicro - Math.Min(state.UnspentMicro, priceMicro);
+        var min = Math.Clamp(ChannelLimits.MinRelayedMicro, shortfall, max);
         var selected = state.Funded
             ? await CheckAsync(state.Terms!, min).ConfigureAwait(false)
             : await SelectAsync(state.ChannelKey, offers, min).ConfigureAwait(false);
@@ -67,7 +68,9 @@ internal sealed class DepositPlanner(PayerContext payer, IEscrows escrows, IChai
             return granted.Refusal!;
         }
 
-        return new DepositPlan(source.Terms, state.Funded ? state.DepositMicro : 0, grant.AmountMicro, escrows.Find(source.Terms)?.Chain.Confirmations > 0);
+        var depositedMicro = state.Funded ? state.DepositMicro : 0;
+        var awaitsConfirmations = escrows.Find(source.Terms)?.Chain.Confirmations > 0;
+        return new DepositPlan(source.Terms, depositedMicro, grant.AmountMicro, awaitsConfirmations);
     }
 
     /// <summary>
@@ -76,7 +79,7 @@ internal sealed class DepositPlanner(PayerContext payer, IEscrows escrows, IChai
     /// </summary>
     public async Task<Reply<Source>> SelectAsync(ChannelKey key, ChannelTermsReply offers, ulong minMicro)
     {
-        Refusal? first = null;
+        Refusal? firstRefusal = null;
         foreach (var offer in offers.Escrows.Take(MaxOffers).OrderBy(offer => offer.Domain != (uint)ChannelDomain.Batch))
         {
             var terms = PayerDepositRules.CreateFundedTerms(key, offer, Wallet.Span, payer.NewSalt(), minMicro);
@@ -90,29 +93,43 @@ internal sealed class DepositPlanner(PayerContext payer, IEscrows escrows, IChai
                 continue;
             }
 
-            var result = (PayerChannelState.ValidateBinding(key.PayeePeerId, offer, offers.Binding ?? new()) ?? ValidateDelay(terms)) is { } invalid
-                ? invalid
-                : await CheckAsync(terms, minMicro).ConfigureAwait(false);
+            var invalid = PayerChannelState.ValidateBinding(key.PayeePeerId, offer, offers.Binding ?? new()) ?? ValidateDelay(terms);
+            if (invalid is not null)
+            {
+                firstRefusal ??= invalid;
+                continue;
+            }
+
+            var result = await CheckAsync(terms, minMicro).ConfigureAwait(false);
             if (result.Value is { } source)
             {
                 return source with { Offer = offer };
             }
 
-            first ??= result.Refusal;
+            firstRefusal ??= result.Refusal;
         }
 
-        return first ?? Refuse("This peer and the payee have no escrow in common. Nothing was deposited. Compare the chains.json of both peers.");
+        return firstRefusal ?? Refuse("This peer and the payee have no escrow in common. Nothing was deposited. Compare the chains.json of both peers.");
     }
 
-    private Refusal? ValidateDelay(ChannelTerms terms) =>
-        terms is { Domain: (uint)ChannelDomain.Batch, WithdrawDelaySeconds: var delay }
-        && (delay < MinWithdrawDelaySeconds || delay > payer.Options.Deposits.MaxWithdrawDelay.TotalSeconds)
-            ? Refuse(
-                $"The payee requires a withdrawal delay of {delay} s, but this peer accepts {MinWithdrawDelaySeconds} to "
-                    + $"{(long)payer.Options.Deposits.MaxWithdrawDelay.TotalSeconds} s. Nothing was deposited. "
-                    + "Raise --max-withdraw-delay, or use another provider."
-            )
-            : null;
+    private Refusal? ValidateDelay(ChannelTerms terms)
+    {
+        if (terms is not { Domain: (uint)ChannelDomain.Batch, WithdrawDelaySeconds: var delay })
+        {
+            return null;
+        }
+
+        var maxDelay = payer.Options.Deposits.MaxWithdrawDelay.TotalSeconds;
+        if (delay >= MinWithdrawDelaySeconds && delay <= maxDelay)
+        {
+            return null;
+        }
+
+        return Refuse(
+            $"The payee requires a withdrawal delay of {delay} s, but this peer accepts {MinWithdrawDelaySeconds} to {(long)maxDelay} s. "
+                + "Nothing was deposited. Raise --max-withdraw-delay, or use another provider."
+        );
+    }
 
     private async Task<Reply<Source>> CheckAsync(ChannelTerms terms, ulong minMicro)
     {
@@ -125,10 +142,13 @@ internal sealed class DepositPlanner(PayerContext payer, IEscrows escrows, IChai
         try
         {
             var balance = (ulong)BigInteger.Min(await chain.GetTokenBalanceAsync(Wallet, deadline.Token).ConfigureAwait(false), Amount.MaxMicroUnits);
-            var refusal =
-                balance < minMicro
-                    ? InsufficientFunds(balance, minMicro)
-                    : await escrow.VerifyAsync(deadline.Token).ConfigureAwait(false) ?? await CheckGasAsync(escrow, deadline.Token).ConfigureAwait(false);
+            if (balance < minMicro)
+            {
+                return InsufficientFunds(balance, minMicro);
+            }
+
+            var refusal = await escrow.VerifyAsync(deadline.Token).ConfigureAwait(false);
+            refusal ??= await CheckGasAsync(escrow, deadline.Token).ConfigureAwait(false);
             return refusal is null ? new Source(terms, balance) : refusal;
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
