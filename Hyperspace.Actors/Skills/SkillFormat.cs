@@ -16,6 +16,8 @@ namespace Hyperspace.Actors.Skills;
 /// <param name="IsExecutable">Whether the file has the executable bit.</param>
 public sealed record SkillFile(string Path, byte[] Bytes, bool IsExecutable = false)
 {
+    private const int BinaryProbeLength = 512;
+
     /// <summary>The file's entry in a manifest.</summary>
     public SkillEntry Entry { get; } =
         new()
@@ -27,7 +29,7 @@ public sealed record SkillFile(string Path, byte[] Bytes, bool IsExecutable = fa
         };
 
     /// <summary>Whether the file is binary. A null character alone does not hide a script from a diff.</summary>
-    public bool IsBinary => !System.Text.Unicode.Utf8.IsValid(Bytes) && ReadText().Take(512).Contains('\0');
+    public bool IsBinary => !System.Text.Unicode.Utf8.IsValid(Bytes) && ReadText().Take(BinaryProbeLength).Contains('\0');
 
     /// <summary>Decodes the content as UTF-8, or as its byte order mark specifies.</summary>
     public string ReadText()
@@ -42,6 +44,10 @@ public static partial class SkillFormat
 {
     /// <summary>The name of the file that describes a skill.</summary>
     public const string MainFile = "SKILL.md";
+
+    private const int MaxPathBytes = 240;
+    private const int MaxPortableDescriptionLength = 1024;
+    private const int MaxPortableMainFileBytes = 40_000;
 
     private static readonly string[] InertFields = ["name", "description", "license", "compatibility", "metadata", "version", "author", "tags"];
 
@@ -118,10 +124,14 @@ public static partial class SkillFormat
     internal static IEnumerable<string> FindCredentials(IEnumerable<SkillFile> files) =>
         from file in files
         let text = file.ReadText()
+        let isBinaryFormat = file.IsBinary || file.Path.EndsWith(".pdf", StringComparison.Ordinal)
+        let isMarkdown = file.Path.EndsWith(".md", StringComparison.Ordinal)
         from found in KeyStore.IsMatch(file.Path) ? [("private-key", 0, "")] : Redactor.FindCredentials(text)
-        where !(file.IsBinary || file.Path.EndsWith(".pdf", StringComparison.Ordinal)) || found.Kind is "private-key" or "api-key"
-        where !Expression.IsMatch(found.Value) && !(file.Path.EndsWith(".md", StringComparison.Ordinal) && SampleValue.IsMatch(found.Value))
-        select $"{file.Path}:{text.AsSpan(0, found.Index).Count('\n') + 1} ({found.Kind})";
+        where !isBinaryFormat || found.Kind is "private-key" or "api-key"
+        where !Expression.IsMatch(found.Value)
+        where !(isMarkdown && SampleValue.IsMatch(found.Value))
+        let line = text.AsSpan(0, found.Index).Count('\n') + 1
+        select $"{file.Path}:{line} ({found.Kind})";
 
     /// <summary>
     /// Returns the part of a file that a client may execute or that grants permissions, or null if there is none. Only known kinds of documents and known
@@ -143,7 +153,8 @@ public static partial class SkillFormat
         var text = file.ReadText();
         var header = FrontMatter.Match(text).Value;
         var grants = ReadFields(text).Keys.Except(InertFields).Any() || Permission.IsMatch(header);
-        var part = (grants ? header : "") + string.Concat(InlineCommand.Matches(text).Select(match => $"{match.Value}{match.Groups[1].Value}\n"));
+        var commands = string.Concat(InlineCommand.Matches(text).Select(match => $"{match.Value}{match.Groups[1].Value}\n"));
+        var part = grants ? header + commands : commands;
         return part.Length == 0 ? null : new SkillFile(file.Path, Encoding.UTF8.GetBytes(part));
     }
 
@@ -154,23 +165,34 @@ public static partial class SkillFormat
         [
             (!StandardName.IsMatch(skill.Name), "Strict clients skip a name with anything but lowercase letters, digits and single hyphens."),
             (skill.Name.All(char.IsAsciiLetterOrDigit), "Codex shows its model only the name. Choose several words that say when to use the skill."),
-            (skill.Description.Length > 1024, "Clients truncate or reject a description of more than 1024 characters."),
+            (
+                skill.Description.Length > MaxPortableDescriptionLength,
+                $"Clients truncate or reject a description of more than {MaxPortableDescriptionLength} characters."
+            ),
             (skill.Description.Contains('\n', StringComparison.Ordinal), "Some clients read only the first line of the description."),
             (skill.Description.Contains("---", StringComparison.Ordinal), "Claude Code drops the part of the description before '---'."),
             (skill.Files.Any(f => f.Path.EndsWith("/" + MainFile, StringComparison.Ordinal)), "Codex and opencode list a nested SKILL.md as another skill."),
-            (skill.Files.Any(f => f is { Path: MainFile, Size: > 40_000 }), "Codex and opencode truncate a long SKILL.md. Move text to reference files."),
+            (
+                skill.Files.Any(f => f is { Path: MainFile, Size: > MaxPortableMainFileBytes }),
+                "Codex and opencode truncate a long SKILL.md. Move text to reference files."
+            ),
         ];
         return rules.Where(rule => rule.Applies).Select(rule => rule.Text);
     }
 
     internal static SkillException Invalid(string reason) => new(ErrorCodes.InvalidParams, "Invalid skill: " + reason);
 
-    private static bool IsSafePath(string path) => Encoding.UTF8.GetByteCount(path) <= 240 && !path.Split('/').Any(UnsafeSegment.IsMatch);
+    private static bool IsSafePath(string path) => Encoding.UTF8.GetByteCount(path) <= MaxPathBytes && !path.Split('/').Any(UnsafeSegment.IsMatch);
 
     // The event parser neither recurses nor expands aliases, so hostile YAML costs little.
     private static Dictionary<string, string> ReadFields(string text)
     {
-        var header = FrontMatter.Match(text) is { Success: true } match ? match : throw Invalid($"{MainFile} must start with YAML between two '---' lines.");
+        var header = FrontMatter.Match(text);
+        if (!header.Success)
+        {
+            throw Invalid($"{MainFile} must start with YAML between two '---' lines.");
+        }
+
         var parser = new Parser(new StringReader(header.Groups[1].Value));
         var fields = new Dictionary<string, string>();
         try
@@ -180,7 +202,9 @@ public static partial class SkillFormat
             parser.Consume<MappingStart>();
             while (!parser.TryConsume<MappingEnd>(out _))
             {
-                fields.Add(parser.Consume<Scalar>().Value, parser.Accept<Scalar>(out var value) ? value.Value.Trim() : "");
+                var name = parser.Consume<Scalar>().Value;
+                var value = parser.Accept<Scalar>(out var scalar) ? scalar.Value.Trim() : "";
+                fields.Add(name, value);
                 parser.SkipThisAndNestedEvents();
             }
 

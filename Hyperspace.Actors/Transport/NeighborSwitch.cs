@@ -40,14 +40,27 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
                 return cached.Neighbors;
             }
 
-            var peers = connected.Select(peer => (Id: peer, Record: network.Find(peer) is { Protocols.Count: > 0 } record ? record : null)).ToList();
-            var neighbors = new ReadOnlySet<PeerId>(
-                peers
-                    .Where(peer => IsAdmitted(peer.Id) && (peer.Record is null ? IsProbablyNeighbor(peer.Id) : RunsHyperspace(peer.Record)))
-                    .Select(p => p.Id)
-                    .ToHashSet()
-            );
-            _snapshot = peers.TrueForAll(peer => peer.Record is not null) ? new Snapshot(connected, version, neighbors) : null;
+            var ids = new HashSet<PeerId>();
+            var areAllIdentified = true;
+            foreach (var peer in connected)
+            {
+                var identified = network.Find(peer) is { Protocols.Count: > 0 } record ? record : null;
+                areAllIdentified &= identified is not null;
+                if (!IsAdmitted(peer))
+                {
+                    continue;
+                }
+
+                var isNeighbor = identified is null ? IsProbablyNeighbor(peer) : RunsHyperspace(identified);
+                if (isNeighbor)
+                {
+                    ids.Add(peer);
+                }
+            }
+
+            // The result is not cached while a pending Identify can still change it.
+            var neighbors = new ReadOnlySet<PeerId>(ids);
+            _snapshot = areAllIdentified ? new Snapshot(connected, version, neighbors) : null;
             return neighbors;
         }
     }
@@ -128,7 +141,7 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
     // RPC is restricted by method instead, because a stranger must be able to redeem a ticket.
     private bool IsRestricted(string protocol) => members is not null && protocol is not (RpcService.ProtocolId or PingService.Protocol);
 
-    // Before Identify completes, a neighbor is recognized by its handshake. Older versions are not, but a nearby peer is probably no IPFS node.
+    // Before Identify completes, a neighbor is recognized by its handshake. Older versions are not, but a nearby peer is probably not an IPFS node.
     private bool IsProbablyNeighbor(PeerId peer) =>
         network.AcceptsEarlyData(peer) || (network.GetRemoteAddress(peer) is { } address && !PublicAddress.IsPublic(address));
 

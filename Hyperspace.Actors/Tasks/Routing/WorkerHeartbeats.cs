@@ -17,19 +17,24 @@ internal sealed class WorkerHeartbeats(IRpc rpc, Func<PeerId, TimeSpan> getRound
 {
     // A timeout is waited out in slices, so that a pause of this process uses up only one of them.
     private const int Slices = 8;
+
+    private const int IntervalRoundTrips = 2;
+    private const int AgeToIntervalRatio = 8;
+    private const int AgeToTimeoutRatio = 4;
     private static readonly TimeSpan LocalRoundTrip = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(30);
 
     /// <summary>Returns the delay before the next heartbeat. The delay grows with the step's age, so a long step costs little traffic.</summary>
-    public static TimeSpan GetInterval(TimeSpan roundTrip, TimeSpan age) => Clamp(Max(roundTrip * 2, age / 8), MinInterval, MaxInterval);
+    public static TimeSpan GetInterval(TimeSpan roundTrip, TimeSpan age) =>
+        Clamp(Max(roundTrip * IntervalRoundTrips, age / AgeToIntervalRatio), MinInterval, MaxInterval);
 
     /// <summary>
     /// Returns the timeout of a heartbeat. The timeout grows with the step's age, because replacing the worker of an older step discards more work.
     /// </summary>
     public static TimeSpan GetTimeout(TimeSpan roundTrip, TimeSpan age) =>
         Clamp(
-            Max(roundTrip * TaskLimits.HeartbeatRoundTrips, age / 4),
+            Max(roundTrip * TaskLimits.HeartbeatRoundTrips, age / AgeToTimeoutRatio),
             roundTrip < LocalRoundTrip ? TaskLimits.MinLocalHeartbeatTimeout : TaskLimits.MinHeartbeatTimeout,
             TaskLimits.MaxHeartbeatTimeout
         );
@@ -77,7 +82,8 @@ internal sealed class WorkerHeartbeats(IRpc rpc, Func<PeerId, TimeSpan> getRound
             for (var i = 0; i < Slices; i++)
             {
                 var slice = Task.Delay(GetTimeout(getRoundTrip(worker), age) / Slices, time, stop.Token);
-                if (await Task.WhenAny(heartbeat, slice).ConfigureAwait(false) == heartbeat && await heartbeat.ConfigureAwait(false))
+                var completed = await Task.WhenAny(heartbeat, slice).ConfigureAwait(false);
+                if (completed == heartbeat && await heartbeat.ConfigureAwait(false))
                 {
                     return true;
                 }

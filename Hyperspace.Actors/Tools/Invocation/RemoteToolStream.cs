@@ -16,8 +16,10 @@ namespace Hyperspace.Actors.Tools.Invocation;
 internal sealed class RemoteToolStream(InvocationServices services, ToolCommands.Invoke command, PeerId provider, string name, TokenRecipient reader)
     : RemoteToolCall(services, command, provider, name)
 {
+    private const int MaxErrorLength = 2000;
+
     private long _paidTokens;
-    private ToolTokens? _last;
+    private ToolTokens? _lastTokens;
 
     private ToolCommands.Stream Terms => reader.Terms;
 
@@ -56,9 +58,13 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
     protected override async Task<Reply<InvocationResult>> BuyAsync(Purchase purchase, Offer? offer, ToolDefinition? tool)
     {
         _paidTokens = Math.Min(Terms.TokensAhead, GetAffordableTokens(tool!));
-        if (offer is not null && await purchase.PayAsync(tool!.GetCost(_paidTokens), offer.Terms, offer.Binding, Name).ConfigureAwait(false) is { } unpaid)
+        if (offer is not null)
         {
-            return await Reservation.ReleaseAsync(unpaid).ConfigureAwait(false);
+            var refusal = await purchase.PayAsync(tool!.GetCost(_paidTokens), offer.Terms, offer.Binding, Name).ConfigureAwait(false);
+            if (refusal is not null)
+            {
+                return await Reservation.ReleaseAsync(refusal).ConfigureAwait(false);
+            }
         }
 
         var (error, chargedMicro) = await ReadAsync(purchase, tool!).ConfigureAwait(false);
@@ -97,7 +103,7 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
 
     private PaymentAccepted? CreateReceipt(Purchase purchase, PaymentStatus payment)
     {
-        if (payment.Cost.IsZero || _last is not { AcceptedMicro: <= Amount.MaxMicroUnits } || _last.SpentMicro > _last.AcceptedMicro)
+        if (payment.Cost.IsZero || _lastTokens is not { AcceptedMicro: <= Amount.MaxMicroUnits } || _lastTokens.SpentMicro > _lastTokens.AcceptedMicro)
         {
             return null;
         }
@@ -106,8 +112,8 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
         {
             ChannelId = purchase.First!.Voucher.ChannelId,
             RequestId = Reservation.Id,
-            AcceptedMicro = _last.AcceptedMicro,
-            SpentMicro = _last.SpentMicro,
+            AcceptedMicro = _lastTokens.AcceptedMicro,
+            SpentMicro = _lastTokens.SpentMicro,
         };
     }
 
@@ -128,16 +134,27 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
         {
             switch (frame)
             {
-                case { Tokens: { } tokens } when !await DeliverAsync(purchase, tool, _last = tokens).ConfigureAwait(false):
-                    return (TokenRecipient.Gone, null);
-                case { VoucherNeeded: { } needed }
-                    when await purchase.WaitForVouchersAsync(needed.LimitMicro).ConfigureAwait(false) is var failure
-                        && (failure is not null || needed.LimitMicro > purchase.Authorized.MicroUnits):
-                    purchase.Receipt = needed.ServiceReceipt;
-                    return (failure ?? OverBudget(), null);
+                case { Tokens: { } tokens }:
+                    _lastTokens = tokens;
+                    var isDelivered = await DeliverAsync(purchase, tool, tokens).ConfigureAwait(false);
+                    if (!isDelivered)
+                    {
+                        return (TokenRecipient.Gone, null);
+                    }
+
+                    break;
+                case { VoucherNeeded: { } needed }:
+                    var failure = await purchase.WaitForVouchersAsync(needed.LimitMicro).ConfigureAwait(false);
+                    if (failure is not null || needed.LimitMicro > purchase.Authorized.MicroUnits)
+                    {
+                        purchase.Receipt = needed.ServiceReceipt;
+                        return (failure ?? OverBudget(), null);
+                    }
+
+                    break;
                 case { Ended: { } ended }:
                     purchase.Receipt = ended.ServiceReceipt;
-                    return (ended.Ok ? null : ParseError(Truncation.ToLength(ended.Error, 2000)), ended.CostMicro);
+                    return (ended.Ok ? null : ParseError(Truncation.ToLength(ended.Error, MaxErrorLength)), ended.CostMicro);
                 case { Refused: not null } or { PaymentRequired: not null }:
                     return (Decline(frame.Refused ?? new() { Code = ErrorCodes.PaymentRequired, Message = "The tool is not free. Discover it again." }), 0);
             }
@@ -151,14 +168,16 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
         var received = reader.Count + tokens.Texts.Count;
         var affordable = GetAffordableTokens(tool);
         await purchase.RaiseAsync(purchase.Authorized).ConfigureAwait(false);
-        while (
-            purchase.First is not null
-            && _paidTokens < affordable
-            && Math.Min(_paidTokens + Terms.TokensPerVoucher, affordable) is var next
-            && next <= received + Terms.TokensAhead
-        )
+        while (purchase.First is not null && _paidTokens < affordable)
         {
-            await purchase.RaiseAsync(tool.GetCost(_paidTokens = next)).ConfigureAwait(false);
+            var next = Math.Min(_paidTokens + Terms.TokensPerVoucher, affordable);
+            if (next > received + Terms.TokensAhead)
+            {
+                break;
+            }
+
+            _paidTokens = next;
+            await purchase.RaiseAsync(tool.GetCost(next)).ConfigureAwait(false);
         }
 
         return await reader.DeliverAsync(tokens.Texts, tool.GetCost(received)).ConfigureAwait(false);

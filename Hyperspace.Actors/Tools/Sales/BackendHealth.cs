@@ -20,6 +20,7 @@ internal sealed record BackendChanged(string Tool, bool IsDown) : IInternalMessa
 internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
 {
     private const string Strangers = "strangers";
+    private const int UncountedServerErrors = ToolLimits.ServerErrorsBeforeOutage - ToolLimits.FailuresBeforeOutage;
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
     private static readonly Refusal Unavailable = new(
         ErrorCodes.BridgeFailed,
@@ -76,7 +77,8 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
         }
 
         var status = await ProbeAsync(tool, failures).ConfigureAwait(false);
-        if (status < failures.Probed || (hasLapsed && status != BackendStatus.Down))
+        var hasImproved = status < failures.Probed;
+        if (hasImproved || (hasLapsed && status != BackendStatus.Down))
         {
             Clear(tool.Definition.Name);
         }
@@ -100,10 +102,13 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
         lock (failures)
         {
             failures.TriedAt[party] = peer.Time.GetTimestamp();
-            failures.ServerErrors += status == BackendStatus.Erring ? 1 : 0;
-            if (status == BackendStatus.Erring && failures.ServerErrors <= ToolLimits.ServerErrorsBeforeOutage - ToolLimits.FailuresBeforeOutage)
+            if (status == BackendStatus.Erring)
             {
-                return failures.IsDown;
+                failures.ServerErrors++;
+                if (failures.ServerErrors <= UncountedServerErrors)
+                {
+                    return failures.IsDown;
+                }
             }
         }
 
@@ -134,8 +139,12 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
     }
 
     // A working server can fail on bad arguments and on a probe's empty body alike, so a probe confirms nothing if either got status 500.
-    private static bool IsConfirmed(Failures failures, BackendStatus call) =>
-        (call == BackendStatus.Down && failures.Probed == BackendStatus.Down) || failures.TriedAt.Keys.Count(witness => witness != Strangers) > 1;
+    private static bool IsConfirmed(Failures failures, BackendStatus call)
+    {
+        var isConfirmedByProbe = call == BackendStatus.Down && failures.Probed == BackendStatus.Down;
+        var trustedCallers = failures.TriedAt.Keys.Count(party => party != Strangers);
+        return isConfirmedByProbe || trustedCallers > 1;
+    }
 
     private string GetParty(string? caller) => caller is not null && peer.Directory.IsTrusted(caller) ? caller : Strangers;
 
@@ -146,7 +155,12 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
     {
         lock (failures)
         {
-            return failures.Probe = failures.Probe is { IsCompleted: false } running ? running : ProbeOnceAsync(tool);
+            if (failures.Probe is null || failures.Probe.IsCompleted)
+            {
+                failures.Probe = ProbeOnceAsync(tool);
+            }
+
+            return failures.Probe;
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using System.Web;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;
 using ModelContextProtocol.Authentication;
@@ -58,13 +59,14 @@ internal sealed class McpLogin(string resource, TokenContainer tokens, Action sa
     {
         // The caller cannot cancel the request, because the response holds the only copy of the new refresh token.
         using var timeout = new CancellationTokenSource(RefreshTimeout, RealTime.Clock);
-        var sent = System.Web.HttpUtility.ParseQueryString(await request.Content!.ReadAsStringAsync(timeout.Token).ConfigureAwait(false))["refresh_token"];
+        var form = await request.Content!.ReadAsStringAsync(timeout.Token).ConfigureAwait(false);
+        var sent = HttpUtility.ParseQueryString(form)["refresh_token"];
         await _refreshLock.WaitAsync(timeout.Token).ConfigureAwait(false);
         try
         {
-            if (_spent is var (spent, status, earlier) && spent == sent)
+            if (_spent is { } spent && spent.Token == sent)
             {
-                return new HttpResponseMessage(status) { Content = new StringContent(earlier) };
+                return new HttpResponseMessage(spent.Status) { Content = new StringContent(spent.Body) };
             }
 
             using var response = await send(timeout.Token).ConfigureAwait(false);
