@@ -14,7 +14,9 @@ internal sealed class PeerLink(
     Action<int> onWritten
 )
 {
-    private const int BufferSize = 64 << 10;
+    private const int BufferSize = 64 * 1024;
+    private const int MaxMessageHeaderSize = 16;
+    private const int DiscardBufferSize = 64;
     private const int MaxDelayFactor = 32;
     private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(10);
     private readonly CancellationTokenSource _stop = new();
@@ -36,7 +38,7 @@ internal sealed class PeerLink(
     private async Task RunAsync()
     {
         var delay = options.ReopenDelay;
-        var first = true;
+        var isFirstStream = true;
         var openedAt = 0L;
         while (!_stop.IsCancellationRequested)
         {
@@ -45,12 +47,12 @@ internal sealed class PeerLink(
                 var stream = await OpenAsync().ConfigureAwait(false);
                 await using (stream.ConfigureAwait(false))
                 {
-                    if (!first)
+                    if (!isFirstStream)
                     {
                         onReopened(this);
                     }
 
-                    first = false;
+                    isFirstStream = false;
                     delay = options.ReopenDelay;
                     openedAt = options.TimeProvider.GetTimestamp();
                     await WriteUntilMovedAsync(stream).ConfigureAwait(false);
@@ -114,36 +116,7 @@ internal sealed class PeerLink(
             while (!moveRequested.IsCancellationRequested)
             {
                 await Queue.WaitForItemsAsync(wake.Token).ConfigureAwait(false);
-                var used = 0;
-                while (Queue.TryTake(out var frame, out var message))
-                {
-                    var size = frame?.Length ?? message!.Encoded.Length + 16;
-                    if (used + size > buffer.Length && used > 0)
-                    {
-                        await FlushAsync(stream, buffer.AsMemory(0, used), broken.Token).ConfigureAwait(false);
-                        used = 0;
-                    }
-
-                    var body = frame is not null ? frame : message!.Encoded;
-                    if (message is not null)
-                    {
-                        used += GossipRpcCodec.WriteMessageHeader(buffer.AsSpan(used), message);
-                    }
-
-                    if (size <= buffer.Length)
-                    {
-                        body.CopyTo(buffer.AsMemory(used));
-                        used += body.Length;
-                    }
-                    else
-                    {
-                        await FlushAsync(stream, buffer.AsMemory(0, used), broken.Token).ConfigureAwait(false);
-                        used = 0;
-                        await FlushAsync(stream, body, broken.Token).ConfigureAwait(false);
-                    }
-                }
-
-                await FlushAsync(stream, buffer.AsMemory(0, used), broken.Token).ConfigureAwait(false);
+                await DrainQueueAsync(stream, buffer, broken.Token).ConfigureAwait(false);
             }
 
             isMoved = true;
@@ -165,6 +138,41 @@ internal sealed class PeerLink(
         }
     }
 
+    /// <summary>Writes all queued items. Small items are batched in the buffer, and an item that exceeds the buffer is written directly.</summary>
+    private async ValueTask DrainQueueAsync(IPeerStream stream, byte[] buffer, CancellationToken cancellationToken)
+    {
+        var used = 0;
+        while (Queue.TryTake(out var frame, out var message))
+        {
+            var size = frame?.Length ?? message!.Encoded.Length + MaxMessageHeaderSize;
+            if (used + size > buffer.Length && used > 0)
+            {
+                await FlushAsync(stream, buffer.AsMemory(0, used), cancellationToken).ConfigureAwait(false);
+                used = 0;
+            }
+
+            var body = frame is not null ? frame : message!.Encoded;
+            if (message is not null)
+            {
+                used += GossipRpcCodec.WriteMessageHeader(buffer.AsSpan(used), message);
+            }
+
+            if (size <= buffer.Length)
+            {
+                body.CopyTo(buffer.AsMemory(used));
+                used += body.Length;
+            }
+            else
+            {
+                await FlushAsync(stream, buffer.AsMemory(0, used), cancellationToken).ConfigureAwait(false);
+                used = 0;
+                await FlushAsync(stream, body, cancellationToken).ConfigureAwait(false);
+            }
+        }
+
+        await FlushAsync(stream, buffer.AsMemory(0, used), cancellationToken).ConfigureAwait(false);
+    }
+
     private async ValueTask FlushAsync(IPeerStream stream, ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
     {
         if (!data.IsEmpty)
@@ -177,7 +185,7 @@ internal sealed class PeerLink(
     /// <summary>Reads from the outbound stream to detect a reset before the next write. The remote peer is not expected to send data.</summary>
     private static async Task WatchForResetAsync(IPeerStream stream, CancellationTokenSource broken)
     {
-        var discard = new byte[64];
+        var discard = new byte[DiscardBufferSize];
         try
         {
             while (await stream.ReadAsync(discard, broken.Token).ConfigureAwait(false) > 0) { }

@@ -26,6 +26,9 @@ internal sealed class KademliaMaintenance(
     /// </summary>
     private const int MaxRefreshedPrefix = 12;
 
+    /// <summary>The number of buckets, starting with the farthest, from which a client picks the key to explore.</summary>
+    private const int ClientRefreshBuckets = 2;
+
     private readonly Channel<bool> _wake = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private readonly Lock _gate = new();
     private readonly Dictionary<DhtKey, Announcement> _announcements = [];
@@ -93,18 +96,19 @@ internal sealed class KademliaMaintenance(
     private async Task LoopAsync(ITimer refreshTimer)
     {
         using var timer = refreshTimer;
-        await RunAsync(async () =>
-            {
-                await foreach (var _ in _wake.Reader.ReadAllAsync(_stopping).ConfigureAwait(false))
-                {
-                    var hasJoined = Interlocked.Exchange(ref _hasJoined, false);
-                    await RefreshAsync(periodic: !hasJoined).ConfigureAwait(false);
-                    await AnnounceDueAsync().ConfigureAwait(false);
-                    await SaveAsync().ConfigureAwait(false);
-                    Rounds++;
-                }
-            })
-            .ConfigureAwait(false);
+        await RunAsync(RunRoundsAsync).ConfigureAwait(false);
+    }
+
+    private async Task RunRoundsAsync()
+    {
+        await foreach (var _ in _wake.Reader.ReadAllAsync(_stopping).ConfigureAwait(false))
+        {
+            var hasJoined = Interlocked.Exchange(ref _hasJoined, false);
+            await RefreshAsync(periodic: !hasJoined).ConfigureAwait(false);
+            await AnnounceDueAsync().ConfigureAwait(false);
+            await SaveAsync().ConfigureAwait(false);
+            Rounds++;
+        }
     }
 
     private async Task RestoreAsync()
@@ -114,12 +118,24 @@ internal sealed class KademliaMaintenance(
             return;
         }
 
-        IReadOnlyList<PeerAddresses> saved = [];
+        var saved = await LoadSavedPeersAsync(store).ConfigureAwait(false);
+
+        // A saved address may now belong to another host, so only peers that respond are added.
+        var parallelism = new ParallelOptions { MaxDegreeOfParallelism = options.Alpha, CancellationToken = _stopping };
+        await Parallel.ForEachAsync(saved, parallelism, VerifySavedPeerAsync).ConfigureAwait(false);
+        if (CountPeers() > 1)
+        {
+            Wake();
+        }
+    }
+
+    private async Task<IReadOnlyList<PeerAddresses>> LoadSavedPeersAsync(IRoutingTableStore source)
+    {
         try
         {
-            if (await store.LoadAsync(_stopping).ConfigureAwait(false) is { } bytes)
+            if (await source.LoadAsync(_stopping).ConfigureAwait(false) is { } bytes)
             {
-                saved = RoutingTableSnapshot.Decode(bytes);
+                return RoutingTableSnapshot.Decode(bytes);
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -127,25 +143,20 @@ internal sealed class KademliaMaintenance(
             logger.LogWarning("Failed to load the saved routing table: {Why}. The table will be rebuilt as peers connect.", e.Message);
         }
 
-        // A saved address may now belong to another host, so only peers that respond are added.
-        await Parallel
-            .ForEachAsync(saved, new ParallelOptions { MaxDegreeOfParallelism = options.Alpha, CancellationToken = _stopping }, async (peer, token) =>
-            {
-                // A client finds the other servers when it needs them.
-                if (!node.IsServer && CountPeers() >= KademliaLimits.RefreshPeers)
-                {
-                    return;
-                }
+        return [];
+    }
 
-                // Trigger a refresh after the first peer is verified, and again after the last.
-                var isVerified = await node.VerifyAsync(peer, token).ConfigureAwait(false);
-                if (isVerified && CountPeers() == 1)
-                {
-                    Wake();
-                }
-            })
-            .ConfigureAwait(false);
-        if (CountPeers() > 1)
+    private async ValueTask VerifySavedPeerAsync(PeerAddresses peer, CancellationToken cancellationToken)
+    {
+        // A client finds the other servers when it needs them.
+        if (!node.IsServer && CountPeers() >= KademliaLimits.RefreshPeers)
+        {
+            return;
+        }
+
+        // Trigger a refresh after the first peer is verified, and again after the last.
+        var isVerified = await node.VerifyAsync(peer, cancellationToken).ConfigureAwait(false);
+        if (isVerified && CountPeers() == 1)
         {
             Wake();
         }
@@ -189,7 +200,7 @@ internal sealed class KademliaMaintenance(
         }
         else if (_schedule.IsDue(node.IsServer ? KademliaMode.Server : KademliaMode.Client, isSettled, now) && !node.IsOverCap)
         {
-            var refresh = node.IsServer ? RefreshServerAsync() : node.ExploreAsync(CreateRandomKeyInBucket(random.Next(2)), _stopping);
+            var refresh = node.IsServer ? RefreshServerAsync() : node.ExploreAsync(CreateRandomKeyInBucket(random.Next(ClientRefreshBuckets)), _stopping);
             await refresh.ConfigureAwait(false);
             _schedule.OnRefreshed(now);
             _closest = GetClosest();

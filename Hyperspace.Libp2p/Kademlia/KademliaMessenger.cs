@@ -12,6 +12,8 @@ internal readonly record struct KademliaRequestResult(Message? Reply, bool IsUnr
 /// </summary>
 internal sealed class KademliaMessenger(ISwitch @switch, KademliaOptions options, TimeProvider time) : IAsyncDisposable
 {
+    private const int MaxAttempts = 2;
+
     private readonly StreamPool _pool = new(KademliaLimits.MaxIdleStreams, options.StreamReuseTimeout, time);
     private readonly SemaphoreSlim _requestSlots = new(options.MaxConcurrentRequests);
 
@@ -44,13 +46,13 @@ internal sealed class KademliaMessenger(ISwitch @switch, KademliaOptions options
                 var reply = _pool.Take(peer) is { } idle ? await TryExchangeAsync(idle, bytes, timer.Token).ConfigureAwait(false) : null;
 
                 // Requests are idempotent, so a request on a connection that turns out to be dead is repeated once.
-                for (var attempt = 0; reply is null && attempt < 2; attempt++)
+                for (var attempt = 0; reply is null && attempt < MaxAttempts; attempt++)
                 {
                     var stream = await @switch.OpenStreamAsync(peer, [options.ProtocolId], timer.Token).ConfigureAwait(false);
                     reply = await ExchangeAsync(stream, bytes, timer.Token).ConfigureAwait(false);
                 }
 
-                return new KademliaRequestResult(reply, reply is null);
+                return new KademliaRequestResult(reply, IsUnresponsive: reply is null);
             }
             finally
             {
@@ -61,11 +63,11 @@ internal sealed class KademliaMessenger(ISwitch @switch, KademliaOptions options
         {
             // A malformed response is also an IOException. A reset or malformed response on an open connection counts as a rejection, not as an unresponsive
             // peer.
-            return new KademliaRequestResult(null, !@switch.ConnectedPeers.Contains(peer));
+            return new KademliaRequestResult(Reply: null, IsUnresponsive: !@switch.ConnectedPeers.Contains(peer));
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return new KademliaRequestResult(null, true);
+            return new KademliaRequestResult(Reply: null, IsUnresponsive: true);
         }
     }
 

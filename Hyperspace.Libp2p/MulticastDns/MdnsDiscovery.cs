@@ -28,12 +28,12 @@ public sealed class MdnsDiscovery : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly Lock _gate = new();
     private readonly MdnsDialHistory _history;
-    private readonly Channel<(MdnsDiscoveredPeer Found, long At)> _dials;
+    private readonly Channel<(MdnsDiscoveredPeer Found, long DiscoveredAt)> _dials;
     private readonly Dictionary<string, MdnsLink> _links = [];
     private readonly WakeSignal _wake = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _running;
-    private int _networkChanged;
+    private bool _networkChanged;
 
     private MdnsDiscovery(Libp2pSwitch peers, MdnsOptions options, TimeProvider time, ILogger logger)
     {
@@ -72,7 +72,7 @@ public sealed class MdnsDiscovery : IAsyncDisposable
 
     private void OnNetworkChanged()
     {
-        Volatile.Write(ref _networkChanged, 1);
+        Volatile.Write(ref _networkChanged, true);
         _wake.Set();
     }
 
@@ -81,7 +81,8 @@ public sealed class MdnsDiscovery : IAsyncDisposable
         while (!_stop.IsCancellationRequested)
         {
             // Another network can assign the same addresses, so a reported change restarts the queries on every interface.
-            if (Interlocked.Exchange(ref _networkChanged, 0) == 1)
+            var hasNetworkChanged = Interlocked.Exchange(ref _networkChanged, false);
+            if (hasNetworkChanged)
             {
                 await CloseLinksAsync(except: []).ConfigureAwait(false);
                 lock (_gate)
@@ -91,16 +92,19 @@ public sealed class MdnsDiscovery : IAsyncDisposable
             }
 
             var failure = await UpdateLinksAsync().ConfigureAwait(false);
-            string[] names = [.. _links.Values.Where(l => _options.LoopbackOnly || !l.Interface.IsLoopback).Select(l => l.Interface.Name).Distinct()];
-            _switch.Connectivity.Record(
-                ConnectivityStep.Mdns,
-                names.Length > 0,
-                names.Length > 0 ? $"active on {string.Join(", ", names)}" : failure ?? "no network interface is connected"
-            );
+            RecordConnectivity(failure);
             await _wake.WaitAsync(_options.InterfaceCheckInterval, _time, _stop.Token).ConfigureAwait(false);
         }
 
         await CloseLinksAsync(except: []).ConfigureAwait(false);
+    }
+
+    private void RecordConnectivity(string? failure)
+    {
+        string[] names = [.. _links.Values.Where(l => _options.LoopbackOnly || !l.Interface.IsLoopback).Select(l => l.Interface.Name).Distinct()];
+        var isActive = names.Length > 0;
+        var detail = isActive ? $"active on {string.Join(", ", names)}" : failure ?? "no network interface is connected";
+        _switch.Connectivity.Record(ConnectivityStep.Mdns, isActive, detail);
     }
 
     /// <summary>Opens a link for each new interface and closes the links of removed interfaces. Returns the last failure, or null.</summary>
@@ -171,29 +175,35 @@ public sealed class MdnsDiscovery : IAsyncDisposable
     {
         try
         {
-            await foreach (var (found, at) in _dials.Reader.ReadAllAsync(_stop.Token).ConfigureAwait(false))
+            await foreach (var (found, discoveredAt) in _dials.Reader.ReadAllAsync(_stop.Token).ConfigureAwait(false))
             {
-                // Two peers discover each other at the same moment, and dials between two listen ports can collide. The lower peer id dials first.
-                if (_switch.LocalPeer.Bytes.Span.SequenceCompareTo(found.Peer.Bytes.Span) > 0 && HeadStart - _time.GetElapsedTime(at) is { Ticks: > 0 } wait)
-                {
-                    await Task.Delay(wait, _time, _stop.Token).ConfigureAwait(false);
-                }
-
-                try
-                {
-                    await StaggeredRace
-                        .RunAsync([.. found.Addresses.Select(a => CreateDial(a, found.Peer))], DialStagger, _time, _ => { }, _stop.Token)
-                        .ConfigureAwait(false);
-                }
-                catch (IOException e)
-                {
-                    _logger.LogDebug("Failed to dial discovered peer {Peer}: {Reason}", found.Peer, e.Message);
-                }
+                await DialAsync(found, discoveredAt).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
         {
             // Discovery or the switch was disposed.
+        }
+    }
+
+    private async Task DialAsync(MdnsDiscoveredPeer found, long discoveredAt)
+    {
+        // Two peers discover each other at the same moment, and dials between two listen ports can collide. The lower peer id dials first.
+        var remoteDialsFirst = _switch.LocalPeer.Bytes.Span.SequenceCompareTo(found.Peer.Bytes.Span) > 0;
+        var delay = remoteDialsFirst ? HeadStart - _time.GetElapsedTime(discoveredAt) : TimeSpan.Zero;
+        if (delay > TimeSpan.Zero)
+        {
+            await Task.Delay(delay, _time, _stop.Token).ConfigureAwait(false);
+        }
+
+        try
+        {
+            var dials = found.Addresses.Select(address => CreateDial(address, found.Peer));
+            await StaggeredRace.RunAsync([.. dials], DialStagger, _time, _ => { }, _stop.Token).ConfigureAwait(false);
+        }
+        catch (IOException e)
+        {
+            _logger.LogDebug("Failed to dial discovered peer {Peer}: {Reason}", found.Peer, e.Message);
         }
     }
 

@@ -69,15 +69,17 @@ public sealed class PerfService
         var request = new byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64BigEndian(request, download);
         await stream.WriteAsync(request, cancellationToken).ConfigureAwait(false);
-        await SendAsync(stream, upload, null, cancellationToken).ConfigureAwait(false);
+        await SendAsync(stream, upload, idle: null, cancellationToken).ConfigureAwait(false);
         await stream.CloseWriteAsync(cancellationToken).ConfigureAwait(false);
         var buffer = ArrayPool<byte>.Shared.Rent(ChunkSize);
         try
         {
-            var received = (ulong)await stream.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+            var count = await stream.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
             var uploaded = _time.GetTimestamp();
-            for (var count = (int)received; count > 0; received += (ulong)count)
+            ulong received = 0;
+            while (count > 0)
             {
+                received += (ulong)count;
                 count = await stream.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
             }
 
@@ -101,28 +103,41 @@ public sealed class PerfService
         try
         {
             idle.Restart(IdleTimeout);
-            for (var read = 0; read < sizeof(ulong); )
-            {
-                var count = await stream.ReadAsync(buffer.AsMemory(read, sizeof(ulong) - read), idle.Token).ConfigureAwait(false);
-                read += count > 0 ? count : throw new PerfException("The perf stream ended before the client specified how many bytes to download.");
-            }
-
-            var requested = BinaryPrimitives.ReadUInt64BigEndian(buffer);
+            var requested = await ReadDownloadSizeAsync(stream, buffer, idle.Token).ConfigureAwait(false);
             if (requested > MaxDownloadBytes)
             {
                 throw new PerfException($"The requested perf download is {requested} bytes; the maximum is {MaxDownloadBytes}.");
             }
 
+            // Discard the upload.
             do
             {
                 idle.Restart(IdleTimeout);
             } while (await stream.ReadAsync(buffer, idle.Token).ConfigureAwait(false) > 0);
+
             await SendAsync(stream, requested, idle, idle.Token).ConfigureAwait(false);
         }
         finally
         {
             ArrayPool<byte>.Shared.Return(buffer);
         }
+    }
+
+    private static async Task<ulong> ReadDownloadSizeAsync(IPeerStream stream, byte[] buffer, CancellationToken cancellationToken)
+    {
+        var read = 0;
+        while (read < sizeof(ulong))
+        {
+            var count = await stream.ReadAsync(buffer.AsMemory(read, sizeof(ulong) - read), cancellationToken).ConfigureAwait(false);
+            if (count <= 0)
+            {
+                throw new PerfException("The perf stream ended before the client specified how many bytes to download.");
+            }
+
+            read += count;
+        }
+
+        return BinaryPrimitives.ReadUInt64BigEndian(buffer);
     }
 
     private static async Task SendAsync(IPeerStream stream, ulong bytes, TimedCancellation? idle, CancellationToken cancellationToken)

@@ -115,7 +115,8 @@ internal sealed class CircuitTransport : ITransport
         }
 
         IOException? failure = null;
-        foreach (var address in circuit.RelayAddress is { } given ? [given] : _switch.Find(circuit.Relay)?.Addresses ?? [])
+        var addresses = circuit.RelayAddress is { } given ? [given] : _switch.Find(circuit.Relay)?.Addresses ?? [];
+        foreach (var address in addresses)
         {
             if (address.IsRelayed)
             {
@@ -141,7 +142,8 @@ internal sealed class CircuitTransport : ITransport
             return responsive;
         }
 
-        throw new IOException($"Relay {circuit.Relay} is unreachable{(failure is null ? "." : $": {failure.Message}")}", failure);
+        var detail = failure is null ? "." : $": {failure.Message}";
+        throw new IOException($"Relay {circuit.Relay} is unreachable{detail}", failure);
     }
 
     /// <summary>Handles a STOP request for an inbound circuit. The stream carries the circuit until the relayed connection closes.</summary>
@@ -154,9 +156,7 @@ internal sealed class CircuitTransport : ITransport
             var (status, source, limit) = await ReadStopAsync(stop, timeout.Token).ConfigureAwait(false);
             if (source is null || !_listeners.TryGetValue(stop.RemotePeer, out var listener))
             {
-                await RelayMessages
-                    .WriteAsync(stop, RelayMessages.CreateStopStatus(source is null ? status : RelayStatus.PermissionDenied), timeout.Token)
-                    .ConfigureAwait(false);
+                await WriteStatusAsync(stop, source is null ? status : RelayStatus.PermissionDenied, timeout.Token).ConfigureAwait(false);
                 return;
             }
 
@@ -165,13 +165,13 @@ internal sealed class CircuitTransport : ITransport
             {
                 Handshake = async upgrade =>
                 {
-                    await RelayMessages.WriteAsync(stop, RelayMessages.CreateStopStatus(RelayStatus.Ok), upgrade).ConfigureAwait(false);
+                    await WriteStatusAsync(stop, RelayStatus.Ok, upgrade).ConfigureAwait(false);
                     return circuit;
                 },
             };
             if (!listener.TryEnqueue(raw))
             {
-                await RelayMessages.WriteAsync(stop, RelayMessages.CreateStopStatus(RelayStatus.ResourceLimitExceeded), timeout.Token).ConfigureAwait(false);
+                await WriteStatusAsync(stop, RelayStatus.ResourceLimitExceeded, timeout.Token).ConfigureAwait(false);
                 return;
             }
         }
@@ -183,9 +183,9 @@ internal sealed class CircuitTransport : ITransport
     private async Task ProtectRelayAsync(PeerId relay, CircuitStream circuit, CancellationToken relayClosed)
     {
         var tag = $"relay-circuit-{Interlocked.Increment(ref _circuitCount)}";
-        _switch.Protect(relay, tag, true);
+        _switch.Protect(relay, tag, needed: true);
         await circuit.Disposed.WaitAsync(relayClosed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _switch.Protect(relay, tag, false);
+        _switch.Protect(relay, tag, needed: false);
     }
 
     private static async Task<(RelayStatus Status, PeerId? Source, RelayLimit Limit)> ReadStopAsync(PeerStream stop, CancellationToken cancellationToken)
@@ -210,6 +210,9 @@ internal sealed class CircuitTransport : ITransport
             return (RelayStatus.MalformedMessage, null, default);
         }
     }
+
+    private static async Task WriteStatusAsync(PeerStream stop, RelayStatus status, CancellationToken cancellationToken) =>
+        await RelayMessages.WriteAsync(stop, RelayMessages.CreateStopStatus(status), cancellationToken).ConfigureAwait(false);
 
     private static Multiaddr GetCircuitAddress(PeerConnection relay) => Multiaddr.Parse($"{relay.RemoteAddress.WithPeer(relay.RemotePeer)}/p2p-circuit");
 }
