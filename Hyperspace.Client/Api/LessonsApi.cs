@@ -20,14 +20,14 @@ namespace Hyperspace.Client.Api;
 /// <param name="Command">The failed command or tool, for the mode "failure".</param>
 [Method("learning.recall", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record LearningRecall(
-    [MaxLength(16_384)] string Query,
+    [MaxLength(LessonBounds.MaxSearchTextLength)] string Query,
     string? TaskType = null,
-    [MaxLength(4096)] string? Folder = null,
-    [Range(1, 100_000)] int TokenBudget = 4000,
-    [MaxLength(3), MaxItemLength(16)] IReadOnlyList<string>? Kinds = null,
-    [MaxLength(32), MaxItemLength(256)] IReadOnlyList<string>? Tools = null,
+    [MaxLength(LessonBounds.MaxFolderLength)] string? Folder = null,
+    [Range(1, LessonBounds.MaxTokenBudget)] int TokenBudget = 4000,
+    [MaxLength(LessonBounds.MaxKinds), MaxItemLength(LessonBounds.MaxKindLength)] IReadOnlyList<string>? Kinds = null,
+    [MaxLength(LessonBounds.MaxTools), MaxItemLength(LessonBounds.MaxToolIdLength)] IReadOnlyList<string>? Tools = null,
     [AllowedValues(RecallModes.Recall, RecallModes.Prompt, RecallModes.Failure)] string Mode = RecallModes.Recall,
-    [MaxLength(16_384)] string? Command = null
+    [MaxLength(LessonBounds.MaxSearchTextLength)] string? Command = null
 ) : IRequest<IReadOnlyList<RecalledItem>>;
 
 /// <summary>The values of <see cref="LearningRecall.Mode"/>.</summary>
@@ -57,12 +57,12 @@ public static class RecallModes
 [Method("lessons.list", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record LessonsList(
     string? TaskType = null,
-    [MaxLength(64)] string? Project = null,
+    [MaxLength(LessonBounds.MaxProjectLength)] string? Project = null,
     [AllowedValues("active", "pending", "replaced", "demoted", "withheld")] string? Status = null,
-    [Range(1, 1000)] int Limit = 50,
+    [Range(1, LessonBounds.MaxPageSize)] int Limit = 50,
     [Range(0, int.MaxValue)] int Offset = 0,
-    [MaxLength(64)] string? Audience = null,
-    [MaxLength(128)] string? Author = null,
+    [MaxLength(LessonBounds.MaxAudienceLength)] string? Audience = null,
+    [MaxLength(LessonBounds.MaxAuthorLength)] string? Author = null,
     [AllowedValues("helpful", "failing", "unused", "conflicting")] string? Evidence = null,
     [AllowedValues("useful", "failing", "shown", "author", "audience")] string? Sort = null,
     bool ForExport = false
@@ -71,7 +71,7 @@ public sealed record LessonsList(
 /// <summary>Returns a lesson.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix of at least 6 characters.</param>
 [Method("lessons.get", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
-public sealed record LessonsGet([MaxLength(64)] string Id) : IRequest<Lesson>;
+public sealed record LessonsGet([MaxLength(LessonBounds.MaxIdLength)] string Id) : IRequest<Lesson>;
 
 /// <summary>Returns up to 100 new lessons, oldest first, and can wait for the next lesson. Held, withheld and replaced lessons are left out.</summary>
 /// <param name="Since">The earliest creation time, by the author's clock. Defaults to no limit.</param>
@@ -81,9 +81,9 @@ public sealed record LessonsGet([MaxLength(64)] string Id) : IRequest<Lesson>;
 [Method("lessons.poll", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record LessonsPoll(
     DateTimeOffset? Since = null,
-    [MaxLength(LessonsPoll.MaxKnown), MaxItemLength(64)] IReadOnlyList<string>? Known = null,
-    [MaxLength(256)] string? TaskType = null,
-    [Range(0, 60_000)] int WaitMs = 0
+    [MaxLength(LessonsPoll.MaxKnown), MaxItemLength(LessonBounds.MaxIdLength)] IReadOnlyList<string>? Known = null,
+    [MaxLength(LessonBounds.MaxTaskTypeLength)] string? TaskType = null,
+    [Range(0, LessonBounds.MaxWaitMs)] int WaitMs = 0
 ) : IRequest<IReadOnlyList<Lesson>>
 {
     /// <summary>The maximum number of known IDs.</summary>
@@ -110,21 +110,21 @@ public sealed record LessonsPoll(
 /// </param>
 /// <param name="Source">The file from which a new lesson is imported. The public never receives it.</param>
 /// <param name="Before">
-/// The actions before which the lesson applies. A coding agent's hook stops such an action once per context. Without triggers, "Never run `X`" in the text is
-/// one, and "without `Y`" can follow it. By default, a correction keeps the triggers of the replaced lesson.
+/// The actions before which the lesson applies. A coding agent's hook stops such an action once per context. If there are no triggers, a sentence of the
+/// form "Never run `X`" or "Never run `X` without `Y`" in the text acts as a trigger. By default, a correction keeps the triggers of the replaced lesson.
 /// </param>
 [Method("lessons.add", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record LessonsAdd(
-    [MaxLength(2048)] string Text,
+    [MaxLength(LessonBounds.MaxTextLength)] string Text,
     string? TaskType = null,
-    [MaxLength(64)] string? Replaces = null,
-    [MaxLength(32), MaxItemLength(256)] IReadOnlyList<string>? Tools = null,
-    [MaxLength(64)] string? Audience = null,
-    [MaxLength(4096)] string? Folder = null,
-    [MaxLength(64), RegularExpression("^[0-9a-f]{64}$", ErrorMessage = "64 lowercase hex digits")] string? TrajectoryId = null,
-    [MaxLength(8), MaxItemLength(16_384)] IReadOnlyList<string>? AppliesWhen = null,
-    [MaxLength(256)] string? Source = null,
-    [MaxLength(8)] IReadOnlyList<LessonTrigger>? Before = null
+    [MaxLength(LessonBounds.MaxIdLength)] string? Replaces = null,
+    [MaxLength(LessonBounds.MaxTools), MaxItemLength(LessonBounds.MaxToolIdLength)] IReadOnlyList<string>? Tools = null,
+    [MaxLength(LessonBounds.MaxAudienceLength)] string? Audience = null,
+    [MaxLength(LessonBounds.MaxFolderLength)] string? Folder = null,
+    [MaxLength(LessonBounds.MaxIdLength), RegularExpression("^[0-9a-f]{64}$", ErrorMessage = "64 lowercase hex digits")] string? TrajectoryId = null,
+    [MaxLength(LessonBounds.MaxPhrases), MaxItemLength(LessonBounds.MaxSearchTextLength)] IReadOnlyList<string>? AppliesWhen = null,
+    [MaxLength(LessonBounds.MaxSourceLength)] string? Source = null,
+    [MaxLength(LessonBounds.MaxTriggers)] IReadOnlyList<LessonTrigger>? Before = null
 ) : IRequest<Lesson>;
 
 /// <summary>
@@ -134,20 +134,22 @@ public sealed record LessonsAdd(
 /// <param name="Edit">A glob of the edited file's path, such as "gen/**".</param>
 /// <param name="Tool">The name of the called tool, such as "close_ticket".</param>
 /// <param name="Contains">Text that the edit adds, or that the arguments contain. A tool's arguments read as name=value, such as "notify=false".</param>
-/// <param name="Unless">Texts, any of which makes the action fine, such as "--atomic".</param>
+/// <param name="Unless">Exceptions, such as "--atomic". An action that matches any exception is not stopped.</param>
 public sealed record LessonTrigger(
-    [MaxLength(512)] [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Command = null,
-    [MaxLength(512)] [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Edit = null,
-    [MaxLength(512)] [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Tool = null,
-    [MaxLength(512)] [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Contains = null,
-    [MaxLength(32), MaxItemLength(512)] [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<string>? Unless = null
+    [MaxLength(LessonBounds.MaxTriggerLength)] [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Command = null,
+    [MaxLength(LessonBounds.MaxTriggerLength)] [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Edit = null,
+    [MaxLength(LessonBounds.MaxTriggerLength)] [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Tool = null,
+    [MaxLength(LessonBounds.MaxTriggerLength)] [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Contains = null,
+    [MaxLength(LessonBounds.MaxTriggerExceptions), MaxItemLength(LessonBounds.MaxTriggerLength)]
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        IReadOnlyList<string>? Unless = null
 );
 
 /// <summary>Reports that a lesson helped or was wrong. The lesson's audience counts one rating per person, and none from its author.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
 /// <param name="Rating">The rating.</param>
 [Method("lessons.rate", Allow.Agent, ResultText.HasOrigin)]
-public sealed record LessonsRate([MaxLength(64)] string Id, [AllowedValues("helpful", "wrong")] string Rating) : IRequest<Lesson>;
+public sealed record LessonsRate([MaxLength(LessonBounds.MaxIdLength)] string Id, [AllowedValues("helpful", "wrong")] string Rating) : IRequest<Lesson>;
 
 /// <summary>Attaches a test on held-out tasks to a lesson, and sends the counts to the lesson's audience. It replaces this peer's earlier test.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
@@ -156,10 +158,10 @@ public sealed record LessonsRate([MaxLength(64)] string Id, [AllowedValues("help
 /// <param name="PassedWithout">The number of tasks that passed without the lesson.</param>
 [Method("lessons.recordTest", Allow.Owner, ResultText.HasOrigin), Repeatable]
 public sealed record LessonsRecordTest(
-    [MaxLength(64)] string Id,
-    [Range(1, 10_000)] int Tasks,
-    [Range(0, 10_000)] int PassedWith,
-    [Range(0, 10_000)] int PassedWithout
+    [MaxLength(LessonBounds.MaxIdLength)] string Id,
+    [Range(1, LessonBounds.MaxTestTasks)] int Tasks,
+    [Range(0, LessonBounds.MaxTestTasks)] int PassedWith,
+    [Range(0, LessonBounds.MaxTestTasks)] int PassedWithout
 ) : IRequest<Lesson>;
 
 /// <summary>One person's test of a lesson on held-out tasks, as that person's peer reported it.</summary>
@@ -173,13 +175,14 @@ public sealed record PeerTest(string PeerId, string? Name, int Tasks, int Passed
 /// <summary>Deletes a lesson. This peer's own lesson is retracted from its audience. Any other lesson is hidden on this peer only.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
 [Method("lessons.delete", Allow.Agent | Allow.Dashboard, ResultText.Trusted)]
-public sealed record LessonsDelete([MaxLength(64)] string Id) : IRequest<Retraction>;
+public sealed record LessonsDelete([MaxLength(LessonBounds.MaxIdLength)] string Id) : IRequest<Retraction>;
 
 /// <summary>Shares one of this peer's lessons with an additional audience.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
 /// <param name="Audience">"public" or a circle's name.</param>
 [Method("lessons.publish", Allow.Dashboard, ResultText.HasOrigin), Repeatable]
-public sealed record LessonsPublish([MaxLength(64)] string Id, [MaxLength(64)] string Audience) : IRequest<Lesson>;
+public sealed record LessonsPublish([MaxLength(LessonBounds.MaxIdLength)] string Id, [MaxLength(LessonBounds.MaxAudienceLength)] string Audience)
+    : IRequest<Lesson>;
 
 /// <summary>A page of lessons.</summary>
 /// <param name="Lessons">The lessons.</param>
@@ -210,7 +213,7 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// </param>
 /// <param name="AppliesWhen">The lesson's search phrases. Absent if it has none.</param>
 /// <param name="Evidence">The observations of about the last 90 days, on this peer and in the lesson's circle.</param>
-/// <param name="Trend">The frequency of the error that the lesson quotes. Absent if no session has met it.</param>
+/// <param name="Trend">The frequency of the error that the lesson quotes. Absent if the error has not occurred in any session.</param>
 /// <param name="Sources">The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get.</param>
 /// <param name="WithheldReason">The reason for the status "withheld", or null.</param>
 /// <param name="Conflicts">The unresolved conflicts. Replace the earlier lesson, or confirm or delete this one. Null in search results.</param>
@@ -293,3 +296,30 @@ public sealed record RecalledItem(
     Run? Run,
     string Origin = "agent"
 );
+
+/// <summary>The upper bounds of the lesson methods' parameters. Lengths are in characters.</summary>
+internal static class LessonBounds
+{
+    public const int MaxAudienceLength = 64;
+    public const int MaxAuthorLength = 128;
+    public const int MaxFolderLength = 4096;
+    public const int MaxIdLength = 64;
+    public const int MaxKindLength = 16;
+    public const int MaxProjectLength = 64;
+    public const int MaxSearchTextLength = 16_384;
+    public const int MaxSourceLength = 256;
+    public const int MaxTaskTypeLength = 256;
+    public const int MaxTextLength = 2048;
+    public const int MaxToolIdLength = 256;
+    public const int MaxTriggerLength = 512;
+
+    public const int MaxKinds = 3;
+    public const int MaxPageSize = 1000;
+    public const int MaxPhrases = 8;
+    public const int MaxTestTasks = 10_000;
+    public const int MaxTokenBudget = 100_000;
+    public const int MaxTools = 32;
+    public const int MaxTriggerExceptions = 32;
+    public const int MaxTriggers = 8;
+    public const int MaxWaitMs = 60_000;
+}
