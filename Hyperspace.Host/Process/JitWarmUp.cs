@@ -18,7 +18,7 @@ namespace Hyperspace.Host.Process;
 /// <param name="warn">Receives a warning if the warm-up fails.</param>
 internal sealed class JitWarmUp(ProcessStatus? status, Action<string> warn) : IAsyncDisposable
 {
-    private const string Name = "warm-up";
+    private const string ToolName = "warm-up";
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _disposing = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _running = Task.CompletedTask;
@@ -52,7 +52,7 @@ internal sealed class JitWarmUp(ProcessStatus? status, Action<string> warn) : IA
             var directory = Directory.CreateTempSubdirectory("hyperspace-warm-up-");
             try
             {
-                await TradeAsync(directory);
+                await RunPeersAsync(directory);
             }
             finally
             {
@@ -86,7 +86,7 @@ internal sealed class JitWarmUp(ProcessStatus? status, Action<string> warn) : IA
         }
     }
 
-    private async Task TradeAsync(DirectoryInfo directory)
+    private async Task RunPeersAsync(DirectoryInfo directory)
     {
         PeerProcess? seller = null;
         PeerProcess? buyer = null;
@@ -94,7 +94,7 @@ internal sealed class JitWarmUp(ProcessStatus? status, Action<string> warn) : IA
         {
             seller = await StartAsync(directory.CreateSubdirectory("seller"), []);
             buyer = await StartAsync(directory.CreateSubdirectory("buyer"), [Multiaddr.Parse(seller.Listen[0])]);
-            await TradeAsync(directory, seller, buyer);
+            await MakeCallsAsync(directory, seller);
         }
         finally
         {
@@ -109,7 +109,7 @@ internal sealed class JitWarmUp(ProcessStatus? status, Action<string> warn) : IA
         }
     }
 
-    private async Task TradeAsync(DirectoryInfo directory, PeerProcess seller, PeerProcess buyer)
+    private async Task MakeCallsAsync(DirectoryInfo directory, PeerProcess seller)
     {
         using var sellerApi = ApiClient.ForDataDirectory(Path.Combine(directory.FullName, "seller"));
         using var buyerApi = ApiClient.ForDataDirectory(Path.Combine(directory.FullName, "buyer"));
@@ -118,7 +118,7 @@ internal sealed class JitWarmUp(ProcessStatus? status, Action<string> warn) : IA
         var tool = StrictJson.ParseNode(
             """{"audience":"public", "description": "Finds nothing.", "capabilities": ["warm-up"], "inputSchema": { "type": "object" }, "price": 0.001 }"""
         )!;
-        tool["name"] = Name;
+        tool["name"] = ToolName;
         tool["provider"] = new JsonObject
         {
             ["type"] = "builtin",
@@ -126,11 +126,11 @@ internal sealed class JitWarmUp(ProcessStatus? status, Action<string> warn) : IA
             ["folder"] = directory.CreateSubdirectory("documents").FullName,
         };
         await sellerApi.CallAsync("tool.register", tool.AsObject(), _stop.Token);
-        var session = (await CallAsync(buyerApi, "state.begin", """{ "budget": { "max": 1 } }"""))!["id"]!.GetValue<string>();
+        var session = await CallAsync(buyerApi, "state.begin", """{ "budget": { "max": 1 } }""");
         var call = new JsonObject
         {
-            ["toolId"] = $"{seller.PeerId}/{Name}",
-            ["sessionId"] = session,
+            ["toolId"] = $"{seller.PeerId}/{ToolName}",
+            ["sessionId"] = session!["id"]!.GetValue<string>(),
             ["params"] = new JsonObject { ["query"] = "warm" },
             ["maxPrice"] = 1,
         };
@@ -148,7 +148,7 @@ internal sealed class JitWarmUp(ProcessStatus? status, Action<string> warn) : IA
                 Bootstrap = bootstrap,
                 Cluster = new ClusterEndpoint("127.0.0.1", 0),
             },
-            0,
+            apiPort: 0,
             new LogSettings(LogLevel.None),
             _stop.Token
         );

@@ -45,6 +45,10 @@ namespace Hyperspace.Host.Process;
 /// </summary>
 internal sealed partial class PeerProcess : IAsyncDisposable
 {
+    private const int MaxApiConnections = 4096;
+    private static readonly TimeSpan RequestHeadersTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(15);
+
     private readonly WebApplication _app;
     private readonly DataDirectoryLock _lock;
     private readonly PeerDatabase? _database;
@@ -122,56 +126,10 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         // A follower has no host to provide a logger.
         using var loggers = options.Database is null ? NullLoggerFactory.Instance : LoggerFactory.Create(log.AddTo);
         var logger = loggers.CreateLogger<PeerProcess>();
-        void Warn(string warning) => LogStartupWarning(logger, warning);
+        var startup = new Startup(options, log, logger, selected ?? [], onFollower);
         try
         {
-            PrivateFiles.CreateDirectory(options.DataDirectory);
-            var directoryLock = DataDirectoryLock.Acquire(options.DataDirectory);
-            PeerDatabase? database = null;
-            var port = new ApiPort(options, apiPort);
-            Task? tightening = null;
-            var follower = new FollowerServices(options, log, Warn);
-            try
-            {
-                PrepareDataDirectory(options);
-                database = await PeerDatabase.OpenAsync(options, OnFollower, Warn, cancellationToken);
-                await follower.CancelAsync();
-                if (options.Database?.Cluster is not null)
-                {
-                    if (tightening is not { IsCompletedSuccessfully: true })
-                    {
-                        await TightenAsync();
-                    }
-
-                    options = await ClusterSettings.LoadAsync(options, logger, cancellationToken);
-                }
-
-                var leaderOptions = options with { Database = database?.Options };
-                var peer = await StartHostAsync(leaderOptions, port, log, directoryLock, database, configureServices, cancellationToken);
-                peer._followerShutdown = follower.DisposeAsync().AsTask();
-                return peer;
-
-                Task TightenAsync() => ClusterSettings.TightenAsync(options, selected ?? [], Warn, cancellationToken);
-
-                void OnFollower(ProcessInfo? leader)
-                {
-                    // Another follower may win the next election. If this attempt fails, it is repeated before this process leads.
-                    tightening ??= TightenAsync();
-                    port.StartForwarding(Warn);
-                    options.Database!.Status.JoinProblem = ClusterFindings.ValidateListen(options.Database);
-                    LogFollowing(logger, leader is null ? "another process" : $"process {leader.ProcessId} on {leader.Host}");
-                    onFollower?.Invoke(port.Url);
-                    follower.Start();
-                }
-            }
-            catch
-            {
-                await (database?.DisposeAsync() ?? ValueTask.CompletedTask);
-                await follower.DisposeAsync();
-                await port.DisposeAsync();
-                directoryLock.Dispose();
-                throw;
-            }
+            return await startup.RunAsync(apiPort, configureServices, cancellationToken);
         }
         catch (OperationCanceledException)
         {
@@ -274,12 +232,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             }
 
             app = Build(options, api, unix, log, warnings, configureServices);
-            app.UseHookEndpoint();
-            app.MapApi(token, options.Database?.Cluster is null ? TimeSpan.Zero : ForwardingLimits.LeaderWaitTimeout);
-            app.MapDashboard();
-            app.MapMcpEndpoint();
-            app.MapA2aEndpoint();
-            app.MapAgentProtocol();
+            MapEndpoints(app, options, token);
             await app.StartAsync(cancellationToken);
             if (pay is not null)
             {
@@ -342,12 +295,17 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
         builder.Services.AddSingleton<MetricsEndpoint>();
 
-        // The path is unused, because the socket is already bound.
-        var placeholder = OperatingSystem.IsWindows() ? "http://unix:/c:/api" : "http://unix:/api";
-        builder.WebHost.UseUrls([$"http://{api.LocalEndPoint}", .. unix is null ? [] : (string[])[placeholder]]);
+        List<string> urls = [$"http://{api.LocalEndPoint}"];
+        if (unix is not null)
+        {
+            // The path is unused, because the socket is already bound.
+            urls.Add(OperatingSystem.IsWindows() ? "http://unix:/c:/api" : "http://unix:/api");
+        }
+
+        builder.WebHost.UseUrls([.. urls]);
         builder.WebHost.UseSockets(o => o.CreateBoundListenSocket = endpoint => endpoint is UnixDomainSocketEndPoint ? unix! : api);
         builder.WebHost.ConfigureKestrel(ConfigureLimits);
-        builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromSeconds(15));
+        builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = ShutdownTimeout);
         PeerLifetime.AddTo(builder.Services, services =>
             services.AddHyperspacePeer(options, new LearningModule(), () => PeerStores.All).AddPeerHealth(options)
         );
@@ -363,6 +321,16 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         }
 
         return app;
+    }
+
+    private static void MapEndpoints(WebApplication app, PeerOptions options, ApiToken token)
+    {
+        app.UseHookEndpoint();
+        app.MapApi(token, options.Database?.Cluster is null ? TimeSpan.Zero : ForwardingLimits.LeaderWaitTimeout);
+        app.MapDashboard();
+        app.MapMcpEndpoint();
+        app.MapA2aEndpoint();
+        app.MapAgentProtocol();
     }
 
     private static void AddApiServices(IServiceCollection services)
@@ -388,9 +356,9 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     private static void ConfigureLimits(KestrelServerOptions kestrel)
     {
         kestrel.AddServerHeader = false;
-        kestrel.Limits.MaxConcurrentConnections = 4096;
+        kestrel.Limits.MaxConcurrentConnections = MaxApiConnections;
         kestrel.Limits.DrainOversizedBodies();
-        kestrel.Limits.RequestHeadersTimeout = TimeSpan.FromSeconds(10);
+        kestrel.Limits.RequestHeadersTimeout = RequestHeadersTimeout;
     }
 
     [LoggerMessage(EventId = 4002, Level = LogLevel.Information, Message = "Peer {Peer} started. API: {Api}. Listening on: {Listen}")]
@@ -407,4 +375,68 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
     [LoggerMessage(EventId = 4003, Level = LogLevel.Information, Message = "Peer {Peer} stopped")]
     private partial void LogStopped(string peer);
+
+    /// <summary>One attempt to start a peer. In a cluster, the process runs as a follower until it is elected.</summary>
+    private sealed class Startup(PeerOptions options, LogSettings log, ILogger logger, IReadOnlyList<Setting> selected, Action<Uri?>? onFollower)
+    {
+        private Task? _tightening;
+
+        /// <summary>Acquires the data directory, the port and the database, and passes them to a new peer. Releases them if the start fails.</summary>
+        public async Task<PeerProcess> RunAsync(int apiPort, Action<IServiceCollection>? configureServices, CancellationToken cancellationToken)
+        {
+            PrivateFiles.CreateDirectory(options.DataDirectory);
+            var directoryLock = DataDirectoryLock.Acquire(options.DataDirectory);
+            var port = new ApiPort(options, apiPort);
+            var follower = new FollowerServices(options, log, Warn);
+            PeerDatabase? database = null;
+            try
+            {
+                PrepareDataDirectory(options);
+                database = await PeerDatabase.OpenAsync(options, leader => Follow(leader, port, follower, cancellationToken), Warn, cancellationToken);
+                await follower.CancelAsync();
+
+                var effectiveOptions = await ApplyClusterSettingsAsync(cancellationToken);
+                var leaderOptions = effectiveOptions with { Database = database?.Options };
+                var peer = await StartHostAsync(leaderOptions, port, log, directoryLock, database, configureServices, cancellationToken);
+                peer._followerShutdown = follower.DisposeAsync().AsTask();
+                return peer;
+            }
+            catch
+            {
+                await (database?.DisposeAsync() ?? ValueTask.CompletedTask);
+                await follower.DisposeAsync();
+                await port.DisposeAsync();
+                directoryLock.Dispose();
+                throw;
+            }
+        }
+
+        private void Follow(ProcessInfo? leader, ApiPort port, FollowerServices follower, CancellationToken cancellationToken)
+        {
+            // Store stricter settings now, because another follower may win the next election. A failed attempt is repeated before this process leads.
+            _tightening ??= ClusterSettings.TightenAsync(options, selected, Warn, cancellationToken);
+            port.StartForwarding(Warn);
+            options.Database!.Status.JoinProblem = ClusterFindings.ValidateListen(options.Database);
+            LogFollowing(logger, leader is null ? "another process" : $"process {leader.ProcessId} on {leader.Host}");
+            onFollower?.Invoke(port.Url);
+            follower.Start();
+        }
+
+        private async Task<PeerOptions> ApplyClusterSettingsAsync(CancellationToken cancellationToken)
+        {
+            if (options.Database?.Cluster is null)
+            {
+                return options;
+            }
+
+            if (_tightening is not { IsCompletedSuccessfully: true })
+            {
+                await ClusterSettings.TightenAsync(options, selected, Warn, cancellationToken);
+            }
+
+            return await ClusterSettings.LoadAsync(options, logger, cancellationToken);
+        }
+
+        private void Warn(string warning) => LogStartupWarning(logger, warning);
+    }
 }
