@@ -12,10 +12,10 @@ namespace Hyperspace.Contracts;
 public static class StrictJson
 {
     private const int DefaultMaxDepth = 64;
-    private static readonly UTF8Encoding Utf8Strict = new(false, true);
+    private static readonly UTF8Encoding Utf8Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     /// <summary>Parses a JSON object. Returns null if the input is invalid, is another value, is nested too deeply or has duplicate members.</summary>
-    public static JsonObject? TryParseObject(byte[] utf8, int maxDepth = 64)
+    public static JsonObject? TryParseObject(byte[] utf8, int maxDepth = DefaultMaxDepth)
     {
         try
         {

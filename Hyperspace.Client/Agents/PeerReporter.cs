@@ -7,7 +7,9 @@ namespace Hyperspace.Client.Agents;
 internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options)
 {
     private const int MaxPending = 1000;
+    private const int MaxWarningTopics = 1000;
     private const string PeerTopic = "peer";
+    private const string BackgroundTopic = "background";
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentDictionary<string, bool> _warned = new();
@@ -81,8 +83,9 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
             _background.RemoveAll(task => task.IsCompleted);
             if (_background.Count < MaxPending)
             {
-                _background.Add(RunAsync(work));
-                return _background[^1];
+                var running = RunAsync(work);
+                _background.Add(running);
+                return running;
             }
         }
 
@@ -102,7 +105,7 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
 
     private void Warn(string message, string topic)
     {
-        if (_warned.Count < MaxPending && _warned.TryAdd(topic, true))
+        if (_warned.Count < MaxWarningTopics && _warned.TryAdd(topic, true))
         {
             options.OnWarning($"Hyperspace: {message}");
         }
@@ -116,7 +119,7 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
         }
         catch (Exception e)
         {
-            Warn($"Learning from a run failed. {e.Message}", "background");
+            Warn($"Learning from a run failed. {e.Message}", BackgroundTopic);
         }
     }
 }

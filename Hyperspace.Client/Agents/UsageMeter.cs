@@ -13,6 +13,7 @@ internal sealed class UsageMeter(MiddlewareOptions options)
 
     // An estimate assumes four characters per token, but each character can be a token.
     private const int InputMargin = 4;
+    private const int CurrencyDecimals = 6;
     private const decimal MicroUnitsPerUnit = 1_000_000;
     private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(2);
 
@@ -36,7 +37,13 @@ internal sealed class UsageMeter(MiddlewareOptions options)
     {
         lock (_gate)
         {
-            return HasLimit ? new(Id, _tokens, Cost, options.Budget is { } budget ? Math.Round(budget, 6) : null, options.MaxTokens, options.SessionId) : null;
+            if (!HasLimit)
+            {
+                return null;
+            }
+
+            decimal? roundedBudget = options.Budget is { } budget ? Math.Round(budget, CurrencyDecimals) : null;
+            return new AgentUsage(Id, _tokens, Cost, roundedBudget, options.MaxTokens, options.SessionId);
         }
     }
 
@@ -62,7 +69,7 @@ internal sealed class UsageMeter(MiddlewareOptions options)
 
     /// <summary>Reserves a tool's price in USDC. The peer decides whether it is paid.</summary>
     public Task<Reservation> ReservePriceAsync(decimal price, CancellationToken cancellationToken) =>
-        AdmitAsync(new(this, 0, price * MicroUnitsPerUnit), cancellationToken);
+        AdmitAsync(new Reservation(this, tokens: 0, price * MicroUnitsPerUnit), cancellationToken);
 
     public void Add(long input, long output)
     {
@@ -89,13 +96,21 @@ internal sealed class UsageMeter(MiddlewareOptions options)
     private HyperspaceException CreateError(string cause) =>
         new($"{cause}. This model used {_tokens} tokens and {Cost ?? 0} USDC. Set a larger budget.", "BUDGET_EXCEEDED");
 
+    /// <summary>Returns the number of output tokens that the budget covers after the input, or null if no limit applies.</summary>
     private decimal? GetAffordableOutput(long input)
     {
         lock (_gate)
         {
-            var microUnits = (_maxCost * MicroUnitsPerUnit) - _microUnits - GetMicroUnits(input, 0);
-            decimal?[] limits = [_maxTokens - _tokens - input, _price.Output > 0 ? microUnits / _price.Output : null];
-            return microUnits < 0 ? 0 : limits.Min();
+            var remainingMicroUnits = (_maxCost * MicroUnitsPerUnit) - _microUnits - GetMicroUnits(input, output: 0);
+            if (remainingMicroUnits < 0)
+            {
+                return 0;
+            }
+
+            var limitByTokens = _maxTokens - _tokens - input;
+            var limitByCost = _price.Output > 0 ? remainingMicroUnits / _price.Output : null;
+            decimal?[] limits = [limitByTokens, limitByCost];
+            return limits.Min();
         }
     }
 

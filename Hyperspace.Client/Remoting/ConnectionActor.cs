@@ -56,7 +56,7 @@ internal sealed class ConnectionActor : ReceiveActor, IWithTimers
     protected override void PostStop()
     {
         LoseLeader();
-        GiveUp(_ => true, "The client has stopped.");
+        FailWaiting(_ => true, "The client has stopped.");
     }
 
     private static void FailInDoubt(PendingCall call, string reason)
@@ -147,16 +147,31 @@ internal sealed class ConnectionActor : ReceiveActor, IWithTimers
             case FrameKind.Pong:
                 OnPong();
                 break;
-            case FrameKind.Unavailable when _sent.Remove(frame.CallId, out var call):
-                _waiting.Add(call);
-                break;
-            case FrameKind.Lost when _sent.Remove(frame.CallId, out var call):
-                Interrupt(call);
-                break;
             case FrameKind.Notification when _sent.GetValueOrDefault(frame.CallId) is StreamCall stream:
                 stream.Notify(JsonNode.Parse(frame.Body.Span)!["params"]);
                 break;
-            case FrameKind.Response when _sent.Remove(frame.CallId, out var call):
+            case FrameKind.Unavailable or FrameKind.Lost or FrameKind.Response:
+                EndAttempt(frame);
+                break;
+        }
+    }
+
+    private void EndAttempt(Frame frame)
+    {
+        if (!_sent.Remove(frame.CallId, out var call))
+        {
+            return;
+        }
+
+        switch (frame.Kind)
+        {
+            case FrameKind.Unavailable:
+                _waiting.Add(call);
+                break;
+            case FrameKind.Lost:
+                Interrupt(call);
+                break;
+            case FrameKind.Response:
                 OnResponse(call, frame);
                 break;
         }
@@ -209,14 +224,17 @@ internal sealed class ConnectionActor : ReceiveActor, IWithTimers
             LoseLeader();
         }
 
-        GiveUp(
-            call => call.Waited >= _settings.ConnectTimeout || (_leader is null && _addressError is not null),
-            _addressError
-                ?? $"No leader served it within {_settings.ConnectTimeout.TotalSeconds} s at {string.Join(", ", _settings.Addresses)}. "
-                    + "Check the addresses with 'hyperspace status', and the key with 'hyperspace token list'."
-        );
+        var isMisaddressed = _leader is null && _addressError is not null;
+        var timeoutReason =
+            $"No leader served it within {_settings.ConnectTimeout.TotalSeconds} s at {string.Join(", ", _settings.Addresses)}. "
+            + "Check the addresses with 'hyperspace status', and the key with 'hyperspace token list'.";
+        FailWaiting(call => isMisaddressed || call.Waited >= _settings.ConnectTimeout, _addressError ?? timeoutReason);
         Ping();
-        _waiting.ForEach(call => call.Waited += PingInterval);
+        foreach (var call in _waiting)
+        {
+            call.Waited += PingInterval;
+        }
+
         _silence += PingInterval;
         if (_waiting.Count + _sent.Count == 0)
         {
@@ -268,7 +286,7 @@ internal sealed class ConnectionActor : ReceiveActor, IWithTimers
         _waiting.Add(call);
     }
 
-    private void GiveUp(Predicate<PendingCall> isDue, string reason)
+    private void FailWaiting(Predicate<PendingCall> isDue, string reason)
     {
         foreach (var call in _waiting.FindAll(isDue))
         {

@@ -16,6 +16,8 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
     /// <summary>The maximum amount in micro-units: 2^53 − 1, the largest integer that every JSON parser represents exactly.</summary>
     public const ulong MaxMicroUnits = (1UL << 53) - 1;
 
+    private const int MaxTextLength = 40;
+
     /// <summary>Creates a USDC amount from micro-units.</summary>
     public static Amount MicroUsdc(ulong microUnits) => new(microUnits, Currency.Usdc);
 
@@ -83,7 +85,7 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
     {
         amount = Zero(currency);
         error = "";
-        if (string.IsNullOrEmpty(text) || text.Length > 40)
+        if (string.IsNullOrEmpty(text) || text.Length > MaxTextLength)
         {
             error = "Invalid amount: expected a decimal number such as 5 or 0.003.";
             return false;
@@ -97,7 +99,8 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
 
         var style = NumberStyles.AllowDecimalPoint | (allowExponent ? NumberStyles.AllowExponent : NumberStyles.None);
         var leadingZero = text.Length > 1 && text[0] == '0' && char.IsAsciiDigit(text[1]);
-        if (leadingZero || text[0] == '.' || text[^1] == '.' || !decimal.TryParse(text, style, CultureInfo.InvariantCulture, out var value))
+        var danglingPoint = text[0] == '.' || text[^1] == '.';
+        if (leadingZero || danglingPoint || !decimal.TryParse(text, style, CultureInfo.InvariantCulture, out var value))
         {
             error = $"Invalid amount '{text}': expected a decimal number such as 5 or 0.003.";
             return false;
