@@ -19,6 +19,7 @@ internal static partial class LessonSkill
     public const string ReferencesFolder = "references";
 
     private const string SkillFile = "SKILL.md";
+    private const string NameSuffix = "-lessons";
     private const int MaxNameLength = 64;
     private const int MaxTopics = 10;
     private const int LessonsPerReference = 100;
@@ -27,8 +28,11 @@ internal static partial class LessonSkill
     private const int MaxInlineTokens = 3500;
 
     /// <summary>Returns the default name for an exported skill, based on the project or tag filter, if any.</summary>
-    public static string GetDefaultName(string? project, string? tag) =>
-        $"{(ToSlug($"{project} {tag}", MaxNameLength - "-lessons".Length) is { Length: > 0 } scope ? scope : "team")}-lessons";
+    public static string GetDefaultName(string? project, string? tag)
+    {
+        var scope = ToSlug($"{project} {tag}", MaxNameLength - NameSuffix.Length);
+        return (scope.Length > 0 ? scope : "team") + NameSuffix;
+    }
 
     /// <summary>Returns a skill's name. The specification requires it to equal the name of the skill's folder.</summary>
     /// <exception cref="CommandException">The folder's name is not a valid skill name.</exception>
@@ -45,7 +49,7 @@ internal static partial class LessonSkill
         );
     }
 
-    /// <summary>Orders lessons by their fraction of helpful ratings, then newest first.</summary>
+    /// <summary>Orders lessons by their fraction of helpful ratings, with Laplace smoothing, then newest first.</summary>
     public static IEnumerable<Lesson> Rank(IEnumerable<Lesson> lessons) =>
         lessons
             .OrderByDescending(lesson =>
@@ -57,24 +61,7 @@ internal static partial class LessonSkill
     /// <summary>Returns the files of a skill with ranked lessons, starting with <c>SKILL.md</c>.</summary>
     public static List<(string Path, string Text)> Render(string name, IReadOnlyList<Lesson> lessons)
     {
-        var inline = new StringBuilder();
-        var overflow = new List<string>();
-        var tokens = 0;
-        foreach (var lesson in lessons)
-        {
-            var line =
-                $"- {Print.EscapeLine(lesson.Text)} "
-                + $"({LessonFormatter.Join(LessonFormatter.Describe(lesson, isForFile: true).Prepend(LessonFormatter.Shorten(lesson.Id)))})\n";
-            if (tokens <= MaxInlineTokens && !ExpandedSyntax().IsMatch(line) && (tokens += TokenCounter.Count(line)) <= MaxInlineTokens)
-            {
-                inline.Append(line);
-            }
-            else
-            {
-                overflow.Add(line);
-            }
-        }
-
+        var (inline, overflow) = SplitInline(lessons.Select(FormatLine));
         var references = overflow
             .Chunk(LessonsPerReference)
             .Select((lines, index) => (Path: $"{ReferencesFolder}/lessons-{index + 1}.md", Text: $"# More lessons\n\n{string.Concat(lines)}"))
@@ -100,6 +87,40 @@ internal static partial class LessonSkill
         return [(SkillFile, skill + inline + more), .. references];
     }
 
+    private static string FormatLine(Lesson lesson)
+    {
+        var details = LessonFormatter.Describe(lesson, isForFile: true).Prepend(LessonFormatter.Shorten(lesson.Id));
+        return $"- {Print.EscapeLine(lesson.Text)} ({LessonFormatter.Join(details)})\n";
+    }
+
+    /// <summary>Divides lines between <c>SKILL.md</c> and the reference files. Once a line exceeds the token limit, all later lines overflow too.</summary>
+    private static (string Inline, List<string> Overflow) SplitInline(IEnumerable<string> lines)
+    {
+        var inline = new StringBuilder();
+        var overflow = new List<string>();
+        var tokens = 0;
+        foreach (var line in lines)
+        {
+            if (tokens > MaxInlineTokens || ExpandedSyntax().IsMatch(line))
+            {
+                overflow.Add(line);
+                continue;
+            }
+
+            tokens += TokenCounter.Count(line);
+            if (tokens <= MaxInlineTokens)
+            {
+                inline.Append(line);
+            }
+            else
+            {
+                overflow.Add(line);
+            }
+        }
+
+        return (inline.ToString(), overflow);
+    }
+
     // A client decides from the description alone whether to load a skill, so it names the most frequent projects and tags.
     private static string Describe(IReadOnlyList<Lesson> lessons)
     {
@@ -112,7 +133,8 @@ internal static partial class LessonSkill
             .Take(MaxTopics)
             .Select(topic => topic.Key)
             .ToList();
-        return $"Known pitfalls and fixes that this team learned from earlier tasks{(topics.Count == 0 ? "" : $" ({string.Join(", ", topics)})")}. "
+        var topicList = topics.Count == 0 ? "" : $" ({string.Join(", ", topics)})";
+        return $"Known pitfalls and fixes that this team learned from earlier tasks{topicList}. "
             + "Use before starting a task, and when a command, build, test or tool call fails.";
     }
 

@@ -53,12 +53,17 @@ internal static class WalletPassword
             throw CommandException.Usage($"The password must have at least {MinLength} characters. Nothing was changed.");
         }
 
-        if (Inherited is not null || file is not null || password == await PromptAsync("Repeat the password: ", cancellationToken))
+        var wasTyped = Inherited is null && file is null;
+        if (wasTyped)
         {
-            return password;
+            var repeated = await PromptAsync("Repeat the password: ", cancellationToken);
+            if (repeated != password)
+            {
+                throw new CommandException("The passwords do not match. Nothing was changed.");
+            }
         }
 
-        throw new CommandException("The passwords do not match. Nothing was changed.");
+        return password;
     }
 
     private static bool HasTerminal => !Terminal.IsInputRedirected && !Terminal.IsErrorRedirected;

@@ -47,7 +47,7 @@ internal sealed class ClientInstaller(McpClientConfiguration client, string data
     /// <summary>Returns the changes that <see cref="Uninstall"/> would make.</summary>
     public FileChanges PlanUninstall()
     {
-        var changes = RemoveFeatures(null);
+        var changes = RemoveFeatures(basis: null);
         foreach (var (path, _, after) in changes.Changed)
         {
             changes.Write(path, RestorePatch.Restore(dataDirectory, path, after ?? "") ?? after);
@@ -60,20 +60,7 @@ internal sealed class ClientInstaller(McpClientConfiguration client, string data
     public void Install(ServerCommand server)
     {
         var changes = PlanInstall(server);
-        var alreadyInstalled = RemoveFeatures(null).Changed;
-        var uninstalled = RemoveFeatures(changes);
-        foreach (var (path, before, _) in changes.Changed.Where(change => alreadyInstalled.All(other => other.Path != change.Path)))
-        {
-            if (before is not null && uninstalled.Read(path) != before)
-            {
-                RestorePatch.Save(dataDirectory, path, uninstalled.Read(path) ?? "", before);
-            }
-            else
-            {
-                RestorePatch.Delete(dataDirectory, path);
-            }
-        }
-
+        UpdateRestorePatches(changes);
         changes.Apply(client.Folder);
     }
 
@@ -85,6 +72,25 @@ internal sealed class ClientInstaller(McpClientConfiguration client, string data
         foreach (var change in changes.Changed)
         {
             RestorePatch.Delete(dataDirectory, change.Path);
+        }
+    }
+
+    /// <summary>Saves a patch for each file that is changed for the first time, unless removing the features already restores its text.</summary>
+    private void UpdateRestorePatches(FileChanges changes)
+    {
+        var alreadyInstalled = RemoveFeatures(basis: null).Changed;
+        var uninstalled = RemoveFeatures(changes);
+        var firstChanges = changes.Changed.Where(change => alreadyInstalled.All(other => other.Path != change.Path));
+        foreach (var (path, before, _) in firstChanges)
+        {
+            if (before is not null && uninstalled.Read(path) != before)
+            {
+                RestorePatch.Save(dataDirectory, path, uninstalled.Read(path) ?? "", before);
+            }
+            else
+            {
+                RestorePatch.Delete(dataDirectory, path);
+            }
         }
     }
 

@@ -21,7 +21,7 @@ internal sealed record FileChange(string Path, string? Before, string? After)
 /// <param name="basis">Earlier changes to build on, or null to start from the files on disk.</param>
 internal sealed class FileChanges(FileChanges? basis = null)
 {
-    private static readonly UTF8Encoding StrictUtf8 = new(false, true);
+    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
     private readonly OrderedDictionary<string, (FileChange Change, ConfigurationEditor? Editor)> _files = new(StringComparer.Ordinal);
 
     /// <summary>Lines for the preview, which describe the changes to the user.</summary>
@@ -39,7 +39,8 @@ internal sealed class FileChanges(FileChanges? basis = null)
         var change = GetChange(path);
         if (_files[path].Editor is not { } editor)
         {
-            _files[path] = (change, editor = ConfigurationEditor.Create(path, change.After ?? ""));
+            editor = ConfigurationEditor.Create(path, change.After ?? "");
+            _files[path] = (change, editor);
         }
 
         return editor;
@@ -61,12 +62,17 @@ internal sealed class FileChanges(FileChanges? basis = null)
             }
 
             File.Delete(path);
-            var directory = new FileInfo(path).Directory!;
-            while (IsBelow(directory, folder) && directory.LinkTarget is null && !directory.EnumerateFileSystemInfos().Any())
-            {
-                directory.Delete();
-                directory = directory.Parent!;
-            }
+            DeleteEmptyParents(path, folder);
+        }
+    }
+
+    private static void DeleteEmptyParents(string path, string folder)
+    {
+        var directory = new FileInfo(path).Directory!;
+        while (IsBelow(directory, folder) && directory.LinkTarget is null && !directory.EnumerateFileSystemInfos().Any())
+        {
+            directory.Delete();
+            directory = directory.Parent!;
         }
     }
 
@@ -110,7 +116,8 @@ internal sealed class FileChanges(FileChanges? basis = null)
         if (!_files.TryGetValue(path, out var file))
         {
             var before = basis is null ? ReadFile(path) : basis.Read(path);
-            _files[path] = file = (new FileChange(path, before, before), null);
+            file = (new FileChange(path, before, before), Editor: null);
+            _files[path] = file;
         }
 
         if (file.Editor is not { } editor || editor.Text == (file.Change.After ?? ""))
@@ -118,9 +125,7 @@ internal sealed class FileChanges(FileChanges? basis = null)
             return file.Change;
         }
 
-        return file.Change with
-        {
-            After = editor.IsEmpty && new FileInfo(path).LinkTarget is null ? null : editor.Text,
-        };
+        var shouldDelete = editor.IsEmpty && new FileInfo(path).LinkTarget is null;
+        return file.Change with { After = shouldDelete ? null : editor.Text };
     }
 }
