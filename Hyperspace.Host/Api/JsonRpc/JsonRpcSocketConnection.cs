@@ -11,6 +11,8 @@ namespace Hyperspace.Host.Api.JsonRpc;
 /// </summary>
 internal sealed class JsonRpcSocketConnection(WebSocket socket, ILogger log, CancellationToken aborted) : INotificationSink, IDisposable
 {
+    private const int ReceiveBufferBytes = 16 * 1024;
+
     private readonly CancellationTokenSource _closed = CancellationTokenSource.CreateLinkedTokenSource(aborted);
     private readonly SemaphoreSlim _callSlots = new(ApiLimits.MaxConcurrentCalls);
     private readonly Channel<(byte[] Text, bool IsReply)> _outgoing = Channel.CreateBounded<(byte[], bool)>(
@@ -22,7 +24,7 @@ internal sealed class JsonRpcSocketConnection(WebSocket socket, ILogger log, Can
 
     public Subscriptions Subscriptions { get; } = new();
 
-    public bool TryNotify(object notification) => _outgoing.Writer.TryWrite((NotificationSerializer.Serialize(notification), false));
+    public bool TryNotify(object notification) => _outgoing.Writer.TryWrite((NotificationSerializer.Serialize(notification), IsReply: false));
 
     public async Task RunAsync(JsonRpcDispatcher dispatcher)
     {
@@ -58,7 +60,7 @@ internal sealed class JsonRpcSocketConnection(WebSocket socket, ILogger log, Can
             var reply = await dispatcher.DispatchAsync(message, this, Closed);
             if (reply is not null)
             {
-                await _outgoing.Writer.WriteAsync((reply, true), Closed);
+                await _outgoing.Writer.WriteAsync((reply, IsReply: true), Closed);
                 isReplyQueued = true;
             }
         }
@@ -78,7 +80,7 @@ internal sealed class JsonRpcSocketConnection(WebSocket socket, ILogger log, Can
     private async Task<byte[]?> ReceiveAsync()
     {
         using var message = new MemoryStream();
-        var buffer = new byte[16 * 1024];
+        var buffer = new byte[ReceiveBufferBytes];
         while (true)
         {
             var part = await socket.ReceiveAsync(buffer, Closed);

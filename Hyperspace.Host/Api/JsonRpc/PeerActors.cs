@@ -42,20 +42,7 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
         ProjectScope? scope = null
     )
     {
-        if (message is ITaskMessage task and not (TaskCommands.Run or TaskCommands.Get))
-        {
-            // The reply shows whether the task is in the scope, before the command changes it.
-            var current = await AskAsync<TKey, TaskView>(new TaskCommands.Get(task.TaskId), cancellationToken: cancellationToken);
-            if (message is TaskCommands.Answer or TaskCommands.Cancel)
-            {
-                RequireOwnTask(current.Request);
-            }
-        }
-        else if (message is TaskCommands.Run { Request.ResumedFrom: not null } resume)
-        {
-            RequireOwnTask(resume.Request);
-        }
-
+        await AuthorizeTaskCommandAsync<TKey>(message, cancellationToken);
         message = Restrict(message, scope);
         var actor = await registry.GetAsync<TKey>(cancellationToken);
         object reply;
@@ -92,7 +79,24 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
 
     private static JsonRpcException Denied(string message) => JsonRpcException.FromRefusal(new Refusal(ErrorCodes.OperationDenied, message));
 
-    // Otherwise, a token could stop another caller's task, or make it spend.
+    private async Task AuthorizeTaskCommandAsync<TKey>(object message, CancellationToken cancellationToken)
+    {
+        if (message is ITaskMessage task and not (TaskCommands.Run or TaskCommands.Get))
+        {
+            // The reply shows whether the task is in the scope, before the command changes it.
+            var current = await AskAsync<TKey, TaskView>(new TaskCommands.Get(task.TaskId), cancellationToken: cancellationToken);
+            if (message is TaskCommands.Answer or TaskCommands.Cancel)
+            {
+                RequireOwnTask(current.Request);
+            }
+        }
+        else if (message is TaskCommands.Run { Request.ResumedFrom: not null } resume)
+        {
+            RequireOwnTask(resume.Request);
+        }
+    }
+
+    // Without this check, a token could stop another caller's task, or make it spend.
     private void RequireOwnTask(TaskRequest task)
     {
         if (Scope.TokenId is { } token && token != task.TokenId)

@@ -14,7 +14,11 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>recursive.serve</c> API method, which delivers tasks to an agent while its connection is open.</summary>
 internal static class TaskWorkers
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+    private const int DefaultConcurrency = 1;
+
+    // Applies to a worker that serves both strangers and circles.
+    private const int DefaultSharedConcurrency = 2;
+    private static readonly TimeSpan RegistrationTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Registers a client as a worker for a task type. Calling this method again for the same type replaces the earlier settings.</summary>
     public static async Task<Dto.ServedTaskType> ServeAsync(
@@ -35,17 +39,7 @@ internal static class TaskWorkers
         }
 
         var workers = await actors.GetAsync<ActorKeys.Workers>(cancellationToken);
-        var isShared = request.Audience == PeerDirectoryExtensions.PublicName && directory.Circles.Count > 0;
-        var serve = new WorkerCommands.Serve(
-            request.TaskType,
-            request.Description,
-            (request.Price ?? 0).ToAmount(request.Currency),
-            request.AtOnce ?? (isShared ? 2 : 1)
-        )
-        {
-            IsPriceOmitted = request.Price is null,
-            Audience = Offers.ResolveAudience(directory, request.Audience),
-        };
+        var serve = CreateCommand(request, directory);
         var served = new TaskCompletionSource<WorkerRegistered>(TaskCreationOptions.RunContinuationsAsynchronously);
         var topic = Topics.Tasks(request.TaskType);
         await client.Subscriptions.RemoveAsync(topic);
@@ -57,7 +51,7 @@ internal static class TaskWorkers
             );
             try
             {
-                await served.Task.WaitAsync(Timeout, system.GetClock(), cancellationToken);
+                await served.Task.WaitAsync(RegistrationTimeout, system.GetClock(), cancellationToken);
                 return relay;
             }
             catch
@@ -73,6 +67,21 @@ internal static class TaskWorkers
             directory.GetAudienceName(worker.Audience),
             directory.DescribeAccess(worker.Audience)
         );
+    }
+
+    private static WorkerCommands.Serve CreateCommand(Dto.RecursiveServe request, IPeerDirectory directory)
+    {
+        var isShared = request.Audience == PeerDirectoryExtensions.PublicName && directory.Circles.Count > 0;
+        return new WorkerCommands.Serve(
+            request.TaskType,
+            request.Description,
+            (request.Price ?? 0).ToAmount(request.Currency),
+            request.AtOnce ?? (isShared ? DefaultSharedConcurrency : DefaultConcurrency)
+        )
+        {
+            IsPriceOmitted = request.Price is null,
+            Audience = Offers.ResolveAudience(directory, request.Audience),
+        };
     }
 
     /// <summary>

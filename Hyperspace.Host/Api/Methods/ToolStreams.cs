@@ -30,7 +30,8 @@ internal static class ToolStreams
         CancellationToken cancellationToken
     )
     {
-        var stream = CreateCommand(request, (await actors.GetSessionAsync(request.SessionId, cancellationToken)).Budget.Max.Currency, actors.Scope);
+        var session = await actors.GetSessionAsync(request.SessionId, cancellationToken);
+        var stream = CreateCommand(request, session.Budget.Max.Currency, actors.Scope);
         var text = new StringBuilder();
         var total = 0L;
         var ended = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -39,7 +40,8 @@ internal static class ToolStreams
         var receiver = system.StartTemporaryChild(Primitive.Api, ActorProps.Create(() => new StreamReceiverActor(tools, stream, onTokens, ended)));
         try
         {
-            return await ended.Task.WaitAsync(stream.Timeout + TimeoutMargin, system.GetClock(), cancellationToken) switch
+            var outcome = await ended.Task.WaitAsync(stream.Timeout + TimeoutMargin, system.GetClock(), cancellationToken);
+            return outcome switch
             {
                 InvocationResult result => new Dto.StreamResult(
                     result.Ok,

@@ -12,8 +12,11 @@ internal static class RunEvents
 {
     // A sequence number is a timestamp in milliseconds plus an index within that millisecond. Start events sort before interrupt and end events.
     private const long SequencesPerMillisecond = 1000;
+    private const int FirstStartEventIndex = 0;
     private const int FirstInterruptEventIndex = 10;
     private const int FirstEndEventIndex = 200;
+
+    private const int ProgressIdBytes = 8;
 
     /// <summary>Creates the events for the start of a run.</summary>
     /// <param name="run">The run.</param>
@@ -26,18 +29,18 @@ internal static class RunEvents
             events.Add(("values", before.WithInput(run).ToJson()));
         }
 
-        return AssignSequences(run.Id.Value, run.StartedAt, 0, events);
+        return AssignSequences(run.Id.Value, run.StartedAt, FirstStartEventIndex, events);
     }
 
     /// <summary>Creates the event for a run that continues after an interrupt.</summary>
     public static ThreadEvent CreateResumeEvent(TaskView run, string interruptId, DateTimeOffset now) =>
-        new("lifecycle", CreateLifecycleData(run, "running"), $"{run.Id}{interruptId}-resumed", null, now);
+        new("lifecycle", CreateLifecycleData(run, "running"), $"{run.Id}{interruptId}-resumed", Seq: null, now);
 
     /// <summary>Creates the event for a worker's progress message.</summary>
     public static ThreadEvent CreateProgressEvent(TaskView run, string progress, DateTimeOffset now)
     {
-        var id = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(progress)).AsSpan(0, 8));
-        return new ThreadEvent("custom", new JsonObject { ["name"] = ThreadEvent.Progress, ["payload"] = progress }, $"{run.Id}-{id}", null, now);
+        var id = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(progress)).AsSpan(0, ProgressIdBytes));
+        return new ThreadEvent("custom", new JsonObject { ["name"] = ThreadEvent.Progress, ["payload"] = progress }, $"{run.Id}-{id}", Seq: null, now);
     }
 
     /// <summary>Creates the events for the end of a run, including its result, or for an interruption, including the questions.</summary>

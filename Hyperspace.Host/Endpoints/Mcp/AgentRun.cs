@@ -14,7 +14,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// <param name="id">The run ID.</param>
 /// <param name="budget">The total budget of all the run's sessions, in USDC.</param>
 /// <param name="api">The peer's API.</param>
-/// <param name="time">The clock, or null for the system clock.</param>
+/// <param name="time">The clock.</param>
 internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, TimeProvider time)
 {
     /// <summary>The maximum number of entries in each of a run's caches. A full cache is cleared.</summary>
@@ -220,7 +220,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
 
         var terms = new BudgetTerms(last?.Budget.Remaining ?? budget);
         _sessionNumber++;
-        var session = await api.CallAsync(new StateBegin(terms, "mcp", IdempotencyKey: GetIdempotencyKey(_sessionNumber)), cancellationToken);
+        var session = await api.CallAsync(new StateBegin(terms, "mcp", IdempotencyKey: GetSessionKey(_sessionNumber)), cancellationToken);
         return session.Id;
     }
 
@@ -243,14 +243,19 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
             }
         }
 
-        return last ?? (_sessionNumber == 0 ? null : await FindSessionAsync(_sessionNumber, cancellationToken));
+        if (last is null && _sessionNumber != 0)
+        {
+            return await FindSessionAsync(_sessionNumber, cancellationToken);
+        }
+
+        return last;
     }
 
     private async Task<Session?> FindSessionAsync(int number, CancellationToken cancellationToken)
     {
         try
         {
-            return await api.CallAsync(new StateGet(StateMethods.DeriveSessionId(Partition + GetIdempotencyKey(number))), cancellationToken);
+            return await api.CallAsync(new StateGet(StateMethods.DeriveSessionId(Partition + GetSessionKey(number))), cancellationToken);
         }
         catch (HyperspaceException e) when (e.Code == ErrorCodes.SessionNotFound)
         {
@@ -258,5 +263,5 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
         }
     }
 
-    private string GetIdempotencyKey(int number) => FormattableString.Invariant($"mcp/{id}/{budget}/{number}");
+    private string GetSessionKey(int number) => FormattableString.Invariant($"mcp/{id}/{budget}/{number}");
 }

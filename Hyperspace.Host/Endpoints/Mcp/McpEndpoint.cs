@@ -40,6 +40,7 @@ internal static class McpEndpoint
     public const string RunPath = "/mcp/run";
 
     private const int MaxPinCharacters = 8192;
+    private const int MaxFolderCharacters = 8192;
 
     public static IServiceCollection AddMcpEndpoint(this IServiceCollection services)
     {
@@ -58,7 +59,7 @@ internal static class McpEndpoint
             .WithHttpTransport(http =>
             {
                 http.SessionMode = HttpServerSessionMode.Stateless;
-                http.ConfigureSessionOptions = Configure;
+                http.ConfigureSessionOptions = ConfigureSessionAsync;
             });
         services
             .AddOptions<McpServerOptions>()
@@ -87,26 +88,10 @@ internal static class McpEndpoint
             );
     }
 
-    private static async Task Configure(HttpContext context, McpServerOptions options, CancellationToken cancellationToken)
+    private static async Task ConfigureSessionAsync(HttpContext context, McpServerOptions options, CancellationToken cancellationToken)
     {
         var services = context.RequestServices;
-        var directory = services.GetRequiredService<IPeerDirectory>();
-        var scope = directory.GetRequestScope();
-        var caller = new AgentCaller(
-            services.GetRequiredService<AgentRunCache>(),
-            directory.In(scope),
-            services.GetRequiredService<CachedTools>(),
-            services.GetRequiredService<ToolLessons>(),
-            GetHeader(context, RunHeader),
-            GetBudget(context),
-            GetHeader(context, CallHeader),
-            GetHeader(context, RequestScope.FolderHeader, MaxPinCharacters) is { } folder ? Uri.UnescapeDataString(folder) : null
-        )
-        {
-            Scope = scope,
-            Outside = services.GetRequiredService<OutsideText>(),
-            Client = IdentifyClient(context),
-        };
+        var caller = CreateCaller(context);
         var pinned = await services
             .GetRequiredService<PinnedToolResolver>()
             .ResolveAsync(GetHeader(context, PinHeader, MaxPinCharacters), caller, cancellationToken);
@@ -126,6 +111,28 @@ internal static class McpEndpoint
             ListResourcesHandler = (_, _) => ValueTask.FromResult(traces.List()),
             ListResourceTemplatesHandler = (_, _) => ValueTask.FromResult(SessionTraceResources.ListTemplates()),
             ReadResourceHandler = (request, ct) => traces.ReadAsync(request.Params!.Uri, ct),
+        };
+    }
+
+    private static AgentCaller CreateCaller(HttpContext context)
+    {
+        var services = context.RequestServices;
+        var directory = services.GetRequiredService<IPeerDirectory>();
+        var scope = directory.GetRequestScope();
+        return new AgentCaller(
+            services.GetRequiredService<AgentRunCache>(),
+            directory.In(scope),
+            services.GetRequiredService<CachedTools>(),
+            services.GetRequiredService<ToolLessons>(),
+            GetHeader(context, RunHeader),
+            GetBudget(context),
+            GetHeader(context, CallHeader),
+            GetHeader(context, RequestScope.FolderHeader, MaxFolderCharacters) is { } folder ? Uri.UnescapeDataString(folder) : null
+        )
+        {
+            Scope = scope,
+            Outside = services.GetRequiredService<OutsideText>(),
+            Client = IdentifyClient(context),
         };
     }
 
@@ -149,9 +156,13 @@ internal static class McpEndpoint
             : AgentRunCache.DefaultBudget;
 
     // A stateless server has no session ID, so the headers that a client sends with every request identify it.
-    private static string IdentifyClient(HttpContext context) =>
-        $"{GetHeader(context, RunHeader) ?? context.Request.Headers.UserAgent.ToString()}\n{GetHeader(context, BudgetHeader)}\n"
-        + GetHeader(context, RequestScope.FolderHeader, MaxPinCharacters);
+    private static string IdentifyClient(HttpContext context)
+    {
+        var name = GetHeader(context, RunHeader) ?? context.Request.Headers.UserAgent.ToString();
+        var budget = GetHeader(context, BudgetHeader);
+        var folder = GetHeader(context, RequestScope.FolderHeader, MaxFolderCharacters);
+        return $"{name}\n{budget}\n{folder}";
+    }
 
     private static string? GetHeader(HttpContext context, string name, int maxLength = AgentRunCache.MaxIdCharacters) =>
         context.Request.Headers[name].ToString() is { Length: > 0 } value && value.Length <= maxLength ? value : null;

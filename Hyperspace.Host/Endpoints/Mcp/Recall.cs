@@ -38,10 +38,10 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
         var args = ReadArguments<Arguments>(arguments);
-        var query = Truncation.ToBytes(
-            NullIfBlank(args.Query) ?? NullIfBlank(args.Task) ?? throw new HyperspaceException("'query' is required. Pass the task or an error message."),
-            MaxQueryBytes
-        );
+        var text = NullIfBlank(args.Query)
+            ?? NullIfBlank(args.Task)
+            ?? throw new HyperspaceException("'query' is required. Pass the task or an error message.");
+        var query = Truncation.ToBytes(text, MaxQueryBytes);
         run.OnRecall(query);
         var items = await run.Api.CallAsync(new LearningRecall(query, NullIfBlank(args.TaskType), TokenBudget: TokenBudget), cancellationToken);
         var writer = new AdviceWriter(Caller, run);
@@ -54,12 +54,7 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
             await WriteItemsAsync(writer, items, cancellationToken);
         }
 
-        // The place of work is evidence too: a project's conventions rarely share words with a task.
-        var free = TokenBudgetWithProject - items.Sum(item => TokenCounter.Count(LessonText.Format(item)));
-        var others = (await Caller.Lessons.FindOpeningAsync(run.WasShown, cancellationToken))
-            .ExceptBy(items.Select(item => item.Text), lesson => lesson.Text)
-            .Take(RecallLimits.MaxRecalledLessons - items.Count(item => item.Lesson is not null))
-            .TakeWhile(item => (free -= TokenCounter.Count(LessonText.Format(item))) >= 0);
+        var others = await FindProjectLessonsAsync(run, items, cancellationToken);
         writer.WriteLessons("Other lessons of this project:", Caller.Lessons.Analyze(others));
         foreach (var line in await DescribePublicAsync(run, args, query, cancellationToken))
         {
@@ -67,6 +62,28 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
         }
 
         return TextResult(writer.Complete());
+    }
+
+    /// <summary>Fills the space that the matches leave with the project's other lessons, because conventions rarely share words with a task.</summary>
+    private async Task<List<RecalledItem>> FindProjectLessonsAsync(AgentRun run, IReadOnlyList<RecalledItem> matches, CancellationToken cancellationToken)
+    {
+        var freeTokens = TokenBudgetWithProject - matches.Sum(item => TokenCounter.Count(LessonText.Format(item)));
+        var freeSlots = RecallLimits.MaxRecalledLessons - matches.Count(item => item.Lesson is not null);
+        var lessons = await Caller.Lessons.FindOpeningAsync(run.WasShown, cancellationToken);
+        var candidates = lessons.ExceptBy(matches.Select(item => item.Text), lesson => lesson.Text).Take(freeSlots);
+        var selected = new List<RecalledItem>();
+        foreach (var candidate in candidates)
+        {
+            freeTokens -= TokenCounter.Count(LessonText.Format(candidate));
+            if (freeTokens < 0)
+            {
+                break;
+            }
+
+            selected.Add(candidate);
+        }
+
+        return selected;
     }
 
     private async Task WriteItemsAsync(AdviceWriter writer, IReadOnlyList<RecalledItem> items, CancellationToken cancellationToken)
@@ -85,7 +102,8 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
 
         // The agent may call these tools without find_tools, which would otherwise show their lessons.
         writer.WriteLessons("Lessons about the tools of these runs:", writer.Lessons.Where(lesson => lesson.Mentions.Tools.Intersect(called).Any()));
-        if (named.Select(writer.Quote).OfType<Client.Api.Tool>().ToList() is [_, ..] tools)
+        var tools = named.Select(writer.Quote).OfType<Client.Api.Tool>().ToList();
+        if (tools.Count > 0)
         {
             writer.Write("Tools that the lessons name:");
             tools.ForEach(writer.WriteTool);
@@ -101,7 +119,7 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
             RequestScope.BeginInternal();
         }
 
-        var search = new LearningTaskTypes(Truncation.ToBytes(NullIfBlank(args.TaskType) ?? query, MaxTaskTypeQueryBytes), 1, TrustedOnly: true);
+        var search = new LearningTaskTypes(Truncation.ToBytes(NullIfBlank(args.TaskType) ?? query, MaxTaskTypeQueryBytes), Limit: 1, TrustedOnly: true);
         if (await run.Api.CallAsync(search, cancellationToken) is not [{ TaskType: var taskType }])
         {
             return args.IncludePublic ? [FormatFollowHint("TASK-TYPE")] : [];

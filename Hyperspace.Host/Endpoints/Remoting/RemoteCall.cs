@@ -62,7 +62,8 @@ internal sealed class RemoteCall : INotificationSink, IDisposable
     /// <summary>Returns the next notification, or the response after the last notification.</summary>
     public async Task<Frame> ReadAsync()
     {
-        var frame = await _notifications.Reader.WaitToReadAsync() ? new(FrameKind.Notification, _id, await _notifications.Reader.ReadAsync()) : await _response;
+        var hasNotification = await _notifications.Reader.WaitToReadAsync();
+        var frame = hasNotification ? new Frame(FrameKind.Notification, _id, await _notifications.Reader.ReadAsync()) : await _response;
         if (frame.Body.Length <= ApiLimits.MaxRemoteMessageBytes)
         {
             return frame;
