@@ -106,16 +106,17 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
             return false;
         }
 
+        const decimal Maximum = MaxMicroUnits / (decimal)Scale;
+        if (value > Maximum)
+        {
+            error = $"The amount {text} exceeds the maximum of {Maximum}.";
+            return false;
+        }
+
         // decimal.TryParse rounds after 28 digits, so also check the text. Any value that it rounds has more than 6 decimal places.
         if (HasMoreThanSixDecimals(text, allowExponent) || value * Scale != decimal.Truncate(value * Scale))
         {
             error = $"The amount {text} has more than 6 decimal places. Round it to a multiple of 0.000001.";
-            return false;
-        }
-
-        if (value * Scale > MaxMicroUnits)
-        {
-            error = $"The amount {text} exceeds the maximum of {MaxMicroUnits / (decimal)Scale}.";
             return false;
         }
 

@@ -45,6 +45,7 @@ public class AmountTests
     [InlineData("1.00000000000000000000000000000000001")]
     [InlineData("340282366920938463463374607431768211456")]
     [InlineData("9007199255")]
+    [InlineData("10000000000000000000000000")]
     [InlineData("٥")]
     public void Invalid_decimal_string_is_rejected_with_an_error_message(string text)
     {
