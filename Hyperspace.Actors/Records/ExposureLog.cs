@@ -274,13 +274,14 @@ public sealed class ExposureLog
     {
         var all = new Exposures { Items = { entries } };
         var record = _records.Sign(EnvelopeTypes.Exposures, all.ToByteArray(), Audience.Private, Slot);
+        var publishing = _records.PublishAsync(record);
         if (affectsAgents)
         {
-            // The version is written first, so that a failed save counts as a loss after a restart.
+            // The version follows the local write, so that a crash between them is not a loss. A failed write still counts as a loss after a restart.
             WriteVersion(record);
         }
 
-        if (await _records.PublishAsync(record).ConfigureAwait(false) is { Refusal: { } refusal })
+        if (await publishing.ConfigureAwait(false) is { Refusal: { } refusal })
         {
             _log.LogWarning("Failed to save that an agent has read outside text. Restart the agent if you restart the peer. {Reason}", refusal.Message);
         }

@@ -191,6 +191,17 @@ public sealed class CallerTests : VirtualTimeTest, IDisposable
     }
 
     [Fact]
+    public void Version_file_follows_the_commit_so_that_a_crash_between_them_is_not_a_loss()
+    {
+        var path = Path.Combine(_ada.DataDirectory, ExposureLog.VersionFileName);
+        bool? existedAtCommit = null;
+        _ada.Get<RecordStore>().Committed += _ => existedAtCommit ??= File.Exists(path);
+        _ada.Get<ExposureLog>().Record(LocalReader.ForCodingAgent("run", _git["shop"]), Contracts.Wire.TextOrigin.Stranger);
+        Assert.False(existedAtCommit);
+        Assert.True(File.Exists(path));
+    }
+
+    [Fact]
     public async Task Log_without_a_version_file_is_accepted_and_its_later_loss_is_detected()
     {
         await CreateAgent().CallAsync(_read);
