@@ -20,11 +20,13 @@ public sealed class ExposureLog
     /// <summary>The file with the log's version at the latest change for a coding agent. Without it, a lost log would look like an empty one.</summary>
     internal const string VersionFileName = "exposures-version";
 
+    /// <summary>The maximum number of sessions, and of entries of each kind.</summary>
+    internal const int MaxEntries = 256;
+
     private const string Slot = "exposures";
 
     // The reader of the entry that replaces lost entries.
     private const string LostReader = "lost/";
-    private const int MaxEntries = 256;
 
     // The end of an unnamed agent's context is unknown, so a working day is assumed.
     private const int UnnamedHours = 12;
@@ -260,9 +262,9 @@ public sealed class ExposureLog
             return;
         }
 
-        // Each group has its own limit, so that many short-lived clients or sessions cannot erase an agent's reading.
+        // Each group has its own limit, so that many short-lived clients, scripts or checkouts cannot erase an agent's reading.
         var newestFirst = Entries.Concat(added).Reverse().DistinctBy(entry => (entry.Reader, entry.Origin, entry.Folder, entry.HasSession));
-        var groups = newestFirst.GroupBy(entry => (IsClient(entry), IsCheckout(entry), IsLoss(entry)));
+        var groups = newestFirst.GroupBy(entry => (IsClient(entry), MayAffectAgents(entry), IsCheckout(entry), IsLoss(entry)));
         var kept = groups.SelectMany(group => group.Take(MaxEntries)).Reverse().ToList();
         Entries.Clear();
         Entries.AddRange(kept);

@@ -202,6 +202,19 @@ public sealed class CallerTests : VirtualTimeTest, IDisposable
     }
 
     [Fact]
+    public async Task Scripts_in_many_folders_do_not_evict_an_agents_reading()
+    {
+        var agent = CreateAgent();
+        await agent.CallAsync(_read);
+        for (var i = 0; i < ExposureLog.MaxEntries; i++)
+        {
+            _ada.Get<ExposureLog>().Record(LocalReader.ForScript(_git[$"job{i}"]), Contracts.Wire.TextOrigin.Stranger);
+        }
+
+        Assert.Equal("private", await WriteAsync(agent));
+    }
+
+    [Fact]
     public async Task Log_without_a_version_file_is_accepted_and_its_later_loss_is_detected()
     {
         await CreateAgent().CallAsync(_read);
