@@ -71,7 +71,7 @@ public sealed class ExposureLog
             _sessions.RemoveRange(0, Math.Max(0, _sessions.Count - MaxEntries));
             if (hasReadWeb)
             {
-                Add([CreateEntry(session.Id, TextOrigin.Web)]);
+                Add([CreateEntry(session.Id, TextOrigin.Web, known.Reader.Folder)]);
             }
 
             // Most sessions never leave their repository, and their hooks must not wait for the disk.
@@ -90,7 +90,7 @@ public sealed class ExposureLog
             var sessions = FindCalling(reader);
             var own = CreateEntry(reader.Id, origin, reader.Folder);
             own.HasSession = reader.Folder.Length > 0 && sessions.Exists(session => reader.IsNear(session.Reader.Folder));
-            Add([own, .. sessions.Select(session => CreateEntry(session.Reader.Id, origin))]);
+            Add([own, .. sessions.Select(session => CreateEntry(session.Reader.Id, origin, session.Reader.Folder))]);
         }
     }
 
@@ -117,6 +117,8 @@ public sealed class ExposureLog
     private static bool IsRun(Exposure entry) => entry.Reader.StartsWith(LocalReader.RunPrefix, StringComparison.Ordinal);
 
     private static bool IsClient(Exposure entry) => entry.Reader.StartsWith(LocalReader.ClientPrefix, StringComparison.Ordinal);
+
+    private static bool IsSessionReading(Exposure entry) => !IsCheckout(entry) && entry.Reader.StartsWith(LocalReader.SessionPrefix, StringComparison.Ordinal);
 
     private static bool IsLoss(Exposure entry) => entry.Reader == LostReader;
 
@@ -237,13 +239,16 @@ public sealed class ExposureLog
     // A hook can miss a call, such as one inside a script, so a coding agent may also be the latest session in its folder.
     private List<string> FindSessions(LocalReader reader)
     {
-        var sessions = FindCalling(reader);
+        var sessions = FindCalling(reader).ConvertAll(session => session.Reader.Id);
         if (!reader.IsIsolated && reader.Id != LocalReader.ScriptId)
         {
-            sessions.AddRange(_sessions.Where(session => IsRecent(session.Hour) && reader.IsNear(session.Reader.Folder)).TakeLast(1));
+            // After a restart, only its stored readings identify a session until the next hook.
+            var stored = Entries.Where(entry => IsSessionReading(entry) && entry.Folder.Length > 0 && IsRecent(entry.Hour) && reader.IsNear(entry.Folder));
+            var live = _sessions.Where(session => IsRecent(session.Hour) && reader.IsNear(session.Reader.Folder));
+            sessions.AddRange(stored.Select(entry => entry.Reader).Concat(live.Select(session => session.Reader.Id)).TakeLast(1));
         }
 
-        return sessions.ConvertAll(session => session.Reader.Id);
+        return sessions;
     }
 
     private Exposure CreateEntry(string reader, TextOrigin origin, string folder = "") =>

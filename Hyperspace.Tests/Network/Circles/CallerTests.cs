@@ -215,6 +215,18 @@ public sealed class CallerTests : VirtualTimeTest, IDisposable
     }
 
     [Fact]
+    public async Task Exposure_outlives_a_restart_between_a_hook_and_its_call()
+    {
+        var agent = CreateAgent();
+        await agent.WithHooksAsync(shell => shell.CallAsync(_read));
+        await agent.HookAsync("PreToolUse", "hyperspace");
+        await _ada.RestartAsync();
+        Assert.Equal("private", await WriteAsync(agent));
+        Assert.Equal("team", await WriteAsync(CreateAgent() with { Folder = _git["blog"] }));
+        Assert.Equal("team", await CreateAgent().WithHooksAsync(WriteAsync));
+    }
+
+    [Fact]
     public async Task Log_without_a_version_file_is_accepted_and_its_later_loss_is_detected()
     {
         await CreateAgent().CallAsync(_read);
