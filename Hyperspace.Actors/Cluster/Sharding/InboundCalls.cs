@@ -47,7 +47,7 @@ internal sealed class InboundCalls(TimeProvider time)
         {
             case CallCommands.Begin begin when _inFlight.TryBegin() is { } inFlight:
                 var stop = _running[(caller, begin.CallId)] = new CancellationTokenSource();
-                _ = Task.Run(() => ServeAsync(begin, caller, inFlight, stop.Token));
+                Task.Run(() => ServeAsync(begin, caller, inFlight, stop.Token)).LogFailure(Log, "serve a call");
                 break;
             case CallCommands.Begin begin:
                 caller.Tell(new CallEvents.Completed(begin.CallId), ActorRefs.NoSender);

@@ -46,7 +46,7 @@ public static class McpAuthorization
                 var http = new HttpClient(McpServerHandshake.CreateHttpHandler(server)) { Timeout = Timeout.InfiniteTimeSpan };
                 var transport = new InitializeFirstTransport(new HttpClientTransport(settings, http, ownsHttpClient: true));
                 var connection = await McpConnection
-                    .OpenAsync(transport, null, isSessionImplicit: false, RealTime.Clock, _ => { }, finished.Token)
+                    .OpenAsync(transport, null, isSessionImplicit: false, RealTime.Clock, onToolsListed: _ => { }, onCancelFailed: _ => { }, finished.Token)
                     .ConfigureAwait(false);
                 await connection.DisposeAsync().ConfigureAwait(false);
                 break;

@@ -31,6 +31,7 @@ internal sealed class McpConnection : IAsyncDisposable
 
     private readonly TimeProvider _time;
     private readonly McpProcess? _process;
+    private readonly Action<Exception> _onCancelFailed;
     private readonly McpToolCache _tools;
     private readonly CancellationTokenSource _closing = new();
     private readonly McpProgressListeners _progress = new();
@@ -38,10 +39,11 @@ internal sealed class McpConnection : IAsyncDisposable
     private Task _watchTask = Task.CompletedTask;
     private long _lastId = FirstRequestId;
 
-    private McpConnection(TimeProvider time, McpProcess? process)
+    private McpConnection(TimeProvider time, McpProcess? process, Action<Exception> onCancelFailed)
     {
         _time = time;
         _process = process;
+        _onCancelFailed = onCancelFailed;
         _tools = new McpToolCache(ListToolsAsync, time);
     }
 
@@ -71,6 +73,7 @@ internal sealed class McpConnection : IAsyncDisposable
     /// <param name="isSessionImplicit">Whether the transport itself is a session and needs no session id, as with stdio and HTTP+SSE.</param>
     /// <param name="time">The time provider.</param>
     /// <param name="onToolsListed">Invoked whenever the tool list changes.</param>
+    /// <param name="onCancelFailed">Invoked if the cancellation of a request fails unexpectedly.</param>
     /// <param name="cancellationToken">Cancels the connection attempt.</param>
     /// <exception cref="IOException">The server is unreachable.</exception>
     /// <exception cref="ModelContextProtocol.McpException">The server violated the MCP protocol.</exception>
@@ -80,10 +83,11 @@ internal sealed class McpConnection : IAsyncDisposable
         bool isSessionImplicit,
         TimeProvider time,
         Action<IReadOnlyCollection<McpTool>> onToolsListed,
+        Action<Exception> onCancelFailed,
         CancellationToken cancellationToken
     )
     {
-        var connection = new McpConnection(time, process);
+        var connection = new McpConnection(time, process, onCancelFailed);
         try
         {
             var options = connection.CreateClientOptions();
@@ -258,7 +262,7 @@ internal sealed class McpConnection : IAsyncDisposable
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            _ = AbandonAsync(request.Id, responseTask, abandoned);
+            AbandonAsync(request.Id, responseTask, abandoned).OnFailure(_onCancelFailed);
             throw;
         }
     }

@@ -134,7 +134,7 @@ internal sealed class McpServer(
 
                 var broken = _connection;
                 _connection = null;
-                _handshake = new McpServerHandshake(spec, sandbox, login, time, onToolsListed);
+                _handshake = new McpServerHandshake(spec, sandbox, login, time, onToolsListed, OnCancelFailed);
                 _opening = Task.Run(() => OpenAsync(_handshake, broken), CancellationToken.None);
                 _opening.OnFailure(e => warn($"Failed to start the MCP server {spec.Label}: {Redact(e.Message)}"));
             }
@@ -296,6 +296,8 @@ internal sealed class McpServer(
             OnOpenFailed(e, hasTimedOut: limit.IsCancellationRequested);
         }
     }
+
+    private void OnCancelFailed(Exception e) => warn($"Failed to cancel a request to the MCP server {spec.Label}: {Redact(e.Message)}");
 
     private void OnOpenFailed(Exception e, bool hasTimedOut)
     {

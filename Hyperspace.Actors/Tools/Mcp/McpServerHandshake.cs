@@ -17,7 +17,8 @@ internal sealed class McpServerHandshake(
     McpSandbox sandbox,
     McpLogin? login,
     TimeProvider time,
-    Action<IReadOnlyCollection<McpTool>> onToolsListed
+    Action<IReadOnlyCollection<McpTool>> onToolsListed,
+    Action<Exception> onCancelFailed
 )
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
@@ -126,6 +127,7 @@ internal sealed class McpServerHandshake(
             isSessionImplicit: process is not null || handshake == HandshakeKind.ServerSentEvents,
             time,
             onToolsListed,
+            onCancelFailed,
             cancellationToken
         );
 

@@ -93,6 +93,7 @@ public sealed class MemberToolSales(ActorSystem system)
         }
         catch (OperationCanceledException)
         {
+            selling.LogFailure(system.Log, "complete a sale that its buyer canceled");
             _ = selling.ContinueWith(
                 sold => sold.Result?.ResponseLease?.Dispose(),
                 CancellationToken.None,
