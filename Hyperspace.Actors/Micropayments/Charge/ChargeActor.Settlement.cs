@@ -10,7 +10,7 @@ internal sealed partial class ChargeActor
     {
         var now = _time.GetUtcNow();
         Settle(_state.GetDue(_options, now));
-        foreach (var refunded in _state.GetAbandonedRefunds(_options, now))
+        foreach (var refunded in _state.GetAbandonedRefunds(now))
         {
             ApplyAndPersist(refunded);
         }

@@ -34,6 +34,9 @@ internal sealed record ChargeState(PayerKey PayerKey)
     /// </summary>
     public static readonly TimeSpan MaxStartDelay = TimeSpan.FromMinutes(5);
 
+    /// <summary>The age at which an unserved payment is refunded even if it is still valid. It exceeds the longest run of a tool or a model.</summary>
+    public static readonly TimeSpan MaxUnservedAge = TimeSpan.FromHours(25);
+
     public ImmutableDictionary<string, ChargePayment> Payments { get; init; } = ImmutableDictionary.Create<string, ChargePayment>(StringComparer.Ordinal);
 
     /// <summary>A map from each request's idempotency key to the ID of its payment.</summary>
@@ -264,14 +267,14 @@ internal sealed record ChargeState(PayerKey PayerKey)
     public IEnumerable<ChargePayment> GetSettleable(DateTimeOffset now) => Open.Select(id => Payments[id]).Where(p => CanSettle(p, now));
 
     /// <summary>
-    /// Returns refund events for payments whose requests were interrupted when this peer stopped. If only the actor restarted, such a request can still
-    /// finish, so a payment is not refunded until the time when it would normally be settled.
+    /// Returns refund events for unserved payments whose requests can no longer be running. <see cref="InService"/> does not show this: a request outlives
+    /// a restart of the actor, and never starts if the reply to its acceptance is lost.
     /// </summary>
-    public IReadOnlyList<ChargeEvents.Refunded> GetAbandonedRefunds(PayOptions options, DateTimeOffset now) =>
-        [
-            .. Open.Where(id => IsInterrupted(Payments[id]) && IsDue(Payments[id], options, now))
-                .Select(id => new ChargeEvents.Refunded(id, "This peer stopped before it served the request.", now)),
-        ];
+    public IReadOnlyList<ChargeEvents.Refunded> GetAbandonedRefunds(DateTimeOffset now) =>
+        [.. Open.Where(id => IsAbandoned(Payments[id], now)).Select(id => new ChargeEvents.Refunded(id, "This peer did not serve the request.", now))];
+
+    private static bool IsAbandoned(ChargePayment payment, DateTimeOffset now) =>
+        !payment.IsServed && (GetRemainingValidity(payment, now) <= TimeSpan.Zero || now - payment.AcceptedAt >= MaxUnservedAge);
 
     public ChargeState Apply(object evt) =>
         evt switch

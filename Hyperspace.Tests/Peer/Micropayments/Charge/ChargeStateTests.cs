@@ -107,19 +107,23 @@ public class ChargeStateTests
         Assert.Single(full.Apply(full.Decide(late, Options, over).Event!).Payments);
     }
 
-    [Fact]
-    public void Unserved_payment_is_not_settled_and_is_refunded_once_abandoned()
+    [Theory]
+    [InlineData(true, 30, 30)]
+    [InlineData(false, 30, 30)]
+    [InlineData(false, 48 * 60, 25 * 60)]
+    public void Unserved_payment_is_not_settled_and_is_refunded_once_its_request_cannot_be_running(bool isInService, int validMinutes, int refundMinutes)
     {
-        var state = Accepted(new ChargeState(Payer.Key), 1, "a");
-        var later = Now + Options.SettleAfter;
+        var authorization = Payer.Authorization(1, 1000, Now, validity: TimeSpan.FromMinutes(validMinutes));
+        var state = new ChargeState(Payer.Key).Apply(new ChargeEvents.Accepted(authorization, "a", null, Now));
+        state = isInService ? state with { InService = [Id(1)] } : state;
+        var later = Now.AddMinutes(refundMinutes);
         Assert.Empty(state.GetDue(Options, later));
-        Assert.Empty(state.GetAbandonedRefunds(Options, later));
+        Assert.Empty(state.GetAbandonedRefunds(later - TimeSpan.FromSeconds(1)));
+        Assert.Empty(Served(state, 1).GetAbandonedRefunds(later));
 
-        state = state with { InService = [] };
-        Assert.Empty(state.GetAbandonedRefunds(Options, later - TimeSpan.FromSeconds(1)));
-        state = state.Apply(Assert.Single(state.GetAbandonedRefunds(Options, later)));
+        state = state.Apply(Assert.Single(state.GetAbandonedRefunds(later)));
         Assert.Equal(0UL, state.UnsettledMicro);
-        Assert.Empty(state.GetAbandonedRefunds(Options, later));
+        Assert.Empty(state.GetAbandonedRefunds(later));
     }
 
     [Fact]
