@@ -111,7 +111,13 @@ public static class ChargeCommands
 
     /// <summary>Gets the totals of a payer's charges. Replies with <see cref="ChargeView"/>.</summary>
     public sealed record Get(PayerKey PayerKey) : IChargeMessage;
+
+    /// <summary>Checks whether an authorization was used, without accepting it. Replies with <see cref="ChargeUsage"/>.</summary>
+    public sealed record GetUsage(PayerKey PayerKey, string PaymentId) : IChargeMessage;
 }
+
+/// <summary>Reports whether an authorization was accepted for a request that has since been served, refunded or interrupted.</summary>
+public sealed record ChargeUsage(bool IsUsed);
 
 /// <summary>Confirms that a request is paid.</summary>
 /// <param name="PayerKey">The key of the payer.</param>

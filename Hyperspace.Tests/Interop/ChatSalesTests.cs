@@ -1,4 +1,5 @@
 using System.Net;
+using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Hyperspace.Actors.Engine;
@@ -138,6 +139,19 @@ public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFi
         await Eventually.TrueAsync(() => shop.Models.Hanging == 0);
         Assert.True(ChatRequest.TryCreate(JsonNode.Parse(body)!.AsObject(), out var request, out _));
         Assert.Equal((5 * PerToken) + (2 * (ulong)request.EstimatedInputTokens), await shop.SettleAsync(payer));
+    }
+
+    [ThoroughFact]
+    public async Task Interrupted_completion_is_refunded_and_does_not_run_again()
+    {
+        var payer = await shop.CreatePayerAsync("interrupted");
+        var body = CreateBody("5 stop");
+        var permit = await shop.InterruptPermitAsync(payer, body, Convert.ToHexStringLower(SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(body))));
+        var started = shop.Models.Started;
+
+        using var retry = await shop.PostAsync(body, permit);
+        Assert.Equal((HttpStatusCode.Conflict, started), (retry.StatusCode, shop.Models.Started));
+        Assert.Equal(0UL, await shop.SettleAsync(payer));
     }
 
     [ThoroughFact]

@@ -129,6 +129,27 @@ public sealed class ChatShop : IAsyncLifetime
         return (X402Headers.Signature, X402Headers.Write(payer.Upto(Assert.Single(Decode(challenge, X402Headers.Required)!["accepts"]!.AsArray())!)));
     }
 
+    /// <summary>
+    /// Journals an accepted permit without an outcome, as a crash leaves it, and restarts the peer. Returns the permit's header. The payer's allowance covers
+    /// only this permit, so the permit fails the checks for a new payment.
+    /// </summary>
+    internal async Task<(string, string)> InterruptPermitAsync(Payer payer, string body, string fingerprint)
+    {
+        var offer = await Eventually.PollAsync(
+            async () => Decode(await PostAsync(body), X402Headers.Required)!["accepts"]!.AsArray()[^1]!,
+            last => (string?)last["scheme"] == "upto"
+        );
+        var micro = ulong.Parse((string)offer["amount"]!, provider: null);
+        var token = Chain.Options.Token.Address;
+        await Chain.SendAsync(payer.Wallet, token, TokenCalls.Approve(Permit2Authorization.Permit2.Span, micro));
+
+        var authorization = payer.Authorization(0, micro, DateTimeOffset.UtcNow, Chain.Options.ChainId) with { Token = Hex.Encode(token.Span) };
+        var accept = new ChargeCommands.Accept(payer.Key, authorization, fingerprint, null, authorization.Value);
+        await Registry.Get<ActorKeys.Charges>().Ask<ChargeAccepted>(accept, HangGuard.Timeout);
+        await RestartAsync();
+        return (X402Headers.Signature, X402Headers.Write(payer.Upto(offer, p => p with { Transfer = p.Transfer with { Nonce = new byte[32] } })));
+    }
+
     /// <summary>Settles a payer's permits, and returns the total that has left its wallet.</summary>
     internal async Task<ulong> SettleAsync(Payer payer)
     {

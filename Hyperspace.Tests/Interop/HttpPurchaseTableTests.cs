@@ -5,6 +5,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.X402;
+using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
@@ -73,6 +74,19 @@ public sealed class HttpPurchaseTableTests(ChatShop shop) : IClassFixture<ChatSh
         }
 
         Assert.Equal(failure == "tool fails" ? 0 : Methods.Length, tool.Served);
+    }
+
+    [ThoroughFact]
+    public async Task Interrupted_upto_call_is_refunded_and_does_not_run_again()
+    {
+        await using var tool = await CountingTool.StartAsync();
+        var payer = await OfferAsync("interrupted", tool.Url, perTokens: 0);
+        var permit = await shop.InterruptPermitAsync(payer, Body, new ToolOrder("tool", Body, null, null, null).Fingerprint);
+
+        using var retry = await shop.PostAsync(Body, permit);
+        Assert.Equal(HttpStatusCode.Conflict, retry.StatusCode);
+        Assert.Equal(0, tool.Served);
+        Assert.Equal(0UL, await shop.SettleAsync(payer));
     }
 
     [ThoroughTheory]

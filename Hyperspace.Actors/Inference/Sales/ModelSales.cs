@@ -173,7 +173,12 @@ public sealed class ModelSales
 
         try
         {
-            var refusal = await permit.ValidateAsync().ConfigureAwait(false) ?? await permit.AcceptAsync(isRetry: false).ConfigureAwait(false);
+            var refusal = await permit.ValidateAsync().ConfigureAwait(false);
+            if (refusal is null || await permit.WasAcceptedAsync().ConfigureAwait(false))
+            {
+                refusal = await permit.AcceptAsync(isRetry: refusal is not null).ConfigureAwait(false) ?? refusal;
+            }
+
             if (permit.IsUsed || refusal?.Code == ErrorCodes.AlreadyServed)
             {
                 refusal = await permit.RefundUnservedAsync().ConfigureAwait(false) ?? Reused;

@@ -81,6 +81,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         Command<ChargeCommands.Served>(served => PersistAndReply(_state.Decide(served)));
         Command<ChargeCommands.Failed>(failed => PersistAndReply(_state.Decide(failed, _time.GetUtcNow())));
         Command<ChargeCommands.Get>(_ => PersistAndReply(new ChargeDecision(null, _state.ToView())));
+        Command<ChargeCommands.GetUsage>(query => PersistAndReply(_state.Decide(query)));
         Command<ChargeCommands.Settle>(_ =>
         {
             Settle(_state.GetSettleable(_time.GetUtcNow()));

@@ -177,6 +177,9 @@ internal sealed record ChargeState(PayerKey PayerKey)
             WasInterrupted = IsInterrupted(payment),
         };
 
+    public ChargeDecision Decide(ChargeCommands.GetUsage query) =>
+        new(null, new ChargeUsage(Payments.ContainsKey(query.PaymentId) && !InService.Contains(query.PaymentId)));
+
     private bool IsInterrupted(ChargePayment payment) =>
         payment is { Settlement: SettlementStatus.Open, IsServed: false } && !InService.Contains(payment.Authorization.PaymentId);
 

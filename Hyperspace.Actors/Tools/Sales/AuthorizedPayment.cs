@@ -106,6 +106,12 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
         }
     }
 
+    public override async ValueTask<bool> WasAcceptedAsync()
+    {
+        var usage = await AskAsync<ChargeUsage>(new ChargeCommands.GetUsage(_payer, RequestId)).ConfigureAwait(false);
+        return usage.Value is { IsUsed: true };
+    }
+
     public override async ValueTask<Refusal?> AcceptAsync(bool isRetry)
     {
         if (await shop.GetBalanceAsync(_authorization.ChainId, Authorized.Currency, _authorization.From).ConfigureAwait(false) is not { } balance)

@@ -223,7 +223,8 @@ public sealed class PayTests : IAsyncLifetime
     [InlineData(false, null)]
     [InlineData(true, null)]
     [InlineData(true, "k")]
-    public async Task Interrupted_call_is_refunded_and_runs_again_only_for_a_new_payment(bool isX402, string? key)
+    [InlineData(true, null, true)]
+    public async Task Interrupted_call_is_refunded_and_runs_again_only_for_a_new_payment(bool isX402, string? key, bool isToolDown = false)
     {
         using var unpaid = await _shop.PostAsync();
         var mpp = isX402 ? null : _payer.Mpp(unpaid.Challenge());
@@ -234,6 +235,8 @@ public sealed class PayTests : IAsyncLifetime
         await Eventually.TrueAsync(() => _shop.Echo.Runs > 0);
         await gone.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
+
+        _shop.Echo.PrepareRefusal = isToolDown ? new Refusal(ErrorCodes.ToolFailed, "not now") : null;
 
         // The first retry causes the refund, and the second finds it in the journal.
         for (var i = 0; i < 2; i++)
@@ -247,6 +250,7 @@ public sealed class PayTests : IAsyncLifetime
         }
 
         Assert.Empty(_shop.Chain.Submitted);
+        _shop.Echo.PrepareRefusal = null;
         Assert.Contains("run 2", await BodyAsync(null, _payer.X402(unpaid.Required(), DateTimeOffset.UtcNow), "k"), StringComparison.Ordinal);
         Assert.Equal((2, 1000UL), await ChargesAsync());
     }
