@@ -53,16 +53,14 @@ internal sealed record ChainState
             return (null, new Refusal(ErrorCodes.InvalidParams, $"The intent ID must be 1 to {MaxIdLength} characters long."));
         }
 
-        if (
-            !Hex.TryParse(submit.To, out var to)
-            || to.Length != Secp256k1.AddressSize
-            || !Hex.TryParse(submit.Data, out var data)
-            || data.Length > MaxDataBytes
-        )
+        if (!Hex.TryParse(submit.To, out var to) || to.Length != Secp256k1.AddressSize)
         {
-            var message =
-                $"Invalid transaction: expected a recipient address (0x and 40 hex digits) and call data (0x and at most {MaxDataBytes} hex-encoded bytes).";
-            return (null, new Refusal(ErrorCodes.InvalidParams, message));
+            return (null, InvalidTransaction());
+        }
+
+        if (!Hex.TryParse(submit.Data, out var data) || data.Length > MaxDataBytes)
+        {
+            return (null, InvalidTransaction());
         }
 
         if (chains.Find(submit.ChainId) is null)
@@ -90,13 +88,14 @@ internal sealed record ChainState
     public ChainQuery? CreateQuery(ulong chainId)
     {
         var open = Open.Select(id => Intents[id]).Where(i => i.TransactionRequest.ChainId == chainId).ToList();
-        var inFlight = open.Where(i => i.IsInFlight).ToList();
         if (open.Count == 0)
         {
             return null;
         }
 
-        return new ChainQuery(chainId, inFlight, inFlight.Count < ChainLimits.MaxInFlight ? open.Find(i => i.IsQueued) : null);
+        var inFlight = open.Where(i => i.IsInFlight).ToList();
+        var next = inFlight.Count < ChainLimits.MaxInFlight ? open.Find(i => i.IsQueued) : null;
+        return new ChainQuery(chainId, inFlight, next);
     }
 
     /// <summary>
@@ -175,6 +174,12 @@ internal sealed record ChainState
     /// <summary>Records an error from a chain's node on every pending transaction request for that chain.</summary>
     public ChainState WithError(ulong chainId, string error) =>
         Open.Where(id => Intents[id].TransactionRequest.ChainId == chainId).Aggregate(this, (state, id) => state.With(id, i => i with { Error = error }));
+
+    private static Refusal InvalidTransaction() =>
+        new(
+            ErrorCodes.InvalidParams,
+            $"Invalid transaction: expected a recipient address (0x and 40 hex digits) and call data (0x and at most {MaxDataBytes} hex-encoded bytes)."
+        );
 
     private static byte[] HashContent(ulong chainId, ReadOnlySpan<byte> to, ReadOnlySpan<byte> data) =>
         Keccak256.Hash([.. BitConverter.GetBytes(chainId), .. to, .. data]);
