@@ -42,7 +42,7 @@ internal sealed class CirclesActor : JournaledActor
         Recover<RecoveryCompleted>(_ => services.Circles.Update(_state));
 
         Command<CircleCommands.Create>(Create);
-        Command<CircleCommands.Invite>(m => services.Rendezvous.WaitForAddressAsync().PipeTo(Self, Sender, success: () => new Continue(() => Invite(m))));
+        Command<CircleCommands.Invite>(InviteWhenReachable);
         Command<CircleCommands.ListTickets>(m => Execute(State.AsMember(m.Name, _ => Array.Empty<ICircleEvent>()), () => ListTickets(m.Name)));
         Command<CircleCommands.Revoke>(m => ExecuteAndAnnounce(m.Name, State.Revoke(m, _signer), () => ListTickets(m.Name)));
         Command<CircleCommands.Join>(m => services.Joins.JoinAsync(m).PipeTo(Sender, success: reply => reply.ToMessage()));
@@ -61,9 +61,7 @@ internal sealed class CirclesActor : JournaledActor
         Command<CircleMessages.Adopt>(Adopt);
         Command<CircleMessages.Defer>(m => Execute(State.DeferJoin(m.Join), Done));
         Command<CircleMessages.Merge>(m => Execute(State.Merge(m.CircleId, m.Sender, m.Entries, _signer), Done));
-        Command<CircleMessages.Forget>(m =>
-            Execute(State.Find(m.CircleId) is { HasLeft: true } ? [new CircleEvents.Forgotten(m.CircleId)] : Array.Empty<ICircleEvent>(), Done)
-        );
+        Command<CircleMessages.Forget>(m => Forget(m.CircleId));
     }
 
     protected override object WriteFailedReply => JournalFailed;
@@ -107,7 +105,8 @@ internal sealed class CirclesActor : JournaledActor
         }
         catch (Exception e) when (RecordStore.IsFailure(e))
         {
-            return view with { Problems = [.. view.Problems, new(true, $"Failed to read the records of '{circle.Name}': {e.Message}", "Check the disk.")] };
+            var unreadable = new CircleProblem(IsBroken: true, $"Failed to read the records of '{circle.Name}': {e.Message}", "Check the disk.");
+            return view with { Problems = [.. view.Problems, unreadable] };
         }
     }
 
@@ -141,12 +140,19 @@ internal sealed class CirclesActor : JournaledActor
     private void Leave(string name)
     {
         // A dry run finds the circle. The decision is repeated once the list of accepted records is published.
-        var circle = State.Leave(name, "", _signer).Value is [.., CircleEvents.Left left] ? left.CircleId : null;
+        var circle = State.Leave(name, accepted: "", _signer).Value is [.., CircleEvents.Left left] ? left.CircleId : null;
+        List<string> writable = circle is not null && _services.Exchange.CanWrite(Audience.ForCircle(circle)) ? [circle] : [];
         RunThenContinue(
-            circle is not null && _services.Exchange.CanWrite(Audience.ForCircle(circle)) ? [circle] : [],
+            writable,
             id => _services.Moderation.ListAcceptedAsync(id, _state.Self),
             lists => ExecuteAndAnnounce(name, State.Leave(name, lists.FirstOrDefault(""), _signer), GetList)
         );
+    }
+
+    private void Forget(string circleId)
+    {
+        ICircleEvent[] events = State.Find(circleId) is { HasLeft: true } ? [new CircleEvents.Forgotten(circleId)] : [];
+        Execute(events, Done);
     }
 
     private void Configure(CircleCommands.Configure set)
@@ -168,6 +174,9 @@ internal sealed class CirclesActor : JournaledActor
             Apply();
         }
     }
+
+    private void InviteWhenReachable(CircleCommands.Invite invite) =>
+        _services.Rendezvous.WaitForAddressAsync().PipeTo(Self, Sender, success: () => new Continue(() => Invite(invite)));
 
     private void Invite(CircleCommands.Invite invite)
     {
@@ -195,17 +204,19 @@ internal sealed class CirclesActor : JournaledActor
 
     private void Admit(Applicant applicant)
     {
-        var decision = State.Admit(applicant, "", _signer, out var pass);
-        if (decision.Value is [_, ..] && State.FindByTicket(applicant.Ticket) is { Log.Roster: var roster } circle && roster.Find(applicant.PeerId) is not null)
-        {
-            PrepareRole(circle, new(AdmissionRules.GetRole(roster.Tickets[applicant.Ticket].Content.Ticket), [applicant.PeerId]), lists =>
-                Execute(State.Admit(applicant, lists.Single(), _signer, out _), () => new CircleMessages.Admitted(null))
-            );
-        }
-        else
+        var decision = State.Admit(applicant, accepted: "", _signer, out var pass);
+        var circle = decision.Value is [_, ..] ? State.FindByTicket(applicant.Ticket) : null;
+        if (circle is null || circle.Log.Roster.Find(applicant.PeerId) is null)
         {
             Execute(decision, () => new CircleMessages.Admitted(pass));
+            return;
         }
+
+        // The applicant was admitted before, so its new role may void its records.
+        var role = AdmissionRules.GetRole(circle.Log.Roster.Tickets[applicant.Ticket].Content.Ticket);
+        PrepareRole(circle, new RoleChange(role, [applicant.PeerId]), lists =>
+            Execute(State.Admit(applicant, lists.Single(), _signer, out _), () => new CircleMessages.Admitted(null))
+        );
     }
 
     private void Adopt(CircleMessages.Adopt log)
@@ -266,7 +277,7 @@ internal sealed class CirclesActor : JournaledActor
         }
 
         // A dry run with empty record lists finds a refusal before anything is published.
-        var dryRun = State.SetRole(set.Name, change, change.Peers.Select(_ => ""), null, _signer);
+        var dryRun = State.SetRole(set.Name, change, change.Peers.Select(_ => ""), recovery: null, _signer);
         return dryRun.Refusal is { } refusal ? refusal : plan;
     }
 
@@ -296,7 +307,8 @@ internal sealed class CirclesActor : JournaledActor
     private void ChangeRoles(LocalCircle before, RoleChange change, IEnumerable<string> lists)
     {
         var key = change.ExposesRecoveryKey ? Tickets.CreateRecoveryKey() : null;
-        ExecuteAndAnnounce(before.Name, State.SetRole(before.Name, change, lists, key is null ? null : GetPublicId(key), _signer), () =>
+        var decision = State.SetRole(before.Name, change, lists, recovery: key is null ? null : GetPublicId(key), _signer);
+        ExecuteAndAnnounce(before.Name, decision, () =>
         {
             var after = _state.Find(before.Id)!;
             var connected = _services.Network.ConnectedPeers.Concat(_services.Network.LimitedPeers).Select(peer => peer.ToString());

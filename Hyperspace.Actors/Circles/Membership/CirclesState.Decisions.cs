@@ -17,6 +17,7 @@ internal sealed record EntrySigner(Func<CircleEntry, SignedEnvelope> Sign, Func<
 /// <summary>The decisions about circles. Each returns the events to persist, or a refusal.</summary>
 internal sealed partial record CirclesState
 {
+    private const int MaxQuotedNameLength = 64;
     private const string NewMachineRemedy = "On a new or removed machine, pass --from with an address from a member's 'hyperspace status'.";
 
     /// <summary>The refusal for a ticket that this peer cannot honor, although another peer might.</summary>
@@ -172,8 +173,12 @@ internal sealed partial record CirclesState
         var name = GetFreeName(log.Name);
         var all = entries.UnionBy(known?.Log.Entries.Select(entry => entry.Envelope) ?? [], entry => entry.Id);
         var events = known is { HasLeft: false } ? Merge(log.Id, sender, entries, signer) : [new CircleEvents.Joined(name, [.. all], Now, checkpoint)];
-        events = pass is null ? events : [.. events, new CircleEvents.PassReceived(log.Id, pass)];
-        var circle = events.Aggregate(this, (state, evt) => state.Apply(evt)).Find(log.Id)!;
+        if (pass is not null)
+        {
+            events = [.. events, new CircleEvents.PassReceived(log.Id, pass)];
+        }
+
+        var circle = ApplyAll(events).Find(log.Id)!;
         if (IsActive(circle))
         {
             return events;
@@ -198,7 +203,7 @@ internal sealed partial record CirclesState
         List<ICircleEvent> events = [.. decision.Value, .. EndJoins(circleId)];
         if (FindUnused() is { } unused && decision.Value is [CircleEvents.Joined, ..])
         {
-            var log = events.Aggregate(this, (state, evt) => state.Apply(evt)).Find(circleId)!.Log;
+            var log = ApplyAll(events).Find(circleId)!.Log;
             if (log.FindMember(Self) is { IsGuest: false } && (replacesUnused || log.Name == unused.Name))
             {
                 events.Add(new CircleEvents.Replaced(unused.Id, circleId));
@@ -229,8 +234,13 @@ internal sealed partial record CirclesState
         {
             // The replacement comes first, because a removed peer receives the log only up to its removal.
             List<CircleEntry> entries = recovery is null ? [] : [CreateRecoveryEntry(recovery)];
-            foreach (var (id, accepted) in change.Peers.Zip(lists).Where(subject => circle.Log.FindMember(subject.First)?.Role != change.Role))
+            foreach (var (id, accepted) in change.Peers.Zip(lists))
             {
+                if (circle.Log.FindMember(id)?.Role == change.Role)
+                {
+                    continue;
+                }
+
                 if (id == Self)
                 {
                     return Invalid("A peer cannot remove or demote itself. Call circle.leave, or ask another admin.");
@@ -391,7 +401,7 @@ internal sealed partial record CirclesState
 
     /// <summary>Returns the refusal for an unknown circle name.</summary>
     public static Refusal NotFound(string name) =>
-        new(ErrorCodes.NotFound, $"No circle is named '{Truncation.ToLength(name, 64)}' on this peer. Call circle.list to list the circles.");
+        new(ErrorCodes.NotFound, $"No circle is named '{Truncation.ToLength(name, MaxQuotedNameLength)}' on this peer. Call circle.list to list the circles.");
 
     /// <summary>Makes a decision if this peer is a member of a circle. Otherwise, returns the reason why it is not.</summary>
     public Reply<ICircleEvent[]> AsMember(string name, Func<LocalCircle, Reply<ICircleEvent[]>> decide)
@@ -453,10 +463,8 @@ internal sealed partial record CirclesState
             return UnknownTicket with { Message = "This peer had a higher role before, so an admin must be online to admit it." };
         }
 
-        if (
-            ticket is { GuestS: > 0, CanWrite: true }
-            && circle.Log.MeasureRecent(circle.GetCheckpoint(Now)).GetValueOrDefault(Self) >= CircleLimits.MaxLogBytesForGuests
-        )
+        var admitsWritingGuest = ticket is { GuestS: > 0, CanWrite: true };
+        if (admitsWritingGuest && circle.Log.MeasureRecent(circle.GetCheckpoint(Now)).GetValueOrDefault(Self) >= CircleLimits.MaxLogBytesForGuests)
         {
             return new(ErrorCodes.TooLarge, "The member has admitted the maximum of about 5,000 writing guests in 30 days. Use a ticket for readers.");
         }
@@ -481,8 +489,18 @@ internal sealed partial record CirclesState
     private IEnumerable<ICircleEvent> EndJoins(string circleId) =>
         Joins.Where(join => join.IsFor(circleId)).Select(join => new CircleEvents.JoinEnded(join.TicketId));
 
-    private string GetFreeName(string name) =>
-        Enumerable.Range(1, int.MaxValue).Select(n => n == 1 ? name : $"{name}-{n}").First(free => FindByName(free) is null);
+    private CirclesState ApplyAll(IEnumerable<ICircleEvent> events) => events.Aggregate(this, (state, evt) => state.Apply(evt));
+
+    private string GetFreeName(string name)
+    {
+        var candidate = name;
+        for (var suffix = 2; FindByName(candidate) is not null; suffix++)
+        {
+            candidate = $"{name}-{suffix}";
+        }
+
+        return candidate;
+    }
 
     // A version that ignored this entry would still obey the old key.
     private static CircleEntry CreateRecoveryEntry(string recovery) => new() { Recovery = recovery, IsCritical = true };
@@ -508,10 +526,17 @@ internal sealed partial record CirclesState
         while (log.Roster is { Key: null, NeedsUpgrade: false } && log.FindMember(Self) is { IsGuest: false } && log.Count > previousCount)
         {
             previousCount = log.Count;
-            log = log.Merge([signer.Sign(log.WithParents(new CircleEntry { Key = ByteString.CopyFrom(signer.CreateKey()) }))]);
+            var rotation = new CircleEntry { Key = ByteString.CopyFrom(signer.CreateKey()) };
+            log = log.Merge([signer.Sign(log.WithParents(rotation))]);
         }
 
-        return log == circle.Log ? [] : [new CircleEvents.LogExtended(circle.Id, [.. log.Entries.Skip(circle.Log.Count).Select(entry => entry.Envelope)], Now)];
+        if (log == circle.Log)
+        {
+            return [];
+        }
+
+        var added = log.Entries.Skip(circle.Log.Count).Select(entry => entry.Envelope);
+        return [new CircleEvents.LogExtended(circle.Id, [.. added], Now)];
     }
 
     private static Reply<ICircleEvent[]> Events(params ICircleEvent[] events) => events;

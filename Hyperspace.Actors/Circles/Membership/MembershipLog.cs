@@ -185,8 +185,8 @@ internal sealed class MembershipLog
 
             used[entry.Author] = used.GetValueOrDefault(entry.Author) + envelope.Bytes.Length;
 
-            var fits =
-                withinQuota == merged && (used[entry.Author] <= quota || IsRelayedByAdmin(entry)) && used.Values.Sum() <= quota * CircleLimits.MaxLogQuotas;
+            var allEarlierFit = withinQuota == merged;
+            var fits = allEarlierFit && FitsQuotas(entry);
             merged = next;
             if (fits || ResetsQuota(entry, checkpoint))
             {
@@ -195,6 +195,12 @@ internal sealed class MembershipLog
         }
 
         return withinQuota.LosesAccessIn(merged) ? merged : withinQuota;
+
+        bool FitsQuotas(LogEntry entry)
+        {
+            var fitsAuthorQuota = used[entry.Author] <= quota || IsRelayedByAdmin(entry);
+            return fitsAuthorQuota && used.Values.Sum() <= quota * CircleLimits.MaxLogQuotas;
+        }
 
         // An admin may relay more than an author's quota, because its removal of that author descends from what it has received.
         bool IsRelayedByAdmin(LogEntry entry) => entry.Author != sender && FindMember(sender)?.Role == CircleRole.Admin;

@@ -36,7 +36,7 @@ internal sealed record DirectoryCopy(CircleList Circles, IReadOnlyList<ProjectBi
 /// <param name="displayName">This peer's display name.</param>
 internal sealed class PeerDirectory(string self, string displayName) : IPeerDirectory
 {
-    private volatile Snapshot _current = new(new DirectoryCopy(new CircleList([], [], []), []), 0, self, () => ProjectCatalog.Empty);
+    private volatile Snapshot _current = new(new DirectoryCopy(new CircleList([], [], []), []), version: 0, self, () => ProjectCatalog.Empty);
     private volatile ProjectCatalog _catalog = ProjectCatalog.Empty;
 
     /// <inheritdoc/>
@@ -101,61 +101,9 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
         {
             Copy = copy;
             Version = version;
-            var (circles, trusted, blocked) = copy.Circles;
-
-            // Tools, models, tasks and credit are offered to CircleInfo.Members, so leaving the readers out enforces their role for every feature.
-            bool IsFullMember(CircleView circle, CircleMemberView member) => member.PeerId == self || (member.Role > CircleRole.Reader && !circle.NeedsUpgrade);
-            Circles =
-            [
-                .. circles.Select(c => new CircleInfo(
-                    c.Id,
-                    c.Name,
-                    c.Members.Where(member => IsFullMember(c, member)).Select(member => member.PeerId).ToFrozenSet(),
-                    c.SharesResults
-                )
-                {
-                    Predecessor = c.Predecessor,
-                    Reviewed = [.. c.Members.Where(member => c.IsReviewed && member.Role != CircleRole.Admin).Select(member => member.PeerId)],
-                    Restricted = [.. c.TakenDownAuthors, .. c.Members.Where(member => member.ExpiresAt is not null).Select(member => member.PeerId)],
-                }),
-            ];
-
-            // Later assignments take precedence.
-            foreach (var peer in trusted)
-            {
-                Relations[peer] = PeerRelation.Trusted;
-            }
-
-            foreach (var circle in circles)
-            {
-                foreach (var member in circle.Members)
-                {
-                    if (IsFullMember(circle, member))
-                    {
-                        Relations[member.PeerId] = PeerRelation.Member;
-                    }
-                    else
-                    {
-                        Relations.TryAdd(member.PeerId, PeerRelation.Reader);
-                    }
-
-                    // The first circle wins, so that the admin of a later circle cannot rename a known peer.
-                    Names.TryAdd(member.PeerId, member.DisplayName);
-                }
-            }
-
-            foreach (var peer in blocked)
-            {
-                Relations[peer] = PeerRelation.Blocked;
-            }
-
-            var fallback = circles.FirstOrDefault(circle => circle.IsDefault) switch
-            {
-                { } chosen => new ProjectScope(Audience.ForCircle(chosen.Id), ScopeKind.Default),
-                null when copy.Bindings.Any(b => b.Folder.Length == 0) => new ProjectScope(Audience.Private, ScopeKind.Bound),
-                null => new ProjectScope(Audience.Private, circles.Count == 0 ? ScopeKind.Default : ScopeKind.Unbound),
-            };
-            Projects = new ProjectBindings([.. copy.Bindings.Where(binding => binding.Folder.Length > 0)], fallback)
+            Circles = [.. copy.Circles.Circles.Select(circle => ToInfo(circle, self))];
+            IndexPeers(copy.Circles, self);
+            Projects = new ProjectBindings([.. copy.Bindings.Where(binding => binding.Folder.Length > 0)], GetFallback(copy))
             {
                 GetCatalog = getCatalog,
                 Circles = [.. Circles.Select(circle => circle.Audience)],
@@ -173,5 +121,66 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
         public Dictionary<string, string> Names { get; } = [];
 
         public ProjectBindings Projects { get; }
+
+        // Tools, models, tasks and credit are offered to CircleInfo.Members, so leaving the readers out enforces their role for every feature.
+        private static bool IsFullMember(CircleView circle, CircleMemberView member, string self) =>
+            member.PeerId == self || (member.Role > CircleRole.Reader && !circle.NeedsUpgrade);
+
+        private static CircleInfo ToInfo(CircleView circle, string self)
+        {
+            var fullMembers = circle.Members.Where(member => IsFullMember(circle, member, self)).Select(member => member.PeerId);
+            var guests = circle.Members.Where(member => member.ExpiresAt is not null).Select(member => member.PeerId);
+            return new CircleInfo(circle.Id, circle.Name, fullMembers.ToFrozenSet(), circle.SharesResults)
+            {
+                Predecessor = circle.Predecessor,
+                Reviewed = [.. circle.Members.Where(member => circle.IsReviewed && member.Role != CircleRole.Admin).Select(member => member.PeerId)],
+                Restricted = [.. circle.TakenDownAuthors, .. guests],
+            };
+        }
+
+        private static ProjectScope GetFallback(DirectoryCopy copy)
+        {
+            var circles = copy.Circles.Circles;
+            return circles.FirstOrDefault(circle => circle.IsDefault) switch
+            {
+                { } chosen => new ProjectScope(Audience.ForCircle(chosen.Id), ScopeKind.Default),
+                null when copy.Bindings.Any(b => b.Folder.Length == 0) => new ProjectScope(Audience.Private, ScopeKind.Bound),
+                null => new ProjectScope(Audience.Private, circles.Count == 0 ? ScopeKind.Default : ScopeKind.Unbound),
+            };
+        }
+
+        private void IndexPeers(CircleList list, string self)
+        {
+            var (circles, trusted, blocked) = list;
+
+            // Later assignments take precedence.
+            foreach (var peer in trusted)
+            {
+                Relations[peer] = PeerRelation.Trusted;
+            }
+
+            foreach (var circle in circles)
+            {
+                foreach (var member in circle.Members)
+                {
+                    if (IsFullMember(circle, member, self))
+                    {
+                        Relations[member.PeerId] = PeerRelation.Member;
+                    }
+                    else
+                    {
+                        Relations.TryAdd(member.PeerId, PeerRelation.Reader);
+                    }
+
+                    // The first circle wins, so that the admin of a later circle cannot rename a known peer.
+                    Names.TryAdd(member.PeerId, member.DisplayName);
+                }
+            }
+
+            foreach (var peer in blocked)
+            {
+                Relations[peer] = PeerRelation.Blocked;
+            }
+        }
     }
 }

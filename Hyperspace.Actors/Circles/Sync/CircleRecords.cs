@@ -84,37 +84,43 @@ internal sealed partial class CircleRecords(
         {
             for (var round = 1; ; round++)
             {
-                var stored = 0;
-                var skipped = state.Skipped;
-                bool Store(IReadOnlyList<ReadOnlyMemory<byte>> records)
+                var (error, mayHaveMore) = await PullRoundAsync(circleId, member, state, cancellationToken).ConfigureAwait(false);
+                if (mayHaveMore && round < MaxPullRounds)
                 {
-                    var count = Ingest(circleId, records);
-                    stored += count ?? 0;
-                    return count is not null;
+                    continue;
                 }
 
-                var limit = SetReconciliation.MaxEnvelopes;
-                var error = await new SyncClient(new EncryptedRpc(this, circleId), RpcMethods.CircleSync, time)
-                    .PullAsync(member, new SetReconciliation("", GetIds(circleId).Union(skipped.GetAll()), limit), Store, cancellationToken)
-                    .ConfigureAwait(false);
-
-                // A round ends at a limit of size or time, and a former author's records are accepted only once their list has arrived.
-                var largeRound = error is null ? limit / 2 : SetReconciliation.MaxIdsPerRequest;
-                var mayHaveMore = skipped != state.Skipped || stored > largeRound;
-                if (!mayHaveMore || round == MaxPullRounds)
+                if (error is null)
                 {
-                    if (error is null)
-                    {
-                        syncs.Mark(circleId, member.ToString());
-                    }
-
-                    return error;
+                    syncs.Mark(circleId, member.ToString());
                 }
+
+                return error;
             }
         }
         finally
         {
             state.Pulling.Release();
+        }
+    }
+
+    private async Task<(string? Error, bool MayHaveMore)> PullRoundAsync(string circleId, PeerId member, SyncState state, CancellationToken cancellationToken)
+    {
+        var stored = 0;
+        var skipped = state.Skipped;
+        var client = new SyncClient(new EncryptedRpc(this, circleId), RpcMethods.CircleSync, time);
+        var reconciliation = new SetReconciliation("", GetIds(circleId).Union(skipped.GetAll()), SetReconciliation.MaxEnvelopes);
+        var error = await client.PullAsync(member, reconciliation, Store, cancellationToken).ConfigureAwait(false);
+
+        // A round ends at a limit of size or time, and a former author's records are accepted only once their list has arrived.
+        var largeRound = error is null ? SetReconciliation.MaxEnvelopes / 2 : SetReconciliation.MaxIdsPerRequest;
+        return (error, MayHaveMore: skipped != state.Skipped || stored > largeRound);
+
+        bool Store(IReadOnlyList<ReadOnlyMemory<byte>> records)
+        {
+            var count = Ingest(circleId, records);
+            stored += count ?? 0;
+            return count is not null;
         }
     }
 
@@ -208,9 +214,8 @@ internal sealed partial class CircleRecords(
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeEncrypted(RpcCall call, Func<LocalCircle, byte[], byte[]> handle)
     {
         var request = CircleCiphertext.Parser.ParsePayload(call.Payload.Span);
-        var circle = circles.State.Active.FirstOrDefault(c =>
-            circles.IsMember(c, call.Caller.ToString()) && c.Log.Key is { } key && CircleCipher.For(key).Topic == request.Topic
-        ) ?? throw Denied();
+        var callersCircles = circles.State.Active.Where(active => circles.IsMember(active, call.Caller.ToString()));
+        var circle = callersCircles.FirstOrDefault(shared => shared.Log.Key is { } key && CircleCipher.For(key).Topic == request.Topic) ?? throw Denied();
         var cipher = CircleCipher.For(circle.Log.Key!);
 
         // Verification and disk access must not block the connection's reader.

@@ -158,7 +158,7 @@ internal sealed class JoinRpc(
         }
 
         var wasMember = state.Find(view.Id)?.Log.FindMember(state.Self) is { IsGuest: false } self && self.Admission.Ticket != join.Key;
-        var unused = new CircleProblem(false, "This peer was already a member, so the ticket was not used.", "To use it, leave the circle first.");
+        var unused = new CircleProblem(IsBroken: false, "This peer was already a member, so the ticket was not used.", "To use it, leave the circle first.");
         return wasMember ? view with { Problems = [.. view.Problems, unused] } : joined;
     }
 
@@ -212,21 +212,26 @@ internal sealed class JoinRpc(
         {
             if (next < contacts.Count)
             {
-                attempts.Add(RedeemAsync(join, contacts[next++]));
+                attempts.Add(RedeemAsync(join, contacts[next]));
+                next++;
             }
 
             Task[] waits = next < contacts.Count ? [.. attempts, Task.Delay(NextContactDelay, time)] : [.. attempts];
-            if (await Task.WhenAny(waits).ConfigureAwait(false) is Task<Attempt> done && attempts.Remove(done))
+            var completed = await Task.WhenAny(waits).ConfigureAwait(false);
+            if (completed is not Task<Attempt> attempt)
             {
-                var (result, admins) = await done.ConfigureAwait(false);
-                if (!IsTemporary(result.Refusal))
-                {
-                    return result;
-                }
-
-                failures.Add(result.Refusal!);
-                contacts = [.. contacts.UnionBy(admins, contact => contact.Peer).Take(MaxContacts)];
+                continue;
             }
+
+            attempts.Remove(attempt);
+            var (result, admins) = await attempt.ConfigureAwait(false);
+            if (!IsTemporary(result.Refusal))
+            {
+                return result;
+            }
+
+            failures.Add(result.Refusal!);
+            contacts = [.. contacts.UnionBy(admins, contact => contact.Peer).Take(MaxContacts)];
         }
 
         // A member's refusal explains more than a failure to connect.
@@ -269,12 +274,13 @@ internal sealed class JoinRpc(
             Backlog = join.Ticket.Backlog,
         };
         var entries = new List<SignedEnvelope>();
-        var reply = new CircleJoinReply { HasMore = true };
-        for (; reply.HasMore && request.Skip < MaxReplies * EntriesPerReply; request.Skip += EntriesPerReply)
+        CircleJoinReply reply;
+        do
         {
             reply = await membership.CallAsync(member, RpcMethods.CircleJoin, request, CircleJoinReply.Parser).ConfigureAwait(false);
             entries.AddRange(MembershipRpc.Verify(reply.Entries));
-        }
+            request.Skip += EntriesPerReply;
+        } while (reply.HasMore && request.Skip < MaxReplies * EntriesPerReply);
 
         if (reply.ErrorCode.Length > 0)
         {
@@ -289,7 +295,8 @@ internal sealed class JoinRpc(
         }
 
         var pass = MembershipRpc.Verify([reply.Pass]).FirstOrDefault();
-        return new(new CircleMessages.Adopt(member.ToString(), entries, (int)Math.Min(reply.Checkpoint, entries.Count), pass, join.ReplacesUnused), []);
+        var checkpoint = (int)Math.Min(reply.Checkpoint, entries.Count);
+        return new(new CircleMessages.Adopt(member.ToString(), entries, checkpoint, pass, join.ReplacesUnused), []);
     }
 
     private async Task<Reply<CircleView>> FetchRecordsAsync(CircleView circle, PeerId member)
@@ -297,8 +304,14 @@ internal sealed class JoinRpc(
         var error = await records.PullAsync(circle.Id, member, CancellationToken.None).ConfigureAwait(false);
         await exchange.WaitForViewsAsync().ConfigureAwait(false);
         var view = await membership.AskAsync<CircleView>(new CircleCommands.Get(circle.Name)).ConfigureAwait(false);
-        var incomplete = new CircleProblem(false, $"Some records of '{circle.Name}' may not have arrived yet. {error}".Trim(), "Keep this peer running.");
-        return view.IsRefused || error is null ? view : view.Value with { Problems = [.. view.Value.Problems, incomplete] };
+        if (view.IsRefused || error is null)
+        {
+            return view;
+        }
+
+        var message = $"Some records of '{circle.Name}' may not have arrived yet. {error}".Trim();
+        var incomplete = new CircleProblem(IsBroken: false, message, "Keep this peer running.");
+        return view.Value with { Problems = [.. view.Value.Problems, incomplete] };
     }
 
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken _)
@@ -313,7 +326,7 @@ internal sealed class JoinRpc(
         }
         else if (circles.State.Active.FirstOrDefault(circle => circle.Log.Roster.Recovery == key.PeerId.ToString()) is { } recovered)
         {
-            yield return CreatePage(recovered, request.Skip, null).ToByteArray();
+            yield return CreatePage(recovered, request.Skip, pass: null).ToByteArray();
         }
         else
         {

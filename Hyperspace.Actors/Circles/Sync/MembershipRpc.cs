@@ -55,16 +55,17 @@ internal sealed class MembershipRpc(
     public async Task ExchangeLogsAsync(string circleId, PeerId peer, bool pullBack = false)
     {
         var id = peer.ToString();
-        var summary = default(IEnumerable<ByteString>);
+        IEnumerable<ByteString>? summary = null;
 
         // The second call reads the log again, because the peer may have been removed during the first.
         while (circles.State.Find(circleId) is { } circle)
         {
+            var missing = summary is null ? null : GetEntriesFor(circle, id, circles.GetPass(circle, id), summary, rejected: []);
             var request = new CircleLogRequest
             {
                 CircleId = MembershipLog.ToBytes(circleId),
                 Summary = { circle.Log.Summarize() },
-                Entries = { summary is null ? [] : GetEntriesFor(circle, id, circles.GetPass(circle, id), summary, []) ?? [] },
+                Entries = { missing ?? [] },
                 PullBack = pullBack,
                 Pass = ToBytes(circle.Pass),
                 Instance = _instance,
@@ -128,8 +129,12 @@ internal sealed class MembershipRpc(
             reply.Instance = _instance;
 
             // A peer that leaves retries until a member has stored its lists.
-            reply.IsMember &=
-                circle.Log.Roster.FindEnd(caller)?.IsDeparture != true || records.Ingest(circleId, [.. request.Lists.Select(list => list.Memory)]) is not null;
+            if (circle.Log.Roster.FindEnd(caller) is { IsDeparture: true })
+            {
+                var storedCount = records.Ingest(circleId, [.. request.Lists.Select(list => list.Memory)]);
+                reply.IsMember &= storedCount is not null;
+            }
+
             if (request.PullBack && reply.IsComplete && state.IsActive(circle) && circles.IsMember(circle, caller))
             {
                 PullRequested?.Invoke(circleId, call.Caller);
@@ -150,12 +155,25 @@ internal sealed class MembershipRpc(
         List<SignedEnvelope> rejected
     )
     {
+        if (circle.GetEntriesFor(peerId, pass, summary, rejected, time.GetUtcNow()) is not { } entries)
+        {
+            return null;
+        }
+
+        var batch = new List<ByteString>();
         var bytes = 0;
-        return circle
-            .GetEntriesFor(peerId, pass, summary, rejected, time.GetUtcNow())
-            ?.TakeWhile(entry => (bytes += entry.Bytes.Length) <= MaxBatchBytes)
-            .Select(ToBytes)
-            .ToList();
+        foreach (var entry in entries)
+        {
+            bytes += entry.Bytes.Length;
+            if (bytes > MaxBatchBytes)
+            {
+                break;
+            }
+
+            batch.Add(ToBytes(entry));
+        }
+
+        return batch;
     }
 
     /// <summary>Adds another peer's entries to a circle's log, and returns the entries that were rejected.</summary>
@@ -186,7 +204,8 @@ internal sealed class MembershipRpc(
 
     private async Task PersistAsync(object message)
     {
-        if ((await AskAsync<CircleMessages.Done>(message).ConfigureAwait(false)).Refusal is { } refusal)
+        var reply = await AskAsync<CircleMessages.Done>(message).ConfigureAwait(false);
+        if (reply.Refusal is { } refusal)
         {
             throw new RpcException(RpcStatus.Unavailable, refusal.Message);
         }
