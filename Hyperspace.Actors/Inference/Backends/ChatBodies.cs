@@ -73,9 +73,11 @@ internal static class ChatBodies
             return "Invalid content: expected text, and images as base64 data: URLs. The seller does not fetch URLs or files.";
         }
 
-        if (Array.Find(Samplers, name => body[name] is { } value && !IsNumber(value, isInteger: name is "seed" or "top_k")) is { } sampler)
+        var invalidSampler = Array.Find(Samplers, name => body[name] is { } value && !IsNumber(value, IsIntegerSampler(name)));
+        if (invalidSampler is not null)
         {
-            return $"Invalid {sampler}: expected {(sampler is "seed" or "top_k" ? "an integer" : "a number")}.";
+            var expected = IsIntegerSampler(invalidSampler) ? "an integer" : "a number";
+            return $"Invalid {invalidSampler}: expected {expected}.";
         }
 
         if (body["top_logprobs"] is { } top && !IsLogprobCount(top))
@@ -91,6 +93,8 @@ internal static class ChatBodies
 
         return null;
     }
+
+    private static bool IsIntegerSampler(string name) => name is "seed" or "top_k";
 
     private static bool IsLogprobCount(JsonNode node) => node is JsonValue value && value.TryGetValue(out int count) && count is >= 0 and <= MaxTopLogprobs;
 

@@ -104,11 +104,15 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
             var frames = purchase.CallAsync<ModelFrame>(RpcMethods.ModelRequest, request, RpcLimits.MaxLongRunningDeadline, IdleTimeout, cancellationToken);
             await foreach (var frame in frames.ConfigureAwait(false))
             {
+                bytes += frame.CalculateSize();
+                if (bytes > ModelRequestLimits.MaxOutputBytes)
+                {
+                    last = Blame($"The response exceeds {ModelRequestLimits.MaxOutputBytes} bytes.");
+                    break;
+                }
+
                 var evt = frame switch
                 {
-                    _ when (bytes += frame.CalculateSize()) > ModelRequestLimits.MaxOutputBytes => Blame(
-                        $"The response exceeds {ModelRequestLimits.MaxOutputBytes} bytes."
-                    ),
                     { Output: { } output } => await OnOutputAsync(purchase, output).ConfigureAwait(false),
                     { VoucherNeeded: { } needed } => await OnVoucherNeededAsync(purchase, needed.LimitMicro).ConfigureAwait(false),
                     { Ended: { } ended } => OnEnded(purchase, ended),
@@ -118,19 +122,17 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
                 {
                     yield return evt;
                 }
-                else if ((last = evt) is not null)
+                else if (evt is not null)
                 {
+                    last = evt;
                     break;
                 }
             }
 
-            if (last is null && purchase.Failure is var failure)
+            if (last is null)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                IsSellerLost = purchase.IsSellerLost;
-                _isSellerAtFault = Purchase.IsSellersFault(failure);
-                _costMicro = failure.IsUnsent ? 0 : null;
-                last = Fail(failure.IsUnsent ? failure with { Message = $"{failure.Message} Nothing was charged. Retry later." } : failure);
+                last = OnInterrupted(purchase);
             }
         }
         finally
@@ -139,8 +141,12 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         }
 
         // A query of an unreachable seller must delay neither the error nor the failover.
-        await (_costMicro is null ? Task.CompletedTask : settled).ConfigureAwait(false);
-        yield return last!;
+        if (_costMicro is not null)
+        {
+            await settled.ConfigureAwait(false);
+        }
+
+        yield return last;
     }
 
     private static Reservation CreateReservation(InvocationServices services, InferenceOptions options, ModelSeller seller, ModelJob job)
@@ -157,7 +163,8 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
 
     private async Task<ChatEvent.Failed?> BeginAsync(Purchase purchase, ModelRequest request)
     {
-        if (request.CalculateSize() is > MaxInputBytes and var size)
+        var size = request.CalculateSize();
+        if (size > MaxInputBytes)
         {
             return Fail(new(ErrorCodes.TooLarge, $"The request has {size} bytes, and another peer accepts {MaxInputBytes}. Send fewer or smaller images."));
         }
@@ -165,14 +172,14 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         var first = GetCostAhead(ModelRequestLimits.BatchTokens);
         var record = seller.Record!;
         var failed = await ReserveAsync(first, Price.IsZero ? null : purchase.Channel.ToString()).ConfigureAwait(false);
-        if (
-            failed is null
-            && !Price.IsZero
-            && await purchase.PayAsync(first, record.Payment!, record.Binding!, seller.Offer.LedgerName).ConfigureAwait(false) is { } unpaid
-        )
+        if (failed is null && !Price.IsZero)
         {
-            failed = Fail(unpaid);
-            await CommitAsync(Amount.MicroUsdc(0), failed).ConfigureAwait(false);
+            var refusal = await purchase.PayAsync(first, record.Payment!, record.Binding!, seller.Offer.LedgerName).ConfigureAwait(false);
+            if (refusal is not null)
+            {
+                failed = Fail(refusal);
+                await CommitAsync(Amount.MicroUsdc(0), failed).ConfigureAwait(false);
+            }
         }
 
         request.RequestId = _reservation.Id;
@@ -195,7 +202,9 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
             { Remaining: var remaining } when remaining < _hardBound => remaining,
             _ => _hardBound,
         };
-        if ((await ApproveAsync(first).ConfigureAwait(false) ?? await _reservation.OpenAsync(_maxCost, channel).ConfigureAwait(false)) is not { } refusal)
+        var refusal = await ApproveAsync(first).ConfigureAwait(false);
+        refusal ??= await _reservation.OpenAsync(_maxCost, channel).ConfigureAwait(false);
+        if (refusal is null)
         {
             return null;
         }
@@ -245,7 +254,8 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         _toolCalls += output is ChatEvent.ToolCall { Id: not null } ? 1 : 0;
         _vectors += output is EmbeddingVector ? 1 : 0;
         _usage = job.Clamp(ModelFrames.FromWire(wire.Usage), seller.Offer);
-        var next = GetCostAhead(ModelRequestLimits.BatchTokens / 2) > purchase.Authorized ? GetCostAhead(ModelRequestLimits.BatchTokens) : purchase.Authorized;
+        var needsVoucher = GetCostAhead(ModelRequestLimits.BatchTokens / 2) > purchase.Authorized;
+        var next = needsVoucher ? GetCostAhead(ModelRequestLimits.BatchTokens) : purchase.Authorized;
         await purchase.RaiseAsync(next < _maxCost ? next : _maxCost).ConfigureAwait(false);
         return output with { UsageSoFar = _usage };
     }
@@ -264,9 +274,8 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     private ChatEvent OnEnded(Purchase purchase, ModelEnded ended)
     {
         purchase.Receipt = ended.ServiceReceipt;
-        var isComplete =
-            ended is { Failure: null, FinishReason: "stop" or "length" or "tool_calls" or "content_filter" }
-            && _vectors == ((job as EmbeddingJob)?.Request.Inputs.Count ?? 0);
+        var expectedVectors = job is EmbeddingJob embedding ? embedding.Request.Inputs.Count : 0;
+        var isComplete = ended is { Failure: null, FinishReason: "stop" or "length" or "tool_calls" or "content_filter" } && _vectors == expectedVectors;
         var usage = isComplete ? job.Clamp(ModelFrames.FromWire(ended.Usage), seller.Offer) : ReceivedUsage;
 
         // A seller that claims more than the price of the usage is paid that price, and loses reputation.
@@ -286,6 +295,15 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         var error = ModelFrames.FromWire(ended.Failure);
         _isSellerAtFault |= error is { Status: >= 500, Code: not "channel_not_found" };
         return new ChatEvent.Failed(error);
+    }
+
+    private ChatEvent.Failed OnInterrupted(Purchase purchase)
+    {
+        var failure = purchase.Failure;
+        IsSellerLost = purchase.IsSellerLost;
+        _isSellerAtFault = Purchase.IsSellersFault(failure);
+        _costMicro = failure.IsUnsent ? 0 : null;
+        return Fail(failure.IsUnsent ? failure with { Message = $"{failure.Message} Nothing was charged. Retry later." } : failure);
     }
 
     private ChatEvent.Failed Blame(string message)
@@ -320,9 +338,11 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         if (payment is null)
         {
             ChargeToken(purchase.Authorized);
+            await _reservation.HandOverAsync().ConfigureAwait(false);
+            return;
         }
 
-        await (payment is null ? _reservation.HandOverAsync() : CommitAsync(payment.Cost, last)).ConfigureAwait(false);
+        await CommitAsync(payment.Cost, last).ConfigureAwait(false);
     }
 
     private Task<SessionView?> CommitAsync(Amount cost, ChatEvent? last)
