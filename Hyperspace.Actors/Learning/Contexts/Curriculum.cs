@@ -17,6 +17,8 @@ internal static class Curriculum
     /// </summary>
     public const int MaxAttemptsPerAuthor = 64;
 
+    private const int RateDecimals = 4;
+
     /// <summary>
     /// Returns the goals that have both successful and failed runs. Goals with a success rate closest to 50% come first. Ties are broken
     /// by the number of attempts, highest first, and then by the goal's key.
@@ -70,10 +72,11 @@ internal static class Curriculum
 
         var noun = peers == 1 ? "peer" : "peers";
         var explanation = string.Create(CultureInfo.InvariantCulture, $"{rate:P0} of {attempts} attempts by {peers} {noun} succeeded.");
-        var value = Math.Round(PracticeRules.GetTaskReward(rate), 4);
+        var value = Math.Round(PracticeRules.GetTaskReward(rate), RateDecimals);
         var unrepaired = runs.Where(run => run.IsFailure && !repaired.Contains(run.Id));
         var latestFailure = unrepaired.OrderByDescending(run => run.Time).ThenBy(run => run.Id, StringComparer.Ordinal).FirstOrDefault();
-        return new CurriculumGoal(goal, runs[0].Parse().Input, Math.Round(rate, 4), attempts, value, explanation) { FailedTrajectoryId = latestFailure?.Id };
+        var input = runs[0].Parse().Input;
+        return new CurriculumGoal(goal, input, Math.Round(rate, RateDecimals), attempts, value, explanation) { FailedTrajectoryId = latestFailure?.Id };
     }
 
     /// <summary>

@@ -91,8 +91,16 @@ public sealed partial record ToolAttempt(string Text, bool IsShell)
                 .Select(line => Truncation.ToLength(line, MaxLineLength)),
         ];
 
-    private static List<string> SkipPassed(List<string> lines) =>
-        lines.Exists(FailureSummary().IsMatch) ? lines : lines[(lines.FindLastIndex(SuccessLine().IsMatch) + 1)..];
+    private static List<string> SkipPassed(List<string> lines)
+    {
+        if (lines.Exists(FailureSummary().IsMatch))
+        {
+            return lines;
+        }
+
+        var lastSuccess = lines.FindLastIndex(SuccessLine().IsMatch);
+        return lines[(lastSuccess + 1)..];
+    }
 
     private static string? FindDiagnostic(List<string> lines)
     {

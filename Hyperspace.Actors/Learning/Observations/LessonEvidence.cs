@@ -12,6 +12,7 @@ internal sealed class LessonEvidence
 {
     // One person's observations weigh as much as two ratings. A test has a control group, so it can weigh twice as much.
     private const int PersonWeight = 2;
+    private const int MaxTestWeight = 2 * PersonWeight;
     private const int MinRepeats = 3;
     private const int RecentActions = 20;
 
@@ -56,7 +57,7 @@ internal sealed class LessonEvidence
 
     private int Failures => _people.Count(person => person.Persists);
 
-    private int TestGain => _lesson.Tests.Sum(test => Math.Clamp(test.With - test.Without, -2 * PersonWeight, 2 * PersonWeight));
+    private int TestGain => _lesson.Tests.Sum(test => Math.Clamp(test.With - test.Without, -MaxTestWeight, MaxTestWeight));
 
     private bool IsOverridden
     {

@@ -141,7 +141,11 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         lesson.Section = command.Section;
         lesson.HeldReason = hold?.Reason ?? "";
         lesson.IsTestable = hold?.IsTestable == true;
-        lesson.Replaces.AddRange(replaces is null ? [] : GetReplaced(replaces).Prepend(replaces).Take(PlaybookRules.MaxReplaced));
+        if (replaces is not null)
+        {
+            lesson.Replaces.AddRange(GetReplaced(replaces).Prepend(replaces).Take(PlaybookRules.MaxReplaced));
+        }
+
         var trigger = new LessonTrigger(Tool: tool);
         if (TriggerRules.Validate(trigger) is null)
         {
@@ -181,15 +185,19 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         }
 
         var audiences = GetReplacementAudiences(add.Audience, old, circles, isPublic);
+        if (add.AppliesWhen.Count == 0 && audiences is [var onlyAudience])
+        {
+            var earlier = state.GetReports(old.Id).Where(report => report.Audience == onlyAudience);
+            lesson.Value.AppliesWhen.AddRange(earlier.SelectMany(report => report.Lesson!.AppliesWhen));
+        }
 
-        // The old lesson may be retracted, so the lessons that it replaced are listed again, unless no other peer has them.
-        var inherited = GetReplaced(old.Id).Where(MayBeShared);
-        var earlier = state.GetReports(old.Id).Where(report => add.AppliesWhen.Count == 0 && audiences.SequenceEqual([report.Audience]));
-        lesson.Value.AppliesWhen.AddRange(earlier.SelectMany(report => report.Lesson!.AppliesWhen));
         lesson.Value.Before.AddRange(GetInheritedTriggers(add, old).Select(TriggerRules.ToWire));
 
         // An author who resolves a conflict has already recorded the same text as a plain lesson.
         var plain = GetOwn(PlaybookRules.GetBulletId(lesson.Value)).Where(own => audiences.Contains(own.Audience)).Select(own => own.LessonId);
+
+        // The old lesson may be retracted, so the lessons that it replaced are listed again, unless no other peer has them.
+        var inherited = GetReplaced(old.Id).Where(MayBeShared);
         lesson.Value.Replaces.AddRange(inherited.Prepend(old.Id).Union(plain).Take(PlaybookRules.MaxReplaced));
         lesson.Value.Origin = GetOrigin(old.Origin);
         lesson.Value.Location = old.Location;
@@ -284,7 +292,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         }
 
         var current = source.Audience.IsPublic && !state.IsOwn(source) ? scope.Private : OrPrivate(source.Audience, lesson.Id);
-        return Report(CopyFor(source.HeldFor ?? current, source), [source.HeldFor ?? current, current]);
+        var approved = source.HeldFor ?? current;
+        return Report(CopyFor(approved, source), [approved, current]);
     }
 
     /// <summary>Returns the record that reports a lesson. A known report is signed again only if it changes, because it then needs a new approval.</summary>
@@ -490,19 +499,32 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
 
     private LessonEdit Delete(BulletView lesson)
     {
-        // The user's earlier versions of the lesson are deleted too, or they would become active again.
-        List<string> ids = [lesson.Id];
-        for (var i = 0; i < ids.Count && GetOwn(ids[i]) is [var own, ..]; i++)
+        var ids = GetVersionIds(lesson.Id);
+
+        // Hiding a derived lesson keeps the reflector from deriving it again.
+        var edit = Retract(ids);
+        var remaining = ids.Where(id => lesson.IsGenerated || state.GetReports(id).Exists(report => !state.IsOwn(report) && scope.Includes(report.Audience)));
+        var hidingVotes = remaining.Select(id => ChangeVote(id, Audience.Private, vote => vote.IsHidden = true));
+        return edit with { Written = [.. edit.Written, .. hidingVotes] };
+    }
+
+    // The user's earlier versions of a lesson are deleted with it, or they would become active again.
+    private List<string> GetVersionIds(string lessonId)
+    {
+        List<string> ids = [lessonId];
+        for (var i = 0; i < ids.Count; i++)
         {
+            if (GetOwn(ids[i]) is not [var own, ..])
+            {
+                break;
+            }
+
             // Publishing gives a lesson a second ID if redaction changes its text.
             var published = PlaybookRules.GetBulletId(new LessonRecord(own.Lesson) { Text = Redactor.Apply(own.Lesson!.Text, Audience.Public) });
             ids.AddRange([.. own.Lesson.Replaces.Append(published).Where(id => GetOwn(id).Count > 0).Except(ids)]);
         }
 
-        // Hiding a derived lesson keeps the reflector from deriving it again.
-        var edit = Retract(ids);
-        var remaining = ids.Where(id => lesson.IsGenerated || state.GetReports(id).Exists(report => !state.IsOwn(report) && scope.Includes(report.Audience)));
-        return edit with { Written = [.. edit.Written, .. remaining.Select(id => ChangeVote(id, Audience.Private, vote => vote.IsHidden = true))] };
+        return ids;
     }
 
     // Only its signer can delete a record. A linked device's report is hidden everywhere until that device deletes it.
@@ -513,7 +535,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             .Where(report => report.Author != state.Self)
             .GroupBy(report => (report.LessonId, report.Audience), report => report.Id)
             .Select(linked => ChangeVote(linked.Key.LessonId, linked.Key.Audience, vote => vote.Retracts.AddRange(linked)));
-        return new([], [.. reports.Select(report => report.Audience).Distinct()], [.. requests]) { Retracted = reports.FindAll(r => r.Author == state.Self) };
+        var audiences = reports.Select(report => report.Audience).Distinct();
+        return new LessonEdit([], [.. audiences], [.. requests]) { Retracted = reports.FindAll(report => report.Author == state.Self) };
     }
 
     private Reply<LessonEdit> Publish(BulletView lesson, Audience audience)

@@ -195,6 +195,7 @@ public static partial class LessonCurator
         {
             return true;
         }
+
         if (claim.Failures.Exists(failure => failure.IsEvaded || IsCheck(failure)))
         {
             return true;

@@ -47,7 +47,10 @@ internal static partial class RunMasker
                 calls.Add(new ReflectedCall(step.Name, [.. kept], error));
             }
 
-            echoes.Add(step.Ok ? string.Join(' ', ReadValues(step.Output).Select(result => result.Value)) : null);
+            if (step.Ok)
+            {
+                echoes.Add(string.Join(' ', ReadValues(step.Output).Select(result => result.Value)));
+            }
         }
 
         return new ReflectedRun(GetTask(run), calls)

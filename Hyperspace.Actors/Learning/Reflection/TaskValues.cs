@@ -75,10 +75,17 @@ internal static partial class TaskValues
     private static string AsPhrase(string value) => value.AsSpan().Count(' ') < 2 ? $"of {value}" : value;
 
     // A number other than a unit's factor, or a compound such as a user name that the task supplied.
-    private static bool IsSpecific(string token, ReflectionBatch batch) =>
-        token.Any(char.IsDigit)
-            ? token.Length >= MinIdDigits && token is not ("100" or "100.0" or "1000" or "utf-8" or "UTF-8" or "base64")
-            : !token.All(char.IsLetter) && batch.Runs.Any(run => Split(run.Task).Contains(token));
+    private static bool IsSpecific(string token, ReflectionBatch batch)
+    {
+        if (token.Any(char.IsDigit))
+        {
+            var isFactorOrEncoding = token is "100" or "100.0" or "1000" or "utf-8" or "UTF-8" or "base64";
+            return token.Length >= MinIdDigits && !isFactorOrEncoding;
+        }
+
+        var isCompound = !token.All(char.IsLetter);
+        return isCompound && batch.Runs.Any(run => Split(run.Task).Contains(token));
+    }
 
     /// <summary>Returns whether an error gives a value as one of its tool's choices, or as an example of a format.</summary>
     public static bool Lists(ReflectedRun run, string token) =>
@@ -95,12 +102,12 @@ internal static partial class TaskValues
     private static bool States(ReflectedRun run, string token)
     {
         var index = run.Calls.TakeWhile(call => !Split(call.Error ?? "").Contains(token)).Count();
-        var received = run.Calls.Take(index + 1).SelectMany(GetInputs).Concat(Split(run.Task));
         if (index >= run.Calls.Count)
         {
             return false;
         }
 
+        var received = run.Calls.Take(index + 1).SelectMany(GetInputs).Concat(Split(run.Task));
         var comparesShapes = IsIdentifier(token) || token.Length >= MinNumericIdDigits;
         return !received.Any(input => comparesShapes ? GetShape(input) == GetShape(token) : input == token);
     }

@@ -14,18 +14,22 @@ internal sealed partial class TrajectoryActor
     // Comparisons are batched, because runs arrive by the hundreds and each comparison reads all runs.
     private static readonly TimeSpan ComparisonInterval = TimeSpan.FromSeconds(2);
 
-    private void RegisterAgreementHandlers() =>
-        Receive<CompareAuthorsDue>(_ =>
+    private void RegisterAgreementHandlers() => Receive<CompareAuthorsDue>(_ => ReportAgreement());
+
+    private void ReportAgreement()
+    {
+        if (!_registry.TryGet<ActorKeys.Reputation>(out var reputation))
         {
-            var self = _services.Identity.PeerId.ToString();
-            if (
-                _registry.TryGet<ActorKeys.Reputation>(out var reputation)
-                && AuthorAgreement.Compute(self, RunClaims.FromRuns(self, _state.BestFirst)) is { Count: > 0 } replays
-            )
-            {
-                reputation.Tell(new ReputationCommands.Replayed(ReplaySources.TaskType(_taskType), replays));
-            }
-        });
+            return;
+        }
+
+        var self = _services.Identity.PeerId.ToString();
+        var replays = AuthorAgreement.Compute(self, RunClaims.FromRuns(self, _state.BestFirst));
+        if (replays.Count > 0)
+        {
+            reputation.Tell(new ReputationCommands.Replayed(ReplaySources.TaskType(_taskType), replays));
+        }
+    }
 
     /// <summary>
     /// Reports how well other authors' earlier runs predicted the result of a new local run. Only earlier runs count, because they cannot have been copied from
@@ -35,11 +39,15 @@ internal sealed partial class TrajectoryActor
     {
         var self = _services.Identity.PeerId.ToString();
         var earlier = _state.BestFirst.Where(run => run.Author != self || run.Time.CompareTo(localRun.Time) < 0).ToList();
-        if (
-            _registry.TryGet<ActorKeys.Reputation>(out var reputation)
-            && !earlier.Exists(run => run.Author == self && run.Goal == localRun.Goal && run.Shape == localRun.Shape)
-            && AuthorAgreement.Compute(self, RunClaims.FromRuns(self, [localRun, .. earlier.Where(run => run.Author != self)])) is { Count: > 0 } predictions
-        )
+        var isRepetition = earlier.Exists(run => run.Author == self && run.Goal == localRun.Goal && run.Shape == localRun.Shape);
+        if (isRepetition || !_registry.TryGet<ActorKeys.Reputation>(out var reputation))
+        {
+            return;
+        }
+
+        var claims = RunClaims.FromRuns(self, [localRun, .. earlier.Where(run => run.Author != self)]);
+        var predictions = AuthorAgreement.Compute(self, claims);
+        if (predictions.Count > 0)
         {
             reputation.Tell(new ReputationCommands.Predicted(ReplaySources.TaskType(_taskType), predictions));
         }

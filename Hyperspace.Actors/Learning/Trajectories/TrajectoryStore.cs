@@ -49,6 +49,8 @@ internal sealed class TrajectoryStore : IDisposable
     private const string OutlinePool = "3";
     private const string RetractionPool = "4";
 
+    private const string BodySlotPrefix = "body/";
+
     private readonly string _self;
     private readonly string _dataDirectory;
     private readonly RecordExchange _records;
@@ -91,7 +93,7 @@ internal sealed class TrajectoryStore : IDisposable
         [
             _records.Sign(EnvelopeTypes.PendingRun, pending.ToByteArray(), Audience.Private),
             local.Envelope,
-            local.Body is null ? null : _records.Sign(EnvelopeTypes.RunBody, local.Body.Bytes, Audience.Private, "body/" + local.Run.Id),
+            local.Body is null ? null : _records.Sign(EnvelopeTypes.RunBody, local.Body.Bytes, Audience.Private, BodySlotPrefix + local.Run.Id),
             outline is null ? null : _records.Sign(EnvelopeTypes.Trajectory, outline.ToByteArray(), Audience.Public),
         ];
         return PublishAsync([.. records.OfType<SignedEnvelope>()]);
@@ -117,7 +119,8 @@ internal sealed class TrajectoryStore : IDisposable
         {
             if (_records.Find(run.Id) is { } envelope)
             {
-                found.Add(new(envelope, new RunOrigin(run.ContextId is "" ? null : run.ContextId, run.SessionId is "" ? null : new SessionId(run.SessionId))));
+                var origin = new RunOrigin(run.ContextId is "" ? null : run.ContextId, run.SessionId is "" ? null : new SessionId(run.SessionId));
+                found.Add(new UnfinishedRun(envelope, origin));
             }
             else
             {
@@ -159,7 +162,7 @@ internal sealed class TrajectoryStore : IDisposable
     public Task<Audience?> FindAudienceAsync(string id) => ReadAsync(file => Find(file, id)?.Audience);
 
     /// <summary>Returns the record that holds the full content of one of this peer's large runs, or null.</summary>
-    public SignedEnvelope? FindOwnBody(string id) => _records.FindBySlot("body/" + id).FirstOrDefault(record => record.Audience.IsPrivate);
+    public SignedEnvelope? FindOwnBody(string id) => _records.FindBySlot(BodySlotPrefix + id).FirstOrDefault(record => record.Audience.IsPrivate);
 
     /// <summary>Returns the full content of a large public run by its hash, or null.</summary>
     public Task<byte[]?> GetPublicBodyAsync(string hash) =>
@@ -196,9 +199,14 @@ internal sealed class TrajectoryStore : IDisposable
 
         await WriteAsync(batch =>
             {
-                foreach (var (record, run) in runs.Where(entry => batch.File.Scalar(IsKnown, Convert.FromHexString(entry.Run.Id), entry.Run.Author) is null))
+                foreach (var (record, run) in runs)
                 {
-                    batch.Add(run, record, !IsTrusted(run.Author));
+                    if (batch.File.Scalar(IsKnown, Convert.FromHexString(run.Id), run.Author) is not null)
+                    {
+                        continue;
+                    }
+
+                    batch.Add(run, record, isStranger: !IsTrusted(run.Author));
                     _retention.EvictCached(batch.File, run, !IsTrusted(run.Author), batch.Delete);
                 }
             })
@@ -249,25 +257,10 @@ internal sealed class TrajectoryStore : IDisposable
         }
 
         // Bodies go before their index rows, so that a crash in between repeats the removal.
-        await DiscardAsync(changes.Removed.Except(changes.Added.Select(record => record.Id)).Select(id => FindOwnBody(id)?.Id)).ConfigureAwait(false);
+        var removed = changes.Removed.Except(changes.Added.Select(record => record.Id));
+        await DiscardAsync(removed.Select(id => FindOwnBody(id)?.Id)).ConfigureAwait(false);
         var excess = new List<string>();
-        await WriteAsync(batch =>
-            {
-                foreach (var id in changes.Removed.Union(changes.Added.Select(record => record.Id)))
-                {
-                    batch.Delete(id);
-                }
-
-                foreach (var record in changes.Added)
-                {
-                    if (StoredTrajectory.Read(record) is { } run)
-                    {
-                        batch.Add(run, null, isStranger: false);
-                        excess.AddRange(run.Author == _self ? _retention.SelectOwn(batch.File, run) : []);
-                    }
-                }
-            })
-            .ConfigureAwait(false);
+        await WriteAsync(batch => IndexRuns(batch, changes, excess)).ConfigureAwait(false);
         if (excess.Except(_unfinished.Keys).Any(id => _records.Find(id) is { } run && StoredTrajectory.Read(run) is { IsOutline: false }))
         {
             DataNotices.AddOnce(_dataDirectory, _retention.Notice);
@@ -276,6 +269,24 @@ internal sealed class TrajectoryStore : IDisposable
         await DiscardAsync(excess.Except(_unfinished.Keys)).ConfigureAwait(false);
 
         Task DiscardAsync(IEnumerable<string?> ids) => ids.OfType<string>().ToList() is [_, ..] some ? _records.DiscardAsync(some) : Task.CompletedTask;
+    }
+
+    /// <summary>Applies changes to the index, and adds the IDs of this peer's runs that exceed the retention limits to <paramref name="excess"/>.</summary>
+    private void IndexRuns(Batch batch, RecordChanges changes, List<string> excess)
+    {
+        foreach (var id in changes.Removed.Union(changes.Added.Select(record => record.Id)))
+        {
+            batch.Delete(id);
+        }
+
+        foreach (var run in changes.Added.Select(StoredTrajectory.Read).OfType<StoredTrajectory>())
+        {
+            batch.Add(run, cached: null, isStranger: false);
+            if (run.Author == _self)
+            {
+                excess.AddRange(_retention.SelectOwn(batch.File, run));
+            }
+        }
     }
 
     private async Task WriteAsync(Action<Batch> write)
