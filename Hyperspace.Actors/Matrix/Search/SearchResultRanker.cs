@@ -134,8 +134,13 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
 
         // Strangers' votes can make a score negative, which must not hide a trusted capability.
         var votedDown = candidates.Where(scores => scores.Lexical > 0 && scores.Total <= 0);
-        foreach (var scores in ordered.Concat(votedDown).TakeWhile(_ => first.Count < limit))
+        foreach (var scores in ordered.Concat(votedDown))
         {
+            if (first.Count >= limit)
+            {
+                break;
+            }
+
             var relation = index.GetRelation(scores.Capability, scope);
             var score = scores.Total;
             var isStranger = relation == PeerRelation.Stranger;
@@ -179,7 +184,7 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         var ordered = Order(candidates);
         var maxScore = GetMaxScore(ordered);
         var baseline = GetSimilarityBaseline(embedded);
-        var leaders = FindLeaders(candidates, query, baseline.Nearest, null);
+        var leaders = FindLeaders(candidates, query, baseline.Nearest, scope: null);
         return ordered.ToDictionary(
             scores => scores.Capability,
             scores => new MatrixMessages.Match(NormalizeScore(scores.Total, maxScore), GetEvidence(scores, baseline), leaders.Contains(scores.Capability)),
