@@ -116,12 +116,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
     private void Ready()
     {
         Receive<MemoryCommands.Store>(OnStore);
-        Receive<MemoryCommands.Preview>(preview =>
-        {
-            var decision = Decide(preview.Note);
-            var shared = decision.Records is [ItemRecord note, ..] ? note.Item.Open : null;
-            Sender.Tell((object?)decision.Refusal ?? new MemoryPreview(shared?.Text ?? preview.Note.Content, shared?.Tags.ToList() ?? preview.Note.Tags ?? []));
-        });
+        Receive<MemoryCommands.Preview>(OnPreview);
         Receive<RecordChanges>(OnChanges);
         Receive<MemoryCommands.Forget>(forget =>
         {
@@ -132,6 +127,19 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         RegisterRestoreHandlers();
         RegisterQueryHandlers();
         RegisterRepairHandlers();
+    }
+
+    private void OnPreview(MemoryCommands.Preview preview)
+    {
+        var decision = Decide(preview.Note);
+        if (decision.Refusal is { } refusal)
+        {
+            Sender.Tell(refusal);
+            return;
+        }
+
+        var shared = decision.Records is [ItemRecord note, ..] ? note.Item.Open : null;
+        Sender.Tell(new MemoryPreview(shared?.Text ?? preview.Note.Content, shared?.Tags.ToList() ?? preview.Note.Tags ?? []));
     }
 
     private void OnStore(MemoryCommands.Store store)
@@ -165,13 +173,11 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
     private void OnChanges(RecordChanges changes)
     {
         // If this write is refused, a list that continues after one of these notes is refused too, and has to start again.
-        if (new Contracts.Wire.MemoryCursors { Cursors = { _notes.GetCursors(changes.Removed) } } is { Cursors.Count: > 0 } removed)
+        var removed = new Contracts.Wire.MemoryCursors { Cursors = { _notes.GetCursors(changes.Removed) } };
+        if (removed.Cursors.Count > 0)
         {
-            _services
-                .Records.PublishAsync(
-                    _services.Records.Sign(EnvelopeTypes.MemoryCursors, removed.ToByteArray(), Audience.Private, "", MemoryLimits.CursorLifetime)
-                )
-                .LogFailure(_log, "save the replication cursors");
+            var signed = _services.Records.Sign(EnvelopeTypes.MemoryCursors, removed.ToByteArray(), Audience.Private, "", MemoryLimits.CursorLifetime);
+            _services.Records.PublishAsync(signed).LogFailure(_log, "save the replication cursors");
         }
 
         _notes.Apply(changes);
@@ -208,8 +214,9 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
             .. inCircles.Select(note => _services.Records.SignDeletion(note.Envelope)),
         ];
         var published = await _services.Records.PublishAsync(added).ConfigureAwait(false);
-        if (!published.IsRefused && own.ConvertAll(note => note.Id) is [_, ..] ids)
+        if (!published.IsRefused && own.Count > 0)
         {
+            var ids = own.ConvertAll(note => note.Id);
             await Task.Run(() => _services.SharedList?.EraseRecords(ids)).ConfigureAwait(false);
             await _services.Records.DiscardAsync(ids).ConfigureAwait(false);
         }
@@ -229,13 +236,14 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
 
         FaultPoints.Hit("memory.written");
         var placed = decision.Records.Where(record => record.Route != RecordRoute.Circle).ToList();
-        var leftovers = placed.FindAll(record => record is ForgetRecord) is [_, ..] tombstones
-            ? _repair.DeleteLeftoversAsync(
-                tombstones,
-                _services.Ring.GetPossibleReplicas(_services.Ring.Placement).Concat(_services.Ring.Closest),
-                _stopping.Token
-            )
-            : null;
+        var tombstones = placed.FindAll(record => record is ForgetRecord);
+        Task? leftovers = null;
+        if (tombstones.Count > 0)
+        {
+            var replicas = _services.Ring.GetPossibleReplicas(_services.Ring.Placement).Concat(_services.Ring.Closest);
+            leftovers = _repair.DeleteLeftoversAsync(tombstones, replicas, _stopping.Token);
+        }
+
         var writes = placed.GroupBy(record => (record.Scope.Vnode, record.Route), (key, records) => ReplicateAsync(key.Vnode, key.Route, [.. records]));
         var results = await Task.WhenAll(writes).ConfigureAwait(false);
         if (leftovers is not null)
@@ -256,7 +264,11 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         var remoteWrites = _replicator.PutAsync(vnode, route, [.. records.Select(record => record.Envelope)], _stopping.Token);
         var isStoredLocally = !_ownReplica.ShouldStore(vnode, route) || await _ownReplica.StoreAsync(vnode, records).ConfigureAwait(false);
         var result = await remoteWrites.ConfigureAwait(false);
-        _ = result.Completion.PipeTo(_self, success: isComplete => new Replicated(isComplete && isStoredLocally), failure: _ => new Replicated(false));
+        _ = result.Completion.PipeTo(
+            _self,
+            success: isComplete => new Replicated(isComplete && isStoredLocally),
+            failure: _ => new Replicated(IsComplete: false)
+        );
         return result;
     }
 
@@ -424,7 +436,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
 
     private void OnFetchCompleted(FetchCompleted fetch)
     {
-        if (fetch.Record is { } record && _reader.ReadShared(record, null) is { } note)
+        if (fetch.Record is { } record && _reader.ReadShared(record, replacedBy: null) is { } note)
         {
             Sender.Tell(note);
             return;
@@ -530,35 +542,8 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
             }
         });
         Receive<TrustChanged>(_ => ResumeMaintenance());
-        Receive<NeighborChanged>(neighbor =>
-        {
-            ResumeMaintenance();
-
-            // A replica that reconnects may have missed or lost records.
-            var placement = _services.Ring.Refresh();
-            if (neighbor.IsNewConnection && placement.Ring.Members.Concat(placement.Trusted.Members).Contains(neighbor.Peer))
-            {
-                _repairs.Request();
-                _recovery.CatchUpAsync([neighbor.Peer]).LogFailure(_log, "fetch missed notes");
-            }
-        });
-        Receive<MaintenanceDue>(_ =>
-        {
-            ScheduleMaintenance(isIdle: !_notes.HasPlacedRecords && !_hasUnpublishedChanges);
-            var now = _services.Time.GetUtcNow();
-            if (now.HasReached(_nextPurge, _services.Options.CheckInterval))
-            {
-                PurgeAsync(now)
-                    .PipeTo(
-                        Self,
-                        success: reply => reply.IsRefused ? new MaintenanceFailed(new IOException(reply.Refusal.Message)) : Akka.Done.Instance,
-                        failure: e => new MaintenanceFailed(e)
-                    );
-            }
-
-            Repair(now);
-            Publish(now);
-        });
+        Receive<NeighborChanged>(OnNeighborChanged);
+        Receive<MaintenanceDue>(_ => OnMaintenanceDue());
         Receive<RepairCompleted>(completed =>
         {
             _repairs.End(completed.IsComplete, _services.Time.GetUtcNow());
@@ -573,6 +558,37 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
             Self.Tell(new MaintenanceFailed(failed.Cause));
         });
         Receive<Akka.Done>(_ => { });
+    }
+
+    private void OnNeighborChanged(NeighborChanged neighbor)
+    {
+        ResumeMaintenance();
+
+        // A replica that reconnects may have missed or lost records.
+        var placement = _services.Ring.Refresh();
+        if (neighbor.IsNewConnection && placement.Ring.Members.Concat(placement.Trusted.Members).Contains(neighbor.Peer))
+        {
+            _repairs.Request();
+            _recovery.CatchUpAsync([neighbor.Peer]).LogFailure(_log, "fetch missed notes");
+        }
+    }
+
+    private void OnMaintenanceDue()
+    {
+        ScheduleMaintenance(isIdle: !_notes.HasPlacedRecords && !_hasUnpublishedChanges);
+        var now = _services.Time.GetUtcNow();
+        if (now.HasReached(_nextPurge, _services.Options.CheckInterval))
+        {
+            PurgeAsync(now)
+                .PipeTo(
+                    Self,
+                    success: reply => reply.IsRefused ? new MaintenanceFailed(new IOException(reply.Refusal.Message)) : Akka.Done.Instance,
+                    failure: e => new MaintenanceFailed(e)
+                );
+        }
+
+        Repair(now);
+        Publish(now);
     }
 
     /// <summary>Erases the notes that have expired, or that were forgotten on a linked device, after a backup or just before a crash.</summary>

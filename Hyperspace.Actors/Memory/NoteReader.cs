@@ -10,6 +10,8 @@ namespace Hyperspace.Actors.Memory;
 /// <summary>Reads notes in the form that callers receive: decrypted, unexpired, and cleaned if a stranger wrote them. This type is not thread-safe.</summary>
 internal sealed class NoteReader(MemoryServices services, NoteView view)
 {
+    private const int ScoreDecimals = 4;
+
     /// <summary>Reads a note of this peer or its circles by envelope ID. Returns null if there is no such note.</summary>
     public MemoryNote? ReadLocal(string id)
     {
@@ -66,20 +68,24 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
 
             if (note is not null && notes.Count < limit)
             {
-                notes.Add(note with { Score = Math.Round(score, 4) });
+                notes.Add(note with { Score = Math.Round(score, ScoreDecimals) });
             }
         }
 
         return [.. notes.OrderByDescending(note => note.Score).ThenByDescending(note => note.At)];
     }
 
-    public MemoryNote? FindImported(MemoryCommands.Store store) =>
-        store.At?.ToUnixTimeMilliseconds() is { } at
-            ? view
-                .Mine.Where(note => (long)note.WallMs == at && (note.Audience == store.Audience || store.Scope.Includes(note.Audience, note.Project)))
-                .Select(note => ReadLocal(note.Id))
-                .FirstOrDefault(note => note?.Content == store.Content && note.SessionId.Value == store.SessionId)
-            : null;
+    public MemoryNote? FindImported(MemoryCommands.Store store)
+    {
+        if (store.At?.ToUnixTimeMilliseconds() is not { } atMs)
+        {
+            return null;
+        }
+
+        var simultaneous = view.Mine.Where(note => (long)note.WallMs == atMs);
+        var visible = simultaneous.Where(note => note.Audience == store.Audience || store.Scope.Includes(note.Audience, note.Project));
+        return visible.Select(note => ReadLocal(note.Id)).FirstOrDefault(note => note?.Content == store.Content && note.SessionId.Value == store.SessionId);
+    }
 
     /// <summary>
     /// Expands the shortened id of one of this peer's notes or a circle note. Any other value is left unchanged. Returns a refusal if several notes match.
@@ -101,7 +107,7 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
         return new MemoryNote(
             item.NoteId,
             Clean(content.Text),
-            0,
+            Score: 0,
             item.Scope.Author,
             new(Clean(content.SessionId)),
             DateTimeOffset.FromUnixTimeMilliseconds((long)item.Envelope.Time.WallMs),

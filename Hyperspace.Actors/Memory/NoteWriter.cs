@@ -96,6 +96,11 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
             }
         }
 
+        return new MemoryDecision(SignRecords(command, audience, now), Redacted: redactor.Report);
+    }
+
+    private IReadOnlyList<MemoryRecord> SignRecords(MemoryCommands.Store command, Audience audience, DateTimeOffset now)
+    {
         var content = new MemoryContent
         {
             SessionId = command.SessionId,
@@ -116,13 +121,9 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
         // Use the time as a lower bound. After a disk loss the sequence would otherwise restart, and other peers would treat new notes as forgotten.
         var seq = notes.ReserveSeq(GetScope(_self, encryption, content, audience), (ulong)now.ToUnixTimeMilliseconds());
         var time = command.At is { } at ? new HybridTime((ulong)at.ToUnixTimeMilliseconds(), 0) : clock.Next();
-        var note = SignNote(keys, encryption, content, audience, seq, (ulong)(command.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0), time);
-        if (FindMine(command.Replaces, command.Scope) is not { } old)
-        {
-            return new MemoryDecision([note], Redacted: redactor.Report);
-        }
-
-        return new MemoryDecision([note, MarkReplaced(old, note)], Redacted: redactor.Report);
+        var expiresMs = (ulong)(command.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0);
+        var note = SignNote(keys, encryption, content, audience, seq, expiresMs, time);
+        return FindMine(command.Replaces, command.Scope) is { } old ? [note, MarkReplaced(old, note)] : [note];
     }
 
     private MemoryRecord MarkReplaced(NoteInfo old, ItemRecord note)
