@@ -149,8 +149,14 @@ internal sealed class ReplicaRepair(MemoryServices services)
         }
 
         var envelopes = author == services.LocalPeerId ? services.Find(ids).ConvertAll(record => record.Envelope) : services.Store.Find(vnode, ids);
-        return TryCharge(author, envelopes.Sum(envelope => (long)envelope.Bytes.Length))
-            && await services.Replicas.PutAsync(peer, envelopes, token).ConfigureAwait(false) is null;
+        var bytes = envelopes.Sum(envelope => (long)envelope.Bytes.Length);
+        if (!TryCharge(author, bytes))
+        {
+            return false;
+        }
+
+        var refusal = await services.Replicas.PutAsync(peer, envelopes, token).ConfigureAwait(false);
+        return refusal is null;
     }
 
     private bool TryCharge(PeerId author, long bytes)

@@ -55,9 +55,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
         var added = new List<SignedEnvelope>();
         var removed = new List<string>();
         var now = _services.Time.GetUtcNow();
-        var groups = put
-            .Records.Where(record => !_records.Contains(record.Id) && (record is not ItemRecord item || !(item.IsExpired(now) || _records.HasForgotten(item))))
-            .GroupBy(record => (record.Scope.Author, AreNotes: record is ItemRecord));
+        var groups = put.Records.Where(record => IsNeeded(record, now)).GroupBy(record => (record.Scope.Author, AreNotes: record is ItemRecord));
         Refusal? refusal = null;
 
         // Deletions come first, because they free quota.
@@ -77,14 +75,36 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
                 continue;
             }
 
-            var isNew = records.ToLookup(_records.Add, record => record.Envelope);
-            _quota.Add(records.Key.Author, -StorageUsage.Of(isNew[false].Select(envelope => envelope.Bytes.Length)));
-            added.AddRange(isNew[true]);
+            var skippedSizes = new List<int>();
+            foreach (var record in records)
+            {
+                if (_records.Add(record))
+                {
+                    added.Add(record.Envelope);
+                }
+                else
+                {
+                    skippedSizes.Add(record.Envelope.Bytes.Length);
+                }
+            }
+
+            _quota.Add(records.Key.Author, -StorageUsage.Of(skippedSizes));
             removed.AddRange(deleted.Select(note => note.Id));
         }
 
         // Write even if all records were already present. An earlier write of them may still be in flight, and writes complete in order.
         ReplyAfterWrite(_services.Store.WriteAsync(new MemoryChange(_vnode, added, removed)), Sender, refusal);
+    }
+
+    private bool IsNeeded(MemoryRecord record, DateTimeOffset now)
+    {
+        if (_records.Contains(record.Id))
+        {
+            return false;
+        }
+
+        var isObsolete = record is ItemRecord item && (item.IsExpired(now) || _records.HasForgotten(item));
+        return !isObsolete;
     }
 
     /// <summary>Deletes expired notes.</summary>
