@@ -19,10 +19,14 @@ internal class ChannelMachine<TState>(TState state, Func<TState, object, TState>
     public TimeSpan Clock { get; set; }
 
     /// <summary>The time at which <see cref="Settle"/> must be called even without an input, or <see cref="TimeSpan.MaxValue"/>.</summary>
-    public TimeSpan NextDeadline =>
-        _waits.Aggregate(_writing is null && _pending is not null ? _pending.Due : TimeSpan.MaxValue, (next, wait) =>
-            wait.Deadline < next ? wait.Deadline : next
-        );
+    public TimeSpan NextDeadline
+    {
+        get
+        {
+            var writeDue = _writing is null && _pending is not null ? _pending.Due : TimeSpan.MaxValue;
+            return _waits.Aggregate(writeDue, (earliest, wait) => wait.Deadline < earliest ? wait.Deadline : earliest);
+        }
+    }
 
     /// <summary>Completes when all events so far are written. Never completes after a failed write, which ends the machine.</summary>
     public Flow Written => _pending ?? _writing ?? Flow.Completed;
@@ -38,7 +42,8 @@ internal class ChannelMachine<TState>(TState state, Func<TState, object, TState>
         if (evt is not null)
         {
             Replay(evt);
-            (_pending ??= new() { Due = Clock + DeferredWriteDelay }).Events.AddRange(evt is ChannelBatch batch ? batch.Events : [evt]);
+            _pending ??= new Batch { Due = Clock + DeferredWriteDelay };
+            _pending.Events.AddRange(evt is ChannelBatch batch ? batch.Events : [evt]);
         }
     }
 
@@ -65,8 +70,10 @@ internal class ChannelMachine<TState>(TState state, Func<TState, object, TState>
             return Flow.Completed;
         }
 
-        _waits.Add((condition, Clock + timeout ?? TimeSpan.MaxValue, new Flow()));
-        return _waits[^1].Flow;
+        var deadline = timeout is null ? TimeSpan.MaxValue : Clock + timeout.Value;
+        var flow = new Flow();
+        _waits.Add((condition, deadline, flow));
+        return flow;
     }
 
     public Flow DelayAsync(TimeSpan delay) => UntilAsync(static () => false, delay);
@@ -74,8 +81,15 @@ internal class ChannelMachine<TState>(TState state, Func<TState, object, TState>
     /// <summary>Runs the work that is due. Returns the events to write atomically before <see cref="EndWrite"/> is called, or null.</summary>
     public List<object>? Settle()
     {
-        for (Advance(); _waits.FindIndex(wait => wait.Deadline <= Clock || wait.Condition()) is var due and >= 0; Advance())
+        while (true)
         {
+            Advance();
+            var due = _waits.FindIndex(wait => wait.Deadline <= Clock || wait.Condition());
+            if (due < 0)
+            {
+                break;
+            }
+
             var flow = _waits[due].Flow;
             _waits.RemoveAt(due);
             flow.Complete();

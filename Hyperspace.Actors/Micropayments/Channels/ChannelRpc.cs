@@ -102,9 +102,9 @@ internal sealed partial class ChannelRpc(
 
         async IAsyncEnumerable<ReadOnlyMemory<byte>> Handle(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
         {
-            yield return (
-                await handler(parser.ParsePayload(call.Payload.Span), new PayerId(call.Caller.ToString()), cancellationToken).ConfigureAwait(false)
-            ).ToByteArray();
+            var request = parser.ParsePayload(call.Payload.Span);
+            var response = await handler(request, new PayerId(call.Caller.ToString()), cancellationToken).ConfigureAwait(false);
+            yield return response.ToByteArray();
         }
     }
 
@@ -148,18 +148,24 @@ internal sealed partial class ChannelRpc(
         var id = ParseChannelId(query.ChannelId);
         await streams.EndAsync(caller, id, query.RequestId).ConfigureAwait(false);
         object message = query.RequestId.Length > 0 ? new PayeeChannelCommands.Resolve(id, caller, query.RequestId) : new PayeeChannelCommands.Get(id, null);
-        return await AskAsync<PayeeChannelView>(message, cancellationToken).ConfigureAwait(false) switch
+        var reply = await AskAsync<PayeeChannelView>(message, cancellationToken).ConfigureAwait(false);
+        if (reply.Refusal is { Code: not ErrorCodes.ChannelNotFound } refusal)
         {
-            { Value: { } view } when refunds && view.PayerPeerId == caller && (view.RequestLost || IsAbandoned(view, query)) => await RefundLostCallAsync(
-                    view,
-                    query,
-                    cancellationToken
-                )
-                .ConfigureAwait(false),
-            { Value: { } view } when view.PayerPeerId == caller => (await GetProvenChannelAsync(view, cancellationToken).ConfigureAwait(false)).Standing,
-            { IsRefused: false } or { Refusal.Code: ErrorCodes.ChannelNotFound } => new ChannelStanding { ChannelId = query.ChannelId },
-            var other => other.Refusal!,
-        };
+            return refusal;
+        }
+
+        if (reply.Value is not { } view || view.PayerPeerId != caller)
+        {
+            return new ChannelStanding { ChannelId = query.ChannelId };
+        }
+
+        if (refunds && (view.RequestLost || IsAbandoned(view, query)))
+        {
+            return await RefundLostCallAsync(view, query, cancellationToken).ConfigureAwait(false);
+        }
+
+        var proven = await GetProvenChannelAsync(view, cancellationToken).ConfigureAwait(false);
+        return proven.Standing;
     }
 
     private static bool IsAbandoned(PayeeChannelView view, ChannelQuery query) =>
@@ -183,16 +189,13 @@ internal sealed partial class ChannelRpc(
         var record = RefundRecords.Seal(identity, PeerId.Parse(view.PayerPeerId.Value), query.ChannelId, query.RequestId, amount, receipt: null, now);
         var isUnsent = query is { Abandoned: true, HasReceivedMicro: false } && streams.Unsent.TryWithhold(view.ChannelId, query.RequestId);
         var hasResult = !isUnsent && await CanSendResultAsync(view, query.RequestId).ConfigureAwait(false);
-        var refund = await AskAsync<CallRefunded>(
-                new PayeeChannelCommands.Refund(view.ChannelId, view.PayerPeerId, query.RequestId, amount, record.Bytes.ToArray())
-                {
-                    IsAbandoned = !view.RequestLost,
-                    IsCanceled = isUnsent,
-                    HasResult = hasResult,
-                },
-                CancellationToken.None
-            )
-            .ConfigureAwait(false);
+        var command = new PayeeChannelCommands.Refund(view.ChannelId, view.PayerPeerId, query.RequestId, amount, record.Bytes.ToArray())
+        {
+            IsAbandoned = !view.RequestLost,
+            IsCanceled = isUnsent,
+            HasResult = hasResult,
+        };
+        var refund = await AskAsync<CallRefunded>(command, CancellationToken.None).ConfigureAwait(false);
 
         // The payer treats a status without the refund as final, but repeats a query that failed.
         if (refund.Refusal is { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } unwritten)
@@ -238,9 +241,8 @@ internal sealed partial class ChannelRpc(
             throw new RpcException(RpcStatus.InvalidArgument, "The payment for a request must be greater than zero.");
         }
 
-        var currency = await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Get(id, null), cancellationToken).ConfigureAwait(false) is { Value: { } view }
-            ? view.Deposit.Currency
-            : Currency.Usdc;
+        var channel = await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Get(id, null), cancellationToken).ConfigureAwait(false);
+        var currency = channel.Value?.Deposit.Currency ?? Currency.Usdc;
         var accept = new PayeeChannelCommands.Accept(
             id,
             caller,
@@ -252,14 +254,11 @@ internal sealed partial class ChannelRpc(
         return Reply(payment, await AskAsync<IVoucherReply>(accept, CancellationToken.None).ConfigureAwait(false));
     }
 
-    private async Task<IMessage> TopUpAsync(TopUpChannel request, PayerId caller, CancellationToken cancellationToken) =>
-        Reply(
-            await AskAsync<IPayeeChannelReply>(
-                    new PayeeChannelCommands.TopUp(ParseChannelId(request.ChannelId), caller, request.DepositMicro),
-                    cancellationToken
-                )
-                .ConfigureAwait(false)
-        );
+    private async Task<IMessage> TopUpAsync(TopUpChannel request, PayerId caller, CancellationToken cancellationToken)
+    {
+        var topUp = new PayeeChannelCommands.TopUp(ParseChannelId(request.ChannelId), caller, request.DepositMicro);
+        return Reply(await AskAsync<IPayeeChannelReply>(topUp, cancellationToken).ConfigureAwait(false));
+    }
 
     private async Task<IMessage> CloseAsync(CloseChannel request, PayerId caller, CancellationToken cancellationToken)
     {

@@ -99,10 +99,19 @@ internal sealed class PaidStreams(IReadOnlyActorRegistry registry, TimeProvider 
     }
 
     /// <summary>Accepts a further voucher, and raises the amount that its stream may spend.</summary>
-    public async Task<VoucherPaymentReply> PayAsync(PayerId payer, ToolStreamPayment payment) =>
-        payment.Voucher is { } voucher && GetStreams(payer, ChannelIds.ToId(voucher.ChannelId.Span)).Find(s => s.RequestId == payment.RequestId) is { } stream
-            ? await stream.PayAsync(payment).ConfigureAwait(false)
-            : new VoucherPaymentReply { RefusedCode = ErrorCodes.Conflict, RefusedMessage = "No running stream has this request id and payment channel." };
+    public async Task<VoucherPaymentReply> PayAsync(PayerId payer, ToolStreamPayment payment)
+    {
+        if (payment.Voucher is { } voucher)
+        {
+            var running = GetStreams(payer, ChannelIds.ToId(voucher.ChannelId.Span));
+            if (running.Find(candidate => candidate.RequestId == payment.RequestId) is { } stream)
+            {
+                return await stream.PayAsync(payment).ConfigureAwait(false);
+            }
+        }
+
+        return new VoucherPaymentReply { RefusedCode = ErrorCodes.Conflict, RefusedMessage = "No running stream has this request id and payment channel." };
+    }
 
     /// <summary>
     /// Charges what a payer owes for one stream, or for all streams of a channel if <paramref name="requestId"/> is null. Call this before handling a
@@ -123,11 +132,10 @@ internal sealed class PaidStreams(IReadOnlyActorRegistry registry, TimeProvider 
             : Task.FromResult<Reply<T>>(new Refusal(ErrorCodes.ChannelNotFound, "This peer has no channel with the voucher's id. Open a channel first."));
 
     /// <summary>Asks the channel list to admit a channel. Returns a refusal, or null.</summary>
-    public async Task<Refusal?> AdmitAsync(object command) =>
-        (
-            await registry
-                .Get<ActorKeys.Channels>()
-                .AskEntityAsync<ChannelListed>(command, ChannelLimits.AskTimeout, static (_, _) => TimedOut)
-                .ConfigureAwait(false)
-        ).Refusal;
+    public async Task<Refusal?> AdmitAsync(object command)
+    {
+        var channels = registry.Get<ActorKeys.Channels>();
+        var reply = await channels.AskEntityAsync<ChannelListed>(command, ChannelLimits.AskTimeout, static (_, _) => TimedOut).ConfigureAwait(false);
+        return reply.Refusal;
+    }
 }

@@ -136,7 +136,9 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
 
     private void Run(Action input)
     {
-        Machine.Clock += _time.GetElapsedTime(_timestamp, _timestamp = _time.GetTimestamp());
+        var now = _time.GetTimestamp();
+        Machine.Clock += _time.GetElapsedTime(_timestamp, now);
+        _timestamp = now;
         input();
         if (_isStopping && Machine.CommitAsync().IsCompleted)
         {

@@ -260,7 +260,11 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
             if (decision.Event is not null && State.OnChain && State.IsStale(_deposit.Now))
             {
                 var unconfirmed = "The payee cannot confirm that the escrow still holds the deposit. Nothing was charged. Try again later.";
-                _staleRead = _staleRead is { IsCompleted: false } ? _staleRead : _deposit.ObserveAsync(State.Terms);
+                if (_staleRead is null || _staleRead.IsCompleted)
+                {
+                    _staleRead = _deposit.ObserveAsync(State.Terms);
+                }
+
                 refusal = await _staleRead is { } failure ? new Refusal(ErrorCodes.PeerUnreachable, $"{unconfirmed} {failure.Message}") : null;
             }
             else if (decision.Reply is VoucherAccepted && UsesStrangerCredit && TakeQuotas(decision.Event, nextMicro) is var (quota, units))
@@ -288,19 +292,19 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
         };
         var credit = _payee.Quotas.StrangerCredit;
         var journal = _payee.Quotas.StrangerJournal;
-        (DailyQuota, ulong)? missing = null;
         if (!credit.Covers(micro + nextMicro))
         {
-            missing = (credit, micro + nextMicro);
-        }
-        else if (!journal.TryTake(bytes))
-        {
-            missing = (journal, bytes);
+            return (credit, micro + nextMicro);
         }
 
-        if (missing is not null || credit.TryTake(micro))
+        if (!journal.TryTake(bytes))
         {
-            return missing;
+            return (journal, bytes);
+        }
+
+        if (credit.TryTake(micro))
+        {
+            return null;
         }
 
         // Another channel took the credit after the first check.

@@ -383,7 +383,8 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
         // A late retry must not start the tool, because the run would outlast the journaled lease.
         var isSameProcess = before.Run?.Process == accept.Run?.Process;
         var delay = accept.Run?.Deadline - before.Run?.Deadline;
-        var mayStart = isSameProcess && (delay == TimeSpan.Zero || (before.IsPaidSinceRecovery && !(delay > MaxStartDelay)));
+        var isLate = delay > MaxStartDelay;
+        var mayStart = isSameProcess && (delay == TimeSpan.Zero || (before.IsPaidSinceRecovery && !isLate));
 
         // A payment at one price cannot be reused for a more expensive call.
         if (!before.IsVoided && before.CumulativeMicro == accept.Voucher.CumulativeMicro && accept.Price.MicroUnits <= before.PriceMicro)
@@ -546,7 +547,14 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
         );
 
     private VoucherAccepted CreateChargedReply(string requestId, ulong cumulativeMicro, ulong costMicro) =>
-        new(ChannelId, requestId, ToAmount(Math.Max(AcceptedMicro, cumulativeMicro)), ToAmount(SpentMicro + costMicro), false, false);
+        new(
+            ChannelId,
+            requestId,
+            ToAmount(Math.Max(AcceptedMicro, cumulativeMicro)),
+            ToAmount(SpentMicro + costMicro),
+            IsDuplicate: false,
+            WasDelivered: false
+        );
 
     private VoucherAccepted CreateAcceptedReply(string requestId, bool repeated, bool wasDelivered) =>
         new(ChannelId, requestId, ToAmount(AcceptedMicro), ToAmount(SpentMicro), repeated, wasDelivered);

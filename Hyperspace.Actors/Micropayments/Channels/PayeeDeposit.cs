@@ -128,7 +128,11 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
         // The error of a pending operation is not persisted, because the operation is repeated for as long as the problem lasts.
         Update(State.Escrow with { Error = end.Refusal.Message });
         var hasFailed = end.Refusal.Code == ErrorCodes.ChannelRefused && State.Escrow.Claim is not null;
-        Machine.Append(hasFailed ? new PayeeChannelEvents.ClaimEnded(end.Refusal.Message) : null);
+        if (hasFailed)
+        {
+            Machine.Append(new PayeeChannelEvents.ClaimEnded(end.Refusal.Message));
+        }
+
         return await GetAsync();
     }
 
@@ -160,7 +164,13 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
 
         // A close in flight ends the channel, because only its result has the transaction hash.
         var isLeftToClose = observe is null && !_closeAttempt.IsCompleted && escrow is { Finalized: true };
-        _ = Machine.CommitAsync(isLeftToClose ? null : (observe ?? State.Observe)(escrow, at).Event);
+        if (!isLeftToClose)
+        {
+            var decision = observe is null ? State.Observe(escrow, at) : observe(escrow, at);
+            Machine.Append(decision.Event);
+        }
+
+        _ = Machine.CommitAsync();
         return null;
     }
 
@@ -280,7 +290,12 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
     {
         while (State.Escrow.PayoutDueMicro is > 0 and var due)
         {
-            await Machine.CommitAsync(State.Escrow.Payout is null && FindPayoutAddress() is { } to ? new PayeeChannelEvents.PayoutBegun(due, to) : null);
+            if (State.Escrow.Payout is null && FindPayoutAddress() is { } to)
+            {
+                Machine.Append(new PayeeChannelEvents.PayoutBegun(due, to));
+            }
+
+            await Machine.CommitAsync();
             var (endedMicro, error) = await actor.AwaitAsync(TransferAsync(State), e => (null, e.Message));
             Update(State.Escrow with { PayoutError = error });
             if (endedMicro is { } ended)

@@ -27,7 +27,13 @@ internal static class PayeeDepositRules
                 : Refuse(ErrorCodes.ChannelRefused, "A channel with this ID already exists with different terms. Open a new channel with a new salt.");
         }
 
-        if ((state.Validate(open, localTerms, escrow) ?? (escrow is null ? null : Validate(escrow, localTerms.Payee.Span, localTerms.Token.Span))) is { } error)
+        var error = state.Validate(open, localTerms, escrow);
+        if (error is null && escrow is not null)
+        {
+            error = Validate(escrow, localTerms.Payee.Span, localTerms.Token.Span);
+        }
+
+        if (error is not null)
         {
             return Refuse(ErrorCodes.ChannelRefused, error);
         }
@@ -47,23 +53,22 @@ internal static class PayeeDepositRules
     /// <param name="state">The channel.</param>
     /// <param name="open">The client's channel.</param>
     /// <param name="localTerms">This peer's terms for the requested token, escrow and chain.</param>
-    public static Refusal? Validate(this PayeeChannelState state, PayeeChannelCommands.OpenBatch open, PaymentTerms localTerms) =>
-        open.Terms switch
+    public static Refusal? Validate(this PayeeChannelState state, PayeeChannelCommands.OpenBatch open, PaymentTerms localTerms)
+    {
+        var terms = open.Terms;
+        if (terms.Domain != (uint)ChannelDomain.Batch || !state.HasThisId(terms))
         {
-            var terms when terms.Domain != (uint)ChannelDomain.Batch || !state.HasThisId(terms) => new(
-                ErrorCodes.ChannelRefused,
-                "The channel ID does not match the channel's configuration."
-            ),
-            var terms when state.Terms is null && (ValidateTerms(terms, localTerms) ?? ValidateOffer(terms, localTerms)) is { } error => new(
-                ErrorCodes.ChannelRefused,
-                error
-            ),
-            var terms when !new VoucherVerifier(ChannelIds.ToBytes(state.ChannelId), terms).IsSigned(open.Voucher) => new(
-                ErrorCodes.PaymentBadSignature,
-                "The voucher is not signed by the channel's payerAuthorizer."
-            ),
-            _ => null,
-        };
+            return new Refusal(ErrorCodes.ChannelRefused, "The channel ID does not match the channel's configuration.");
+        }
+
+        if (state.Terms is null && (ValidateTerms(terms, localTerms) ?? ValidateOffer(terms, localTerms)) is { } error)
+        {
+            return new Refusal(ErrorCodes.ChannelRefused, error);
+        }
+
+        var isSigned = new VoucherVerifier(ChannelIds.ToBytes(state.ChannelId), terms).IsSigned(open.Voucher);
+        return isSigned ? null : new Refusal(ErrorCodes.PaymentBadSignature, "The voucher is not signed by the channel's payerAuthorizer.");
+    }
 
     /// <summary>Decides whether to accept an x402 client's channel.</summary>
     /// <param name="state">The channel.</param>
@@ -486,19 +491,14 @@ internal static class PayeeDepositRules
         }
 
         var next = state.Escrow.Claim is null ? state.GetNextClaim(now) : null;
-        return (state.Escrow.Claim ?? next) is { } claim
-            ? new PayeeDecision(
-                next,
-                new ChannelClaim(
-                    state.ChannelId,
-                    state.PayerPeerId,
-                    state.Terms,
-                    state.ToVoucher(claim.VoucherMicro, claim.Signature),
-                    claim.TotalMicro,
-                    state.Escrow.FailedClaims + 1
-                )
-            )
-            : new PayeeDecision(null, state.ToEarnings(now));
+        if ((state.Escrow.Claim ?? next) is not { } claim)
+        {
+            return new PayeeDecision(null, state.ToEarnings(now));
+        }
+
+        var voucher = state.ToVoucher(claim.VoucherMicro, claim.Signature);
+        var attempt = state.Escrow.FailedClaims + 1;
+        return new PayeeDecision(next, new ChannelClaim(state.ChannelId, state.PayerPeerId, state.Terms, voucher, claim.TotalMicro, attempt));
     }
 
     /// <summary>

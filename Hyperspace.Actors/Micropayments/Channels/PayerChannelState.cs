@@ -261,32 +261,33 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
         };
 
     /// <summary>Returns all channels to this payee in this currency, oldest first. The last entry is the current channel, if there is one.</summary>
-    public PayerChannelHistory GetHistory() =>
-        new([
-            .. EarlierChannels.Select(
-                (used, index) =>
-                    new PayerChannelView(
-                        ChannelKey,
-                        ChannelIds.ToId(ChannelIds.Compute(used.Terms)),
-                        Payee,
-                        ToAmount(used.DepositMicro),
-                        ToAmount(used.SignedMicro),
-                        ToAmount(used.AcceptedMicro),
-                        false,
-                        used.Vouchers
-                    )
-                    {
-                        Phase = GetEarlierPhase(index),
-                        OnChain = used.Funded,
-                        Problem = used is { Funded: true, IsClosed: false } ? Problem : null,
-                        ChainId = used.Terms.ChainId,
-                        Settled = ToAmount(used.SettledMicro),
-                        Refunded = ToAmount(used.IsClosed ? used.DepositMicro - used.SettledMicro : 0),
-                        CallRefunds = ToAmount(used.CallRefundsMicro),
-                    }
-            ),
-            .. Terms is null && !EarlierChannels.IsEmpty ? Array.Empty<PayerChannelView>() : [ToView()],
-        ]);
+    public PayerChannelHistory GetHistory()
+    {
+        var earlier = EarlierChannels.Select(ToEarlierView);
+        var hasOnlyEarlier = Terms is null && !EarlierChannels.IsEmpty;
+        return hasOnlyEarlier ? new PayerChannelHistory([.. earlier]) : new PayerChannelHistory([.. earlier, ToView()]);
+    }
+
+    private PayerChannelView ToEarlierView(EarlierChannel used, int index) =>
+        new(
+            ChannelKey,
+            ChannelIds.ToId(ChannelIds.Compute(used.Terms)),
+            Payee,
+            ToAmount(used.DepositMicro),
+            ToAmount(used.SignedMicro),
+            ToAmount(used.AcceptedMicro),
+            InFlight: false,
+            used.Vouchers
+        )
+        {
+            Phase = GetEarlierPhase(index),
+            OnChain = used.Funded,
+            Problem = used is { Funded: true, IsClosed: false } ? Problem : null,
+            ChainId = used.Terms.ChainId,
+            Settled = ToAmount(used.SettledMicro),
+            Refunded = ToAmount(used.IsClosed ? used.DepositMicro - used.SettledMicro : 0),
+            CallRefunds = ToAmount(used.CallRefundsMicro),
+        };
 
     private ChannelPhase GetEarlierPhase(int index)
     {
@@ -589,7 +590,7 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
         var cost = isReportedPaid && standing.RequestMicro > 0 ? Math.Min(standing.RequestMicro, inFlight.PriceMicro) : inFlight.PriceMicro;
         var accepted = isReportedPaid || held >= AcceptedMicro + inFlight.PriceMicro;
         var expected = AcceptedMicro + (accepted ? cost : 0);
-        return new PayerChannelEvents.Resolved(requestId, accepted, held > expected ? held : 0, cost < inFlight.PriceMicro ? cost : 0);
+        return new PayerChannelEvents.Resolved(requestId, accepted, HeldMicro: held > expected ? held : 0, CostMicro: cost < inFlight.PriceMicro ? cost : 0);
     }
 
     /// <summary>Decides whether to increase the payment for a running stream. Returns the event to persist or a refusal.</summary>
@@ -623,17 +624,16 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
         }
 
         var committed = AcceptedMicro + InFlightMicro;
-        return committed > DepositMicro || raise.Increment.MicroUnits > DepositMicro - committed
-            ? (
-                null,
-                new Refusal(
-                    ErrorCodes.PaymentOverDeposit,
-                    $"The stream needs an additional payment of {raise.Increment}, but the payment channel has only "
-                        + $"{ToAmount(DepositMicro - Math.Min(committed, DepositMicro))} in funds remaining. "
-                        + $"Top up the channel before starting a stream of this length."
-                )
-            )
-            : (new PayerChannelEvents.VoucherRaised(raise.RequestId, raise.Increment.MicroUnits, committed + raise.Increment.MicroUnits), null);
+        var remaining = DepositMicro - Math.Min(committed, DepositMicro);
+        if (raise.Increment.MicroUnits > remaining)
+        {
+            var message =
+                $"The stream needs an additional payment of {raise.Increment}, but the payment channel has only {ToAmount(remaining)} in funds remaining. "
+                + "Top up the channel before starting a stream of this length.";
+            return (null, new Refusal(ErrorCodes.PaymentOverDeposit, message));
+        }
+
+        return (new PayerChannelEvents.VoucherRaised(raise.RequestId, raise.Increment.MicroUnits, committed + raise.Increment.MicroUnits), null);
     }
 
     /// <summary>Returns the event that records what a broken stream delivered, or null if the stream has no pending payment.</summary>
@@ -648,7 +648,8 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
             return null;
         }
 
-        return new PayerChannelEvents.Resolved(end.RequestId, !end.Cost.IsZero, 0, end.Cost.MicroUnits < inFlight.PriceMicro ? end.Cost.MicroUnits : 0);
+        var reducedCost = end.Cost.MicroUnits < inFlight.PriceMicro ? end.Cost.MicroUnits : 0;
+        return new PayerChannelEvents.Resolved(end.RequestId, Accepted: !end.Cost.IsZero, HeldMicro: 0, CostMicro: reducedCost);
     }
 
     /// <summary>

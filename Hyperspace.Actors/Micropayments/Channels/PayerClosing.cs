@@ -12,6 +12,9 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// </summary>
 internal sealed class PayerClosing(PayerMachine machine)
 {
+    private const int ChecksPerIdleTimeout = 4;
+    private const double CheckBackoffFactor = 1.25;
+
     private (ChannelTerms? Terms, Flow<object> Reply) _attempt;
     private Flow _retrying = Flow.Completed;
     private Flow _monitoring = Flow.Completed;
@@ -122,9 +125,12 @@ internal sealed class PayerClosing(PayerMachine machine)
     {
         // The credit channel that a funded channel replaced stayed open, so that its running calls could still be refunded.
         _expectsChange = true;
-        foreach (var replaced in State.ReplacedChannels.Where(_ => State.Funded).ToList())
+        if (State.Funded)
         {
-            _ = AttemptAsync(replaced.Terms);
+            foreach (var replaced in State.ReplacedChannels.ToList())
+            {
+                _ = AttemptAsync(replaced.Terms);
+            }
         }
 
         for (var retries = 0; IsClosing(terms); retries++)
@@ -166,7 +172,10 @@ internal sealed class PayerClosing(PayerMachine machine)
         if (reply.Standing is { } standing)
         {
             RecordClosure(standing);
-            machine.Append(State.FindReplaced(id) is { Funded: false } replaced ? PayerDepositRules.DecideClosed(replaced, standing) : null);
+            if (State.FindReplaced(id) is { Funded: false } replaced)
+            {
+                machine.Append(PayerDepositRules.DecideClosed(replaced, standing));
+            }
         }
 
         var view = FindView(id)!;
@@ -244,8 +253,9 @@ internal sealed class PayerClosing(PayerMachine machine)
     {
         var timeouts = machine.Context.Timeouts;
         var vouchers = 0L;
-        var interval = Min(IdleTimeout / 4, timeouts.MaxBackoff);
-        for (var delay = State.IdleSince == 0 ? Min(timeouts.MinBackoff, interval) : interval; State.HasDeposit; delay = Min(delay * 1.25, interval))
+        var interval = Min(IdleTimeout / ChecksPerIdleTimeout, timeouts.MaxBackoff);
+        var initialDelay = State.IdleSince == 0 ? Min(timeouts.MinBackoff, interval) : interval;
+        for (var delay = initialDelay; State.HasDeposit; delay = Min(delay * CheckBackoffFactor, interval))
         {
             await machine.UntilAsync(() => _expectsChange, delay);
             if (_expectsChange)
@@ -319,14 +329,20 @@ internal sealed class PayerClosing(PayerMachine machine)
 
     private async Flow WithdrawAsync(ChannelTerms terms, bool isStart)
     {
-        await machine.CommitAsync(!isStart && terms.Equals(State.Terms) && !State.IsWithdrawalMatured ? new PayerChannelEvents.WithdrawalMatured() : null);
+        if (!isStart && terms.Equals(State.Terms) && !State.IsWithdrawalMatured)
+        {
+            machine.Append(new PayerChannelEvents.WithdrawalMatured());
+        }
+
+        await machine.CommitAsync();
         var result = await machine.RunAsync(new PayerEffect.Withdraw(terms, isStart, _withdrawalAttempt));
         if (result is EscrowResult { IsFailed: true })
         {
             _withdrawalAttempt++;
         }
 
-        if ((result as Refusal ?? ((EscrowResult)result).Refusal) is { Message: var cause })
+        var refusal = result as Refusal ?? ((EscrowResult)result).Refusal;
+        if (refusal is { Message: var cause })
         {
             machine.SetProblem($"Seller {State.Payee} has not returned a deposit, which stays in the escrow until this peer can withdraw it. {cause}");
             return;

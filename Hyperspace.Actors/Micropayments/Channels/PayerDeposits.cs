@@ -126,7 +126,8 @@ internal sealed class PayerDeposits(PayerMachine machine)
             result = await _planning!;
         }
 
-        if ((result as Refusal ?? (result as CreditReport)?.Obstacle) is { } obstacle && (result is CreditReport || State.Funded))
+        var obstacle = result is CreditReport report ? report.Obstacle : result as Refusal;
+        if (obstacle is not null && (result is CreditReport || State.Funded))
         {
             // Funds can arrive at any moment. Other obstacles last longer, and an unreachable node delays the payment that checks.
             _nextCheck =
@@ -179,16 +180,35 @@ internal sealed class PayerDeposits(PayerMachine machine)
         return refusal?.Code == ErrorCodes.PaymentOverDeposit && Context.IsStranger(State.Payee) ? new(refusal.Code, $"{refusal.Message} {remedy}") : refusal;
     }
 
-    public async Flow<object> OpenAsync(PayerChannelCommands.Open open) =>
-        await machine.Outcomes.ReconcileAsync()
-        ?? (IsOpening ? new Refusal(ErrorCodes.Conflict, "A channel to this payee is already being opened. List the channels again shortly.") : null)
-        ?? State.ValidateOpen(open)
-        ?? await (_planning = ProposeAsync(open))
-        ?? State.ToView();
+    public async Flow<object> OpenAsync(PayerChannelCommands.Open open)
+    {
+        if (await machine.Outcomes.ReconcileAsync() is { } failure)
+        {
+            return failure;
+        }
+
+        if (IsOpening)
+        {
+            return new Refusal(ErrorCodes.Conflict, "A channel to this payee is already being opened. List the channels again shortly.");
+        }
+
+        if (State.ValidateOpen(open) is { } invalid)
+        {
+            return invalid;
+        }
+
+        _planning = ProposeAsync(open);
+        return await _planning ?? State.ToView();
+    }
 
     public async Flow<object> TopUpAsync(PayerChannelCommands.TopUp topUp)
     {
-        var (begun, refusal) = await machine.Outcomes.ReconcileAsync() is { } failure ? (null, failure) : State.Decide(topUp);
+        if (await machine.Outcomes.ReconcileAsync() is { } failure)
+        {
+            return failure;
+        }
+
+        var (begun, refusal) = State.Decide(topUp);
         machine.Append(begun is not null && State.Funded ? begun with { ValidBefore = NewExpiry } : begun);
         return refusal ?? await ExecuteAsync() ?? await machine.ReplyAsync(State.ToView());
     }
@@ -196,7 +216,12 @@ internal sealed class PayerDeposits(PayerMachine machine)
     /// <summary>Makes or joins one attempt to complete the proposed opening or top-up. Returns null on success, or if there is none.</summary>
     public async Flow<Refusal?> ExecuteAsync(bool startsOnCredit = false)
     {
-        var refusal = await (_executing = _executing is { IsCompleted: false } ? _executing : AttemptAsync(startsOnCredit));
+        if (_executing is null || _executing.IsCompleted)
+        {
+            _executing = AttemptAsync(startsOnCredit);
+        }
+
+        var refusal = await _executing;
         await machine.CommitAsync();
         return refusal;
     }
@@ -211,8 +236,14 @@ internal sealed class PayerDeposits(PayerMachine machine)
 
     private async Flow RetryAsync()
     {
-        for (var retries = 0; IsPending && await ExecuteAsync() is not null; retries++)
+        for (var retries = 0; IsPending; retries++)
         {
+            var refusal = await ExecuteAsync();
+            if (refusal is null)
+            {
+                return;
+            }
+
             await machine.UntilAsync(() => !IsPending, machine.GetBackoff(retries));
         }
     }
@@ -220,8 +251,13 @@ internal sealed class PayerDeposits(PayerMachine machine)
     private async Flow ReportAsync(DepositCommands.Report report)
     {
         await machine.CommitAsync();
-        IsReportDue |= IsPlanning;
-        if (!IsPlanning && await machine.RunAsync(new PayerEffect.UpdateList(report)) is Refusal failure)
+        if (IsPlanning)
+        {
+            IsReportDue = true;
+            return;
+        }
+
+        if (await machine.RunAsync(new PayerEffect.UpdateList(report)) is Refusal failure)
         {
             machine.Log($"Failed to report the deposits of {State.ChannelKey}; will retry: {failure.Message}", isWarning: true);
         }
@@ -282,10 +318,13 @@ internal sealed class PayerDeposits(PayerMachine machine)
         }
 
         var source = open.ChainId is null ? null : await machine.RunAsync(new PayerEffect.SelectEscrow(offers, open.Deposit.MicroUnits));
+        if (source is Refusal unfunded)
+        {
+            return unfunded;
+        }
+
         terms = (source as DepositPlanner.Source)?.Offer ?? terms;
-        var (proposed, refusal) = source is Refusal unfunded
-            ? (null, unfunded)
-            : State.Decide(open, terms, binding, Context.Identity.Wallet.Address.Span, Context.NewSalt(), offers.Credit);
+        var (proposed, refusal) = State.Decide(open, terms, binding, Context.Identity.Wallet.Address.Span, Context.NewSalt(), offers.Credit);
         machine.Append(proposed is { Funded: true } ? proposed with { ValidBefore = NewExpiry } : proposed);
         return refusal ?? await ExecuteAsync();
     }
@@ -341,7 +380,11 @@ internal sealed class PayerDeposits(PayerMachine machine)
     {
         var response = await machine.CallAsync<ChannelReply>(new OpenChannel(CreateOpening(terms)) { DepositPending = true });
         _isCreditRefused = response.Value?.Standing is not { Known: true, Open: true };
-        machine.Append(_isCreditRefused ? null : State.DecideStartOnCredit());
+        if (!_isCreditRefused)
+        {
+            machine.Append(State.DecideStartOnCredit());
+        }
+
         return !_isCreditRefused;
     }
 
@@ -354,7 +397,8 @@ internal sealed class PayerDeposits(PayerMachine machine)
         var result =
             await machine.RunAsync(new PayerEffect.UpdateList(state.ToDepositReport())) as Refusal
             ?? await machine.RunAsync(new PayerEffect.Deposit(state.Terms!, from, to, state.ValidBefore));
-        return (result is EscrowResult { IsFailed: true } ? await machine.RunAsync(new PayerEffect.ReadEscrow(state.Terms!)) : result) switch
+        var evidence = result is EscrowResult { IsFailed: true } ? await machine.RunAsync(new PayerEffect.ReadEscrow(state.Terms!)) : result;
+        return evidence switch
         {
             Refusal unknown => EscrowResult.Pending(unknown.Message),
             EscrowChannel held when held.Deposit >= to => new EscrowResult(null),

@@ -44,10 +44,14 @@ internal sealed class PayerOutcomes(PayerMachine machine)
     public void Start()
     {
         IsReconciled = machine.Context.Reconciled.ContainsKey(State.ChannelKey);
+        if (IsReconciled)
+        {
+            return;
+        }
 
         // Only a session knows whether a crash interrupted its call, and nothing else may load that session again.
         var recent = State.InFlight.Values.Select(sent => sent.SessionId).Concat(State.LastPaid.Select(paid => paid.SessionId)).OfType<SessionId>();
-        foreach (var session in IsReconciled ? [] : recent.Union(State.RecentSessions.Keys))
+        foreach (var session in recent.Union(State.RecentSessions.Keys))
         {
             machine.Effects.Enqueue(new PayerEffect.NotifySession(session, RequestId: ""));
         }
@@ -67,7 +71,11 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         // Checking later would query calls that succeeded, and a payee that has since crashed would refund them as lost.
         var last = State.LastPaid.LastOrDefault(paid => State.MayBeRefunded(paid.RequestId));
         _hasSeenRefunds = last is null;
-        machine.Append(last is null ? null : State.DecideAwaitRefund(last.RequestId, last.SessionId));
+        if (last is not null)
+        {
+            machine.Append(State.DecideAwaitRefund(last.RequestId, last.SessionId));
+        }
+
         foreach (var requestId in State.InFlight.Keys.Union(State.AwaitedRefunds.Keys))
         {
             _polls[requestId] = default;
@@ -75,7 +83,13 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         }
     }
 
-    public void Advance() => _sweeping = _sweeping.IsCompleted && machine.Vouchers.Count + _polls.Count > 0 ? SweepAsync() : _sweeping;
+    public void Advance()
+    {
+        if (_sweeping.IsCompleted && (machine.Vouchers.Count > 0 || _polls.Count > 0))
+        {
+            _sweeping = SweepAsync();
+        }
+    }
 
     /// <summary>Schedules a query for a new voucher, in case its outcome is not reported in time.</summary>
     public async Flow TrackAsync(PayerChannelCommands.Pay pay)
@@ -88,7 +102,8 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         await machine.Written;
         if (State.InFlight.ContainsKey(pay.RequestId))
         {
-            _polls[pay.RequestId] = (machine.Clock + (pay.IsStream ? machine.Context.Timeouts.StreamTimeout : machine.Context.Timeouts.InFlightTimeout), 0);
+            var timeout = pay.IsStream ? machine.Context.Timeouts.StreamTimeout : machine.Context.Timeouts.InFlightTimeout;
+            _polls[pay.RequestId] = (Due: machine.Clock + timeout, Retries: 0);
         }
     }
 
@@ -122,7 +137,11 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         var status = GetStatus(requestId) with { MayBeRefunded = mayBeRefunded };
 
         // An acceptance is safe to defer: the payee has persisted the payment and reports the same outcome after a crash.
-        await (resolved is { Accepted: true, HeldMicro: 0 } ? Flow.Completed : machine.CommitAsync());
+        if (resolved is not { Accepted: true, HeldMicro: 0 })
+        {
+            await machine.CommitAsync();
+        }
+
         Reply(status);
         return status;
     }
@@ -142,7 +161,8 @@ internal sealed class PayerOutcomes(PayerMachine machine)
 
         if (!_replies.TryGetValue(requestId, out var reply))
         {
-            _replies[requestId] = reply = new();
+            reply = new Flow<object>();
+            _replies[requestId] = reply;
             _ = QueryAsync(requestId, sessionId);
         }
 
@@ -226,7 +246,11 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         if (State.GetTerms(requestId) is not { } terms)
         {
             // If the request was paid at all, its channel is closed and the request is no longer tracked.
-            machine.Append(State.AwaitedRefunds.ContainsKey(requestId) ? new PayerChannelEvents.RefundDenied(requestId) : null);
+            if (State.AwaitedRefunds.ContainsKey(requestId))
+            {
+                machine.Append(new PayerChannelEvents.RefundDenied(requestId));
+            }
+
             Forget(requestId);
             return true;
         }
@@ -261,7 +285,12 @@ internal sealed class PayerOutcomes(PayerMachine machine)
             return null;
         }
 
-        return await (_reconciling = _reconciling is { IsCompleted: false } ? _reconciling : ReconcileOnceAsync());
+        if (_reconciling is null || _reconciling.IsCompleted)
+        {
+            _reconciling = ReconcileOnceAsync();
+        }
+
+        return await _reconciling;
     }
 
     private async Flow<Refusal?> ReconcileOnceAsync()
@@ -269,7 +298,8 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         MustReconcile = true;
         await machine.UntilAsync(() => _runningOpenings.Count == 0 && !machine.Deposits.IsOpening);
         Refusal? failure = null;
-        for (IsComparing = true; !IsReconciled && failure is null; )
+        IsComparing = true;
+        while (!IsReconciled && failure is null)
         {
             failure = await CompareAsync();
         }
@@ -328,7 +358,11 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         }
 
         RecoverMissingEvents(channels, reply.Binding, closingHash);
-        machine.Append(State is { IsOpeningWithVouchers: true, InFlight.IsEmpty: true } ? new PayerChannelEvents.Withdrawn() : null);
+        if (State is { IsOpeningWithVouchers: true, InFlight.IsEmpty: true })
+        {
+            machine.Append(new PayerChannelEvents.Withdrawn());
+        }
+
         machine.Vouchers.Credit = machine.Deposits.IsAutomatic ? null : new CreditReport(reply.Credit);
         _ = MarkReconciledAsync();
         return null;
@@ -471,7 +505,11 @@ internal sealed class PayerOutcomes(PayerMachine machine)
     private void ConfirmOpening(string requestId)
     {
         // Safe to defer: the voucher stays in flight until this event is persisted, so a restarted payer queries the payee.
-        machine.Append(State.IsOpeningWithVouchers ? new PayerChannelEvents.Confirmed() : null);
+        if (State.IsOpeningWithVouchers)
+        {
+            machine.Append(new PayerChannelEvents.Confirmed());
+        }
+
         if (_runningOpenings.Contains(requestId))
         {
             _runningOpenings.Clear();
@@ -493,9 +531,12 @@ internal sealed class PayerOutcomes(PayerMachine machine)
     private bool AwaitMissedRefunds(ChannelStanding standing)
     {
         var awaited = State.AwaitedRefunds.Count;
-        foreach (var last in !_hasSeenRefunds && State.MayHaveMissedRefunds(standing) ? State.LastPaid : [])
+        if (!_hasSeenRefunds && State.MayHaveMissedRefunds(standing))
         {
-            AwaitRefund(last.RequestId, last.SessionId);
+            foreach (var last in State.LastPaid)
+            {
+                AwaitRefund(last.RequestId, last.SessionId);
+            }
         }
 
         _hasSeenRefunds |= standing.Known;
@@ -506,7 +547,11 @@ internal sealed class PayerOutcomes(PayerMachine machine)
     {
         await machine.DelayAsync(machine.Context.Timeouts.MinBackoff);
         machine.Vouchers.Expire();
-        _polls.Where(poll => poll.Value.Due <= machine.Clock).ToList().ForEach(poll => _ = QueryAsync(poll.Key));
+        var due = _polls.Where(poll => poll.Value.Due <= machine.Clock).Select(poll => poll.Key).ToList();
+        foreach (var requestId in due)
+        {
+            _ = QueryAsync(requestId);
+        }
     }
 
     private PaymentStatus GetStatus(string requestId) => State.GetOutcome(requestId) ?? new(requestId, PaymentOutcome.Unknown, State.ToAmount(0));

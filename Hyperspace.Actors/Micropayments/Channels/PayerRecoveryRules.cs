@@ -44,14 +44,10 @@ internal static class PayerRecoveryRules
             return null;
         }
 
-        var (id, accepted, refunded) =
-            failed.ChannelIndex < state.EarlierChannels.Count
-                ? (
-                    ChannelIds.Compute(terms),
-                    state.EarlierChannels[failed.ChannelIndex].AcceptedMicro,
-                    state.EarlierChannels[failed.ChannelIndex].CallRefundsMicro
-                )
-                : (ChannelIds.Compute(terms), state.AcceptedMicro, state.CallRefundsMicro);
+        var id = ChannelIds.Compute(terms);
+        var earlier = failed.ChannelIndex < state.EarlierChannels.Count ? state.EarlierChannels[failed.ChannelIndex] : null;
+        var accepted = earlier?.AcceptedMicro ?? state.AcceptedMicro;
+        var refunded = earlier?.CallRefundsMicro ?? state.CallRefundsMicro;
 
         // The refund may already be included in a total that reconciliation recovered.
         var amount =
@@ -153,15 +149,26 @@ internal static class PayerRecoveryRules
     /// Returns whether the payee's report about a channel must be verified on chain. Verification is required if the channel is missing from the journal. It is
     /// also required if an escrow holds the deposit and the report differs from the journal.
     /// </summary>
-    public static bool RequiresEscrowCheck(this PayerChannelState state, ProvenChannel reported) =>
-        reported is { Terms: { } terms, Standing: { Known: true } standing }
-        && ChannelIds.AreWellFormed(terms)
-        && standing.ChannelId.Span.SequenceEqual(ChannelIds.Compute(terms))
-        && (
-            state.FindChannel(standing.ChannelId) is { } known
-                ? known is { Funded: true, IsClosed: false } && (standing.Closed || standing.DepositMicro != known.DepositMicro || !state.IsOpen)
-                : state.IsMissing(reported)
-        );
+    public static bool RequiresEscrowCheck(this PayerChannelState state, ProvenChannel reported)
+    {
+        if (reported is not { Terms: { } terms, Standing: { Known: true } standing })
+        {
+            return false;
+        }
+
+        if (!ChannelIds.AreWellFormed(terms) || !standing.ChannelId.Span.SequenceEqual(ChannelIds.Compute(terms)))
+        {
+            return false;
+        }
+
+        if (state.FindChannel(standing.ChannelId) is not { } known)
+        {
+            return state.IsMissing(reported);
+        }
+
+        var differsFromJournal = standing.Closed || standing.DepositMicro != known.DepositMicro || !state.IsOpen;
+        return known is { Funded: true, IsClosed: false } && differsFromJournal;
+    }
 
     /// <summary>
     /// Corrects a payee's report of a channel with data from the escrow: the deposit, and whether the channel is closed. Returns null if the channel should
@@ -239,7 +246,7 @@ internal static class PayerRecoveryRules
         // current.
         var channels = reported
             .Where(channel => state.IsValidChannelBetween(channel, payer.Span, payee.Address.Span))
-            .OrderBy(channel => state.Terms is not null && ChannelIds.Compute(state.Terms).AsSpan().SequenceEqual(channel.Standing.ChannelId.Span) ? 0 : 1)
+            .OrderByDescending(channel => state.IsCurrentChannel(channel.Standing))
             .ThenBy(channel => channel.Standing.Open);
         var events = new List<object>();
         foreach (var channel in channels)

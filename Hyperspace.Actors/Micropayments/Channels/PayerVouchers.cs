@@ -26,7 +26,8 @@ internal sealed class PayerVouchers(PayerMachine machine)
     {
         // A request that needs no new voucher does not wait for other payments.
         var decision = _queue.Count > 0 || IsBlocked || !machine.Outcomes.IsReconciled ? State.Decide(pay) : null;
-        if (decision is not PayDecision.Repeat && !(decision is PayDecision.Refuse && machine.Outcomes.IsReconciled))
+        var isDecided = decision is PayDecision.Repeat || (decision is PayDecision.Refuse && machine.Outcomes.IsReconciled);
+        if (!isDecided)
         {
             if (_queue.Count >= ChannelLimits.MaxWaiting)
             {
@@ -40,7 +41,8 @@ internal sealed class PayerVouchers(PayerMachine machine)
             var payment = _queue.Find(queued => queued.Pay.RequestId == pay.RequestId && queued.Pay == pay);
             if (payment is null)
             {
-                _queue.Add(payment = new(pay, machine.Clock + Context.Timeouts.QueueTimeout, new()));
+                payment = new Payment(pay, machine.Clock + Context.Timeouts.QueueTimeout, new Flow<PayDecision>());
+                _queue.Add(payment);
             }
 
             decision = await payment.Decision;
@@ -147,14 +149,11 @@ internal sealed class PayerVouchers(PayerMachine machine)
     /// </summary>
     private async Flow PayFirstAsync(Payment payment)
     {
-        if (
-            machine.Outcomes.MustReconcile
-            || machine.Deposits.IsAutomatic
-            || (!_isListed && State.Terms is not null)
-            || State.DecideOpeningVoucher(payment.Pay, Context.Identity.Wallet.Address.Span, Context.NewSalt(), Context.Options.ChannelDepositMicro)
-                is not
-                (var proposed, { } issue)
-        )
+        var mustReconcile = machine.Outcomes.MustReconcile || machine.Deposits.IsAutomatic || (!_isListed && State.Terms is not null);
+        var opening = mustReconcile
+            ? default
+            : State.DecideOpeningVoucher(payment.Pay, Context.Identity.Wallet.Address.Span, Context.NewSalt(), Context.Options.ChannelDepositMicro);
+        if (opening.Issue is not { } issue)
         {
             await RefuseOnFailureAsync(machine.Outcomes.ReconcileAsync());
         }
@@ -164,7 +163,7 @@ internal sealed class PayerVouchers(PayerMachine machine)
         }
         else
         {
-            await IssueAsync(payment, issue, proposed);
+            await IssueAsync(payment, issue, opening.Proposed);
         }
     }
 

@@ -225,8 +225,8 @@ internal sealed record FetchState
         }
 
         var cutoff = DateTimeOffset.FromUnixTimeMilliseconds(nowMs) - Retention;
-        var known = Calls.Where(c => c.Value.All(a => !a.IsOpen)).OrderByDescending(c => c.Value[^1].Signed.ValidBefore).ToList();
-        var evicted = known.Where((c, i) => i >= FetchLimits.MaxRetainedCalls || c.Value[^1].ExpiresAt < cutoff).ToList();
+        var finished = Calls.Where(c => c.Value.All(a => !a.IsOpen)).OrderByDescending(c => c.Value[^1].Signed.ValidBefore).ToList();
+        var evicted = finished.Where((c, i) => i >= FetchLimits.MaxRetainedCalls || c.Value[^1].ExpiresAt < cutoff).ToList();
         return this with
         {
             Calls = Calls.RemoveRange(evicted.Select(c => c.Key)),

@@ -146,7 +146,8 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
         var reply = await AskAsync<SessionView>(end).ConfigureAwait(false);
 
         // A session that restarts, for example after a failed write, forgets the reservations of free operations.
-        if (reply.Refusal?.Code == ErrorCodes.Conflict && cost.IsZero && IdempotencyKey is null && await OpenAsync().ConfigureAwait(false) is null)
+        var mayBeForgotten = reply.Refusal?.Code == ErrorCodes.Conflict && cost.IsZero && IdempotencyKey is null;
+        if (mayBeForgotten && await OpenAsync().ConfigureAwait(false) is null)
         {
             reply = await AskAsync<SessionView>(end).ConfigureAwait(false);
         }

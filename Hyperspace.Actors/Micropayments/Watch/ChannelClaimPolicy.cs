@@ -41,7 +41,8 @@ internal sealed record ChannelClaimPolicy
             return Interval;
         }
 
-        return TimeSpan.FromTicks(Math.Max(Interval.Ticks, Math.Min(MaxPollInterval.Ticks, (long)channel.WithdrawDelaySeconds * TimeSpan.TicksPerMillisecond)));
+        var thousandthOfDelay = (long)channel.WithdrawDelaySeconds * TimeSpan.TicksPerMillisecond;
+        return TimeSpan.FromTicks(Math.Max(Interval.Ticks, Math.Min(MaxPollInterval.Ticks, thousandthOfDelay)));
     }
 
     /// <summary>
@@ -69,14 +70,14 @@ internal sealed record ChannelClaimPolicy
     {
         // The close claims the earnings of the other channels.
         var open = channels.Where(c => c is { Phase: ChannelPhase.Open, WithdrawableAt: 0, ClaimableMicro: > 0, IsClaiming: false }).ToList();
-        bool IsOlder(ChannelEarnings channel, double seconds) => channel.UnclaimedSince > 0 && now >= channel.UnclaimedSince + seconds;
-        var isDue =
-            open.Exists(c => IsOlder(c, ChannelLimits.MaxUnclaimedAge.TotalSeconds))
-            || (
-                open.Sum(c => (decimal)c.ClaimableMicro) >= SettleThresholdMicro
-                && open.Exists(c => IsOlder(c, Math.Min(MinClaimAge.TotalSeconds, c.WithdrawDelaySeconds / 4.0)))
-            );
+        var isOverdue = open.Exists(c => IsOlder(c, ChannelLimits.MaxUnclaimedAge.TotalSeconds));
+        var reachesThreshold = open.Sum(c => (decimal)c.ClaimableMicro) >= SettleThresholdMicro;
+        var isDue = isOverdue || (reachesThreshold && open.Exists(HasMinAge));
         return [.. channels.Where(c => c.IsClaiming || IsUrgent(c)), .. isDue ? open : []];
+
+        bool HasMinAge(ChannelEarnings channel) => IsOlder(channel, Math.Min(MinClaimAge.TotalSeconds, channel.WithdrawDelaySeconds / 4.0));
+
+        bool IsOlder(ChannelEarnings channel, double seconds) => channel.UnclaimedSince > 0 && now >= channel.UnclaimedSince + seconds;
     }
 
     private bool IsIdle(ChannelEarnings channel, ulong now) => now >= channel.IdleSince + IdleTimeout.TotalSeconds;
