@@ -29,6 +29,9 @@ internal sealed class StoreMirror : IDisposable
     // Without this pragma, a row removed by INSERT OR REPLACE does not fire the delete trigger.
     private const string Triggers = "PRAGMA recursive_triggers = ON;";
 
+    // Each kind of statement, with the row versions whose keys it adds to the outbox.
+    private static readonly (string On, string[] Rows)[] CaptureTriggers = [("INSERT", ["new"]), ("UPDATE", ["old", "new"]), ("DELETE", ["old"])];
+
     private readonly SqliteConnection _connection;
     private readonly SqliteStatements _file;
     private readonly Dictionary<string, SqliteTableSchema> _tables;
@@ -90,7 +93,7 @@ internal sealed class StoreMirror : IDisposable
         + Triggers
         + string.Concat(
             from table in _tables.Values
-            from trigger in (IEnumerable<(string On, string[] Rows)>)[("INSERT", ["new"]), ("UPDATE", ["old", "new"]), ("DELETE", ["old"])]
+            from trigger in CaptureTriggers
             let rows = trigger.Rows.Select(row => $"('{table.Name}', {Join(table.Key, (column, _) => $"{row}.{column}")})")
             select $"""
             CREATE TEMP TRIGGER IF NOT EXISTS outbox_{table.Name}_{trigger.On} AFTER {trigger.On} ON main.{table.Name} BEGIN

@@ -80,7 +80,8 @@ internal sealed class StoreOutboxWriter : IDatabaseMirror
         {
             writer.RunWithRetry(() =>
             {
-                writer._position = writer._table.BecomeWriter() is null ? null : writer._table.SyncMirror(writer._mirror, () => { });
+                var isInDatabase = writer._table.BecomeWriter() is not null;
+                writer._position = isInDatabase ? writer._table.SyncMirror(writer._mirror, () => { }) : null;
                 writer.Send();
             });
             writer._failingSince = null;
@@ -146,7 +147,8 @@ internal sealed class StoreOutboxWriter : IDatabaseMirror
 
     private void WriteAll()
     {
-        for (var isLast = false; !isLast; )
+        var isLast = false;
+        while (!isLast)
         {
             _wake.Wait(FlushInterval);
             TaskCompletionSource? waiting;
