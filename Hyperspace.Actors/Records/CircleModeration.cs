@@ -70,14 +70,14 @@ public sealed class CircleModeration
         var endorsed = _store
             .ListCircle(circleId)
             .Where(row => row is { IsServed: true, Type: EnvelopeTypes.Lesson or EnvelopeTypes.Skill } && policy.IsEndorsed(row.Id, row.Author));
-        return PublishAsync(
-            circleId,
-            [
-                .. policy.GetSlotsRuledBy(admin).Select(slot => SignRuling(circleId, slot, restores: policy.IsSlotRestored(slot))),
-                .. SignApprovals(circleId, endorsed.Select(row => row.Id), isUnread: false),
-                .. policy.Authors?.IsReviewed == true ? SignCurrent(circleId) : [],
-            ]
-        );
+        List<SignedEnvelope> decisions = [.. policy.GetSlotsRuledBy(admin).Select(slot => SignRuling(circleId, slot, restores: policy.IsSlotRestored(slot)))];
+        decisions.AddRange(SignApprovals(circleId, endorsed.Select(row => row.Id), isUnread: false));
+        if (policy.Authors is { IsReviewed: true })
+        {
+            decisions.AddRange(SignCurrent(circleId));
+        }
+
+        return PublishAsync(circleId, decisions);
     }
 
     /// <summary>

@@ -114,8 +114,8 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
             var now = network.Now;
             while (!stopping.IsCancellationRequested && FindNextDue(now) is { } due)
             {
-                due.Count = IsRepeat(due, now) ? due.Count + 1 : 1;
-                due.Last = now;
+                due.Publications = IsRepeat(due, now) ? due.Publications + 1 : 1;
+                due.PublishedAt = now;
                 _budget.Spend(requestBytes, now);
                 due.IsProbing = due.Pending.Exists(IsOptional) && (now - due.ReadAt).Duration() > ExchangeLimits.SaturationInterval;
                 if (due.IsProbing)
@@ -143,7 +143,7 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
     private Subject? FindNextDue(DateTimeOffset now)
     {
         var due = GetWaiting().Where(subject => GetWait(subject, now) <= TimeSpan.Zero);
-        return due.OrderBy(subject => subject.Hold.IsBacklog).ThenBy(subject => subject.Last).FirstOrDefault();
+        return due.OrderBy(subject => subject.Hold.IsBacklog).ThenBy(subject => subject.PublishedAt).FirstOrDefault();
     }
 
     private void ScheduleFlush(DateTimeOffset now)
@@ -211,12 +211,12 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
     }
 
     // A long pause resets the backoff.
-    private bool IsRepeat(Subject subject, DateTimeOffset now) => subject.Count > 0 && (now - subject.Last).Duration() / 2 <= MaxBackoff;
+    private bool IsRepeat(Subject subject, DateTimeOffset now) => subject.Publications > 0 && (now - subject.PublishedAt).Duration() / 2 <= MaxBackoff;
 
     private TimeSpan GetWait(Subject subject, DateTimeOffset now)
     {
-        var doublings = subject.Count - ExchangeLimits.UndelayedPublications;
-        var backoff = doublings < 0 ? TimeSpan.Zero : ExchangeBudget.GetBackoff(doublings, MaxBackoff) - (now - subject.Last).Duration();
+        var doublings = subject.Publications - ExchangeLimits.UndelayedPublications;
+        var backoff = doublings < 0 ? TimeSpan.Zero : ExchangeBudget.GetBackoff(doublings, MaxBackoff) - (now - subject.PublishedAt).Duration();
         var hold = subject.Hold.Delay - (now - subject.Hold.Since).Duration();
         if (!_budget.Allows(subject.Hold.IsBacklog || IsRepeat(subject, now), now))
         {
@@ -242,9 +242,9 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
 
         public Hold Hold { get; set; }
 
-        public int Count { get; set; }
+        public int Publications { get; set; }
 
-        public DateTimeOffset Last { get; set; }
+        public DateTimeOffset PublishedAt { get; set; }
 
         public DateTimeOffset ReadAt { get; private set; }
 

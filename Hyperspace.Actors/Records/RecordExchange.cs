@@ -147,7 +147,8 @@ internal sealed partial class RecordExchange : IDisposable
     private async Task<int> SendAsync(List<SignedEnvelope> records)
     {
         var circles = records.GroupBy(record => record.Audience.CircleId).Where(circle => circle.Key is not null);
-        return (await Task.WhenAll(circles.Select(circle => SendToCircleAsync(circle.Key!, [.. circle]))).ConfigureAwait(false)).DefaultIfEmpty().Min();
+        var confirmations = await Task.WhenAll(circles.Select(circle => SendToCircleAsync(circle.Key!, [.. circle]))).ConfigureAwait(false);
+        return confirmations.DefaultIfEmpty().Min();
     }
 
     private Refusal Explain(RecordHeader rejected)
