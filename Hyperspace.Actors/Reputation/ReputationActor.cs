@@ -116,13 +116,6 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         });
     }
 
-    private PeerReputation GetReputation(string peerId) =>
-        new(
-            peerId,
-            _currentTrust.Table.GetReputation(peerId),
-            _state.GetEvidence(peerId).LieDetectedAt is not null && _currentTrust.GetEarnedWeight(peerId) == 0
-        );
-
     /// <summary>The refusal that is returned while the journal is not writable.</summary>
     public static Refusal JournalFailed { get; } =
         new(ErrorCodes.JournalFailed, "Failed to persist the rating. Check the disk or the database, then try again.");
@@ -140,6 +133,13 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         _publicRatings?.Dispose();
         _currentTrust.PrefetchRequested = null;
         base.PostStop();
+    }
+
+    private PeerReputation GetReputation(string peerId)
+    {
+        var reputation = _currentTrust.Table.GetReputation(peerId);
+        var isDistrusted = _state.GetEvidence(peerId).LieDetectedAt is not null && _currentTrust.GetEarnedWeight(peerId) == 0;
+        return new PeerReputation(peerId, reputation, isDistrusted);
     }
 
     private void OnRecoveryCompleted()
@@ -228,8 +228,12 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         _exchange.Follow(Ratings.Kind, provider);
         _currentTrust.PrefetchRatings([provider]);
         var shareable = calls.Where(call => call.Receipt is { } held && (_share != ShareMode.None || !held.Audience.IsPublic)).ToList();
-        var isDue = shareable.Count > 0 && _autoRatingLimiter.TryTake(provider, shareable[0].At);
-        if (isDue && shareable.Find(call => Ratings.IsAuthentic(call.Receipt!)) is { Receipt: { } receipt } rated)
+        if (shareable.Count == 0 || !_autoRatingLimiter.TryTake(provider, shareable[0].At))
+        {
+            return;
+        }
+
+        if (shareable.Find(call => Ratings.IsAuthentic(call.Receipt!)) is { Receipt: { } receipt } rated)
         {
             TryPublishAsync(receipt, rated.Ok ? 1 : -1, _clock.Next(), RatingScope.Automatic).LogFailure(Log, "publish a rating");
         }

@@ -72,7 +72,11 @@ internal sealed class ReputationState
     public Tally GetRatings(string provider, Func<string, double> getEarnedWeight, DateTimeOffset now)
     {
         var book = GetEvidence(provider).Ratings;
-        book = GetAssignedWeight(provider) > 0 ? book with { Raters = book.Raters.RemoveRange(book.Raters.Keys.Where(IsStranger)) } : book;
+        if (GetAssignedWeight(provider) > 0)
+        {
+            book = book with { Raters = book.Raters.RemoveRange(book.Raters.Keys.Where(IsStranger)) };
+        }
+
         return book.GetWeightedTally(rater => GetAssignedWeight(rater) ?? getEarnedWeight(rater), now);
     }
 
@@ -104,11 +108,15 @@ internal sealed class ReputationState
     public ReplaysUpdated? Decide(ReputationCommands.Predicted command, DateTimeOffset now)
     {
         var source = ReplaySources.Predictions(command.Source);
-        var sums = command
-            .Added.GroupBy(r => r.PeerId, StringComparer.Ordinal)
-            .Select(g => (g.Key, Sum: g.Aggregate(GetEvidence(g.Key).Replays.GetValueOrDefault(source), (sum, r) => sum + new Tally(r.Agreed, r.Disagreed))))
-            .Select(s => new Replay(s.Key, s.Sum.For, s.Sum.Against));
-        return Decide(new ReputationCommands.Replayed(source, [.. sums]), now);
+        var totals = new List<Replay>();
+        foreach (var added in command.Added.GroupBy(replay => replay.PeerId, StringComparer.Ordinal))
+        {
+            var known = GetEvidence(added.Key).Replays.GetValueOrDefault(source);
+            var total = added.Aggregate(known, (sum, replay) => sum + new Tally(replay.Agreed, replay.Disagreed));
+            totals.Add(new Replay(added.Key, total.For, total.Against));
+        }
+
+        return Decide(new ReputationCommands.Replayed(source, [.. totals]), now);
     }
 
     /// <summary>
@@ -416,11 +424,17 @@ internal sealed class ReputationState
             state = new ReputationState(_settings, _peers.RemoveRange(evicted), _ratingCount - evicted.Sum(p => GetEvidence(p).Ratings.Count), _receipts);
         }
 
-        return state._ratingCount <= ReputationLimits.MaxRatings
-            ? state
-            : ReputationEviction
-                .SelectRatings(state, RatingsAfterEviction, now)
-                .Aggregate(state, (current, ratings) => current.With(ratings.Key, p => p with { Ratings = p.Ratings.Without(ratings) }));
+        if (state._ratingCount <= ReputationLimits.MaxRatings)
+        {
+            return state;
+        }
+
+        foreach (var ratings in ReputationEviction.SelectRatings(state, RatingsAfterEviction, now))
+        {
+            state = state.With(ratings.Key, evidence => evidence with { Ratings = evidence.Ratings.Without(ratings) });
+        }
+
+        return state;
     }
 
     private sealed record Settings(string Self, int Confirmations, IPeerDirectory? Directory);
