@@ -11,8 +11,10 @@ internal sealed class TermPostings
     /// <summary>The highest supported item number.</summary>
     public const int MaxItem = (1 << ItemBits) - 1;
 
+    // From the highest bit to the lowest, a posting holds the term, the item number and the frequency.
+    private const int TermShift = 32;
     private const int ItemBits = 27;
-    private const int CountBits = 32 - ItemBits;
+    private const int CountBits = TermShift - ItemBits;
     private const int MaxCount = (1 << CountBits) - 1;
 
     // Every query scans the whole buffer, so it is kept small.
@@ -37,7 +39,7 @@ internal sealed class TermPostings
         {
             if (GetItem(segment[^1]) >= item)
             {
-                var at = ~segment.AsSpan().BinarySearch((segment[0] & ~(ulong)uint.MaxValue) | ((ulong)(uint)item << CountBits));
+                var at = ~segment.AsSpan().BinarySearch(Pack(GetTerm(segment[0]), item, frequency: 0));
                 return GetItem(segment[at]) == item ? GetFrequency(segment[at]) : 0;
             }
         }
@@ -50,7 +52,7 @@ internal sealed class TermPostings
     {
         foreach (var (term, count) in terms)
         {
-            _buffer.Add(((ulong)term << 32) | ((ulong)(uint)item << CountBits) | (uint)Math.Min(count, MaxCount));
+            _buffer.Add(Pack(term, item, Math.Min(count, MaxCount)));
         }
 
         if (_buffer.Count < MaxBuffered)
@@ -61,9 +63,10 @@ internal sealed class TermPostings
         _buffer.Sort();
         ulong[] segment = [.. _buffer];
         _buffer.Clear();
-        for (; _segments is [.., var last] && last.Length < MergeRatio * segment.Length; _segments.RemoveAt(_segments.Count - 1))
+        while (_segments is [.., var last] && last.Length < MergeRatio * segment.Length)
         {
             segment = Merge(last, segment);
+            _segments.RemoveAt(_segments.Count - 1);
         }
 
         _segments.Add(segment);
@@ -88,12 +91,12 @@ internal sealed class TermPostings
     public List<ArraySegment<ulong>> GetPostings(uint term)
     {
         var found = new List<ArraySegment<ulong>>(_segments.Count + 1);
-        var first = (ulong)term << 32;
+        var first = Pack(term, item: 0, frequency: 0);
         foreach (var segment in _segments)
         {
             // The search key has a frequency of 0, so it never equals a real posting.
             var start = ~segment.AsSpan().BinarySearch(first);
-            var end = segment.AsSpan(start).BinarySearch(first | uint.MaxValue);
+            var end = segment.AsSpan(start).BinarySearch(Pack(term, MaxItem, MaxCount));
             var length = end < 0 ? ~end : end + 1;
             if (length > 0)
             {
@@ -104,7 +107,7 @@ internal sealed class TermPostings
         var buffered = new List<ulong>();
         foreach (var posting in CollectionsMarshal.AsSpan(_buffer))
         {
-            if (posting >> 32 == term)
+            if (GetTerm(posting) == term)
             {
                 buffered.Add(posting);
             }
@@ -121,10 +124,11 @@ internal sealed class TermPostings
     /// <summary>Returns the items that contain any term from <paramref name="first"/> to <paramref name="last"/>, inclusive.</summary>
     public HashSet<int> GetItems(uint first, uint last)
     {
-        var items = _buffer.Where(posting => posting >> 32 >= first && posting >> 32 <= last).Select(GetItem).ToHashSet();
+        var items = _buffer.Where(posting => GetTerm(posting) >= first && GetTerm(posting) <= last).Select(GetItem).ToHashSet();
         foreach (var segment in _segments)
         {
-            for (var at = ~segment.AsSpan().BinarySearch((ulong)first << 32); at < segment.Length && segment[at] >> 32 <= last; at++)
+            var start = ~segment.AsSpan().BinarySearch(Pack(first, item: 0, frequency: 0));
+            for (var at = start; at < segment.Length && GetTerm(segment[at]) <= last; at++)
             {
                 items.Add(GetItem(segment[at]));
             }
@@ -133,10 +137,12 @@ internal sealed class TermPostings
         return items;
     }
 
+    private static ulong Pack(uint term, int item, int frequency) => ((ulong)term << TermShift) | ((ulong)(uint)item << CountBits) | (uint)frequency;
+
+    private static uint GetTerm(ulong posting) => (uint)(posting >> TermShift);
+
     private static IEnumerable<ulong> Renumbered(IEnumerable<ulong> postings, int[] numbers) =>
-        postings
-            .Where(posting => numbers[GetItem(posting)] >= 0)
-            .Select(posting => (posting & ~((ulong)MaxItem << CountBits)) | ((ulong)(uint)numbers[GetItem(posting)] << CountBits));
+        postings.Where(posting => numbers[GetItem(posting)] >= 0).Select(posting => Pack(GetTerm(posting), numbers[GetItem(posting)], GetFrequency(posting)));
 
     private static ulong[] Merge(ulong[] first, ulong[] second)
     {
@@ -145,7 +151,14 @@ internal sealed class TermPostings
         var b = 0;
         for (var i = 0; i < merged.Length; i++)
         {
-            merged[i] = b == second.Length || (a < first.Length && first[a] < second[b]) ? first[a++] : second[b++];
+            if (b == second.Length || (a < first.Length && first[a] < second[b]))
+            {
+                merged[i] = first[a++];
+            }
+            else
+            {
+                merged[i] = second[b++];
+            }
         }
 
         return merged;

@@ -85,7 +85,11 @@ internal sealed partial class TextEmbedder(
     public void Dispose() => _generator.Dispose();
 
     // The default model knows only English, and finds any two texts in another language similar.
-    private bool Understands(string text) => (IsDefault ? ForeignWord().Count(text) : 0) < MaxForeignWordShare * Word().Count(text);
+    private bool Understands(string text)
+    {
+        var foreignWords = IsDefault ? ForeignWord().Count(text) : 0;
+        return foreignWords < MaxForeignWordShare * Word().Count(text);
+    }
 
     [GeneratedRegex(@"\p{Lo}|[\p{L}-[\p{Lo}]]+")]
     private static partial Regex Word();

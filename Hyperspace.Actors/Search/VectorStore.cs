@@ -33,8 +33,9 @@ public sealed class VectorStore : IDisposable
     private const string FileName = "vectors.db";
     private const string Schema = "CREATE TABLE IF NOT EXISTS vectors (key TEXT PRIMARY KEY, digest BLOB, width INTEGER, data BLOB);";
     private const int MaxCachedQueries = 256;
+    private const double MaxUnrelatedCosine = 0.8;
 
-    // This many new items are no backlog: a search waits for them, and an idle peer does not load the model for them.
+    // A search waits for up to this many pending items. An idle peer loads the model only if more are pending.
     private const int MaxAwaitedItems = 12;
 
     // Half of a hook's timeout, so that a slowly loading model costs only the ranking by meaning.
@@ -75,7 +76,7 @@ public sealed class VectorStore : IDisposable
     /// <summary>Removes secrets from a query before the model reads it.</summary>
     internal Func<string, string> Redact { get; init; } = query => query;
 
-    /// <summary>A task before whose end no item is embedded.</summary>
+    /// <summary>A task that must complete before any item is embedded.</summary>
     internal Task Pause { get; init; } = Task.CompletedTask;
 
     /// <summary>Reports the progress of a backlog.</summary>
@@ -97,14 +98,24 @@ public sealed class VectorStore : IDisposable
 
             Remove(kind, id);
 
-            if (_items[kind].Count < MaxItems && MayEmbed(kind, audience, isFromStranger))
+            if (_items[kind].Count >= MaxItems || !MayEmbed(kind, audience, isFromStranger))
             {
-                var item = _items[kind][id] = new Item(isFromStranger ? null : $"{kind}/{id}", digest, audience) { Texts = texts };
-                item.Node = isFromStranger ? _pending.AddLast(item) : _pending.AddFirst(item);
-                if (!isFromStranger && !Model.MayCost && !_isFailing && (_pending.Count > MaxAwaitedItems || _time.GetUtcNow() < _activeUntil))
-                {
-                    EmbedPendingAsync().LogFailure(_log, "compute embeddings");
-                }
+                return;
+            }
+
+            var item = new Item(isFromStranger ? null : $"{kind}/{id}", digest, audience) { Texts = texts };
+            _items[kind][id] = item;
+            if (isFromStranger)
+            {
+                item.Node = _pending.AddLast(item);
+                return;
+            }
+
+            item.Node = _pending.AddFirst(item);
+            var hasBacklog = _pending.Count > MaxAwaitedItems;
+            if (!Model.MayCost && !_isFailing && (hasBacklog || _time.GetUtcNow() < _activeUntil))
+            {
+                EmbedPendingAsync().LogFailure(_log, "compute embeddings");
             }
         }
     }
@@ -136,7 +147,9 @@ public sealed class VectorStore : IDisposable
                 return;
             }
 
-            if (!_queries.Remove(query, out var vectors) || vectors is { IsCompletedSuccessfully: true, Result: null })
+            // Removing and adding the query makes it the newest entry.
+            _queries.Remove(query, out var vectors);
+            if (vectors is null or { IsCompletedSuccessfully: true, Result: null })
             {
                 vectors = Task.Run(() => EmbedAsync([Redact(query)], Audience.Public, scope));
             }
@@ -173,9 +186,15 @@ public sealed class VectorStore : IDisposable
             }
         }
 
-        // Thresholds are set for the default model, which gives unrelated texts a cosine near 0. Others give up to 0.8, so their mean is taken out.
-        var usual = Model.IsDefault || cosines.Count < 2 ? 0 : Math.Min(0.8, (cosines.Values.Sum() - cosines.Values.Max()) / (cosines.Count - 1));
-        return usual == 0 ? cosines : cosines.ToDictionary(item => item.Key, item => Math.Max(0, item.Value - usual) / (1 - usual));
+        if (Model.IsDefault || cosines.Count < 2)
+        {
+            return cosines;
+        }
+
+        // Thresholds are set for the default model, which gives unrelated texts a cosine near 0. Other models give more, so their mean is subtracted.
+        var meanWithoutBest = (cosines.Values.Sum() - cosines.Values.Max()) / (cosines.Count - 1);
+        var baseline = Math.Min(MaxUnrelatedCosine, meanWithoutBest);
+        return baseline == 0 ? cosines : cosines.ToDictionary(item => item.Key, item => Math.Max(0, item.Value - baseline) / (1 - baseline));
     }
 
     /// <summary>Embeds the waiting items. Stops at the first failure, and the next search starts again.</summary>
@@ -184,7 +203,13 @@ public sealed class VectorStore : IDisposable
     {
         lock (_gate)
         {
-            return _pending.Count == 0 ? Task.CompletedTask : _worker ??= Task.Run(() => WorkAsync(ProjectScope.Unrestricted with { TokenId = tokenId }));
+            if (_pending.Count == 0)
+            {
+                return Task.CompletedTask;
+            }
+
+            _worker ??= Task.Run(() => WorkAsync(ProjectScope.Unrestricted with { TokenId = tokenId }));
+            return _worker;
         }
     }
 
@@ -278,7 +303,8 @@ public sealed class VectorStore : IDisposable
         catch (Exception e)
         {
             // Each model client has its own exception types.
-            if (!Interlocked.Exchange(ref _isFailing, true) && !_isDisposed)
+            var wasFailing = Interlocked.Exchange(ref _isFailing, true);
+            if (!wasFailing && !_isDisposed)
             {
                 _log.LogWarning("The embedding model failed, so search uses words alone until it recovers: {Reason}", ModelHttp.DescribeFailure(e));
             }
