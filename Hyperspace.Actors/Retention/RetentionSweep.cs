@@ -180,8 +180,14 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
         var (included, snapshot) = await tables.LoadSnapshotAsync(old.PersistenceId).ConfigureAwait(false);
         var read = trim is null ? included : Math.Min(included, old.LastOld);
         var recentItems = 0;
-        while (read < Math.Max(old.Last, included) && await tables.ReadEventsAsync(old.PersistenceId, read).ConfigureAwait(false) is [_, ..] page)
+        while (read < Math.Max(old.Last, included))
         {
+            var page = await tables.ReadEventsAsync(old.PersistenceId, read).ConfigureAwait(false);
+            if (page is [])
+            {
+                break;
+            }
+
             cancellationToken.ThrowIfCancellationRequested();
             foreach (var (sequenceNr, evt) in page)
             {

@@ -88,7 +88,7 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
     }
 
     /// <summary>Counts a message without looking at its content.</summary>
-    internal void Count(Route route) => Add(route, 0, default, default);
+    internal void Count(Route route) => Add(route, maxListed: 0, payload: default, request: default);
 
     /// <summary>Records a message with its content. If the current batch has reached its limits, the message is only counted.</summary>
     /// <remarks>The bytes are read at the next write, so they must not change.</remarks>
@@ -126,7 +126,12 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
             }
             else
             {
-                counter.FirstAt = counter.Unlisted++ == 0 ? now : counter.FirstAt;
+                if (counter.Unlisted == 0)
+                {
+                    counter.FirstAt = now;
+                }
+
+                counter.Unlisted++;
                 counter.At = now;
             }
 
@@ -197,17 +202,20 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
         }
     }
 
-    private List<SharedEntry> ToEntries(Batch batch) =>
-        [
-            .. from message in batch.Messages
+    private List<SharedEntry> ToEntries(Batch batch)
+    {
+        var listed =
+            from message in batch.Messages
             from summary in MessageSummaries.Describe(message, _self, _directory.IsTrusted(message.Route.To.Name))
             group message.At by (Summary: summary, message.Route.To) into times
-            select new SharedEntry(times.Key.Summary.Kind, times.Key.To, times.Key.Summary.Id, times.Key.Summary.Text, times.Min(), times.Max(), times.Count()),
-            .. from pair in batch.Counters
+            select new SharedEntry(times.Key.Summary.Kind, times.Key.To, times.Key.Summary.Id, times.Key.Summary.Text, times.Min(), times.Max(), times.Count());
+        var onlyCounted =
+            from pair in batch.Counters
             where pair.Value.Unlisted > 0
             let summary = RouteSummaries.Describe(pair.Key)
-            select new SharedEntry(summary.Kind, pair.Key.To, summary.Id, summary.Text, pair.Value.FirstAt, pair.Value.At, pair.Value.Unlisted),
-        ];
+            select new SharedEntry(summary.Kind, pair.Key.To, summary.Id, summary.Text, pair.Value.FirstAt, pair.Value.At, pair.Value.Unlisted);
+        return [.. listed, .. onlyCounted];
+    }
 
     [LoggerMessage(EventId = 3701, Level = LogLevel.Warning, Message = "Failed to write {File}, so 'hyperspace shared' omits {Count} messages: {Error}")]
     private static partial void LogWriteFailed(ILogger logger, string file, long count, string error);

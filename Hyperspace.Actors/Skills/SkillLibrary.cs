@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
 using Google.Protobuf;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
@@ -72,7 +73,7 @@ internal sealed class SkillLibrary(PeerIdentity identity, RecordStore store, Rec
         {
             var direct = bases.Select(old => ByteString.CopyFrom(Convert.FromHexString(old.Version)));
             var hashes = direct.Union(bases.SelectMany(old => old.Manifest.Replaces));
-            manifest.Replaces.AddRange(hashes.Where(hash => hash.Length == 32).Take(MaxReplaced));
+            manifest.Replaces.AddRange(hashes.Where(hash => hash.Length == SHA256.HashSizeInBytes).Take(MaxReplaced));
             manifest.Number = (bases.FirstOrDefault()?.Manifest.Number ?? 0) + 1;
             skill = skill with { Version = Skill.GetVersion(Self, manifest.ToByteArray()) };
         }
