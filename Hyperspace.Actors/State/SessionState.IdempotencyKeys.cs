@@ -50,11 +50,11 @@ internal sealed partial record SessionState
     {
         var first = Trace.Count - steps;
         var trace = Trace.ConvertAll(step => step.Index < first ? step with { Input = Expire(step.Input), Output = Expire(step.Output) } : step);
-        return (this with { Trace = trace, TraceTextBytes = trace.Sum(SessionLimits.GetTextBytes) }).WithIdempotentOperations([
-            .. IdempotentOperations.Values.Select(known =>
-                known is { Answer: { } answer } && known.Step < first ? known with { Answer = ToReceiptOnly(answer) } : known
-            ),
-        ]);
+        var operations = IdempotentOperations.Values.Select(known =>
+            known is { Answer: { } answer } && known.Step < first ? known with { Answer = ToReceiptOnly(answer) } : known
+        );
+        var trimmed = this with { Trace = trace, TraceTextBytes = trace.Sum(SessionLimits.GetTextBytes) };
+        return trimmed.WithIdempotentOperations([.. operations]);
 
         static string? Expire(string? text) => text is null ? null : SessionLimits.ExpiredPlaceholder;
     }
@@ -91,12 +91,16 @@ internal sealed partial record SessionState
     /// Returns the event that makes a fully charged operation refundable. Returns null if the operation is still running, is already refundable or was
     /// already refunded.
     /// </summary>
-    public SessionEvents.RefundClaimed? DecideRefundClaim(string idempotencyKey) =>
-        IdempotentOperations.GetValueOrDefault(idempotencyKey) is { Step: { } step, Reserved: { ChannelKey: not null } reserved }
-        && Trace[step].Cost == reserved.Amount
-        && !Refundable.ContainsKey(reserved.ReservationId)
-            ? new SessionEvents.RefundClaimed(idempotencyKey)
-            : null;
+    public SessionEvents.RefundClaimed? DecideRefundClaim(string idempotencyKey)
+    {
+        if (IdempotentOperations.GetValueOrDefault(idempotencyKey) is not { Step: { } step, Reserved: { ChannelKey: not null } reserved })
+        {
+            return null;
+        }
+
+        var isFullyCharged = Trace[step].Cost == reserved.Amount;
+        return isFullyCharged && !Refundable.ContainsKey(reserved.ReservationId) ? new SessionEvents.RefundClaimed(idempotencyKey) : null;
+    }
 
     /// <summary>Returns the completed operations that are charged although their results were lost.</summary>
     public IEnumerable<SessionEvents.AmountReserved> GetLostOperations() =>
@@ -123,10 +127,8 @@ internal sealed partial record SessionState
         }
 
         var lost = Trace[at];
-        var step = SessionLimits.TruncateStep(restore.Step, SessionLimits.MaxTraceTextBytes - TraceTextBytes + SessionLimits.GetTextBytes(lost)) with
-        {
-            Cost = lost.Cost,
-        };
+        var availableBytes = SessionLimits.MaxTraceTextBytes - TraceTextBytes + SessionLimits.GetTextBytes(lost);
+        var step = SessionLimits.TruncateStep(restore.Step, availableBytes) with { Cost = lost.Cost };
         return SessionDecision.FromEvent(new SessionEvents.Restored(restore.IdempotencyKey, step, LimitResultSize(restore.Result)!));
     }
 

@@ -133,13 +133,23 @@ internal sealed partial record SessionState
     /// Returns the event that records a refund, based on the status that the payment channel reported. Returns null if the payee has not decided on the refund
     /// yet, or if the status is inconsistent with the session's records.
     /// </summary>
-    public SessionEvents.Refunded? DecideRefund(PaymentStatus payment) =>
-        payment is { MayBeRefunded: false, Outcome: not PaymentOutcome.Unknown }
-        && Refundable.TryGetValue(payment.RequestId, out var refundable)
-        && GetRefund(payment, refundable.ChannelKey, Trace[refundable.Step].Cost) is var amount
-        && (amount.IsZero || (amount.Currency == Spent.Currency && amount <= Trace[refundable.Step].Cost))
-            ? new SessionEvents.Refunded(payment.RequestId, amount.IsZero ? Amount.Zero(Spent.Currency) : amount) { Output = payment.RecoveredOutput }
-            : null;
+    public SessionEvents.Refunded? DecideRefund(PaymentStatus payment)
+    {
+        if (payment.MayBeRefunded || payment.Outcome == PaymentOutcome.Unknown || !Refundable.TryGetValue(payment.RequestId, out var refundable))
+        {
+            return null;
+        }
+
+        var charged = Trace[refundable.Step].Cost;
+        var amount = GetRefund(payment, refundable.ChannelKey, charged);
+        var isConsistent = amount.IsZero || (amount.Currency == Spent.Currency && amount <= charged);
+        if (!isConsistent)
+        {
+            return null;
+        }
+
+        return new SessionEvents.Refunded(payment.RequestId, amount.IsZero ? Amount.Zero(Spent.Currency) : amount) { Output = payment.RecoveredOutput };
+    }
 
     /// <summary>Returns the change that an event, which is not yet applied, makes to a scoped token's spending. Returns null if there is none.</summary>
     public ScopedTokenCommand? GetTokenCharge(ISessionEvent evt)
@@ -189,13 +199,16 @@ internal sealed partial record SessionState
         };
 
     // A task reports only its final cost, because it does not persist the amount that it charged. An unknown task reports no cost, which is no refund.
-    private static Amount GetRefund(PaymentStatus payment, string channelKey, Amount charged) =>
-        channelKey.StartsWith(TaskCommands.ChannelPrefix, StringComparison.Ordinal)
-        && payment.Outcome == PaymentOutcome.Accepted
-        && payment.Cost.Currency == charged.Currency
-        && payment.Cost <= charged
-            ? charged - payment.Cost
-            : payment.Refunded;
+    private static Amount GetRefund(PaymentStatus payment, string channelKey, Amount charged)
+    {
+        var isSettledTask = channelKey.StartsWith(TaskCommands.ChannelPrefix, StringComparison.Ordinal) && payment.Outcome == PaymentOutcome.Accepted;
+        if (isSettledTask && payment.Cost.Currency == charged.Currency && payment.Cost <= charged)
+        {
+            return charged - payment.Cost;
+        }
+
+        return payment.Refunded;
+    }
 
     private static SessionDecision DecideFirstBegin(SessionCommands.Begin begin, DateTimeOffset now)
     {
@@ -244,11 +257,7 @@ internal sealed partial record SessionState
 
         if (Completed.Contains(reserve.ReservationId))
             return new Refusal(ErrorCodes.Conflict, $"Budget reservation '{reserve.ReservationId}' is already completed. Use another id.");
-        if (
-            reserve.IdempotencyKey is { } key
-            && IdempotentOperations.TryGetValue(key, out var used)
-            && !(used is { Step: not null, Answer: null, Reserved.ChannelKey: null } && used.Reserved.ReservationId == reserve.Replaces)
-        )
+        if (reserve.IdempotencyKey is { } key && IdempotentOperations.TryGetValue(key, out var used) && !ReplacesLostFreeCall(reserve, used))
             return new Refusal(
                 ErrorCodes.Conflict,
                 $"Idempotency key '{key}' is already in use in this session. Look up the result of the earlier operation, or use a new key."
@@ -258,7 +267,7 @@ internal sealed partial record SessionState
         if (
             IsInvalidName(reserve.ReservationId)
             || IsInvalidName(reserve.Operation)
-            || IsInvalidName(reserve.IdempotencyKey ?? "none")
+            || (reserve.IdempotencyKey is not null && IsInvalidName(reserve.IdempotencyKey))
             || reserve.ChannelKey?.Length > SessionLimits.MaxNameLength
             || reserve.InputHash?.Length > SessionLimits.MaxNameLength
         )
@@ -285,6 +294,9 @@ internal sealed partial record SessionState
             }
         );
     }
+
+    private static bool ReplacesLostFreeCall(SessionCommands.Reserve reserve, IdempotentOperation earlier) =>
+        earlier is { Step: not null, Answer: null, Reserved.ChannelKey: null } && earlier.Reserved.ReservationId == reserve.Replaces;
 
     // A task's budget is no payment: the task's own session counts each of its purchases.
     private string? GetPayingToken(SessionCommands.Reserve reserve) =>
@@ -336,14 +348,11 @@ internal sealed partial record SessionState
     {
         if (Completed.Contains(release.ReservationId))
             return SessionDecision.NoChange;
-        return Open.TryGetValue(release.ReservationId, out var open)
-            ? SessionDecision.FromEvent(
-                new SessionEvents.Released(release.ReservationId, ToTraceStep(release.Step, Amount.Zero(Begun.Max.Currency)))
-                {
-                    MayHaveRun = release.MayHaveRun && open.IdempotencyKey is not null,
-                }
-            )
-            : ReservationNotFound(release.ReservationId);
+        if (!Open.TryGetValue(release.ReservationId, out var open))
+            return ReservationNotFound(release.ReservationId);
+        var step = ToTraceStep(release.Step, Amount.Zero(Begun.Max.Currency));
+        var mayHaveRun = release.MayHaveRun && open.IdempotencyKey is not null;
+        return SessionDecision.FromEvent(new SessionEvents.Released(release.ReservationId, step) { MayHaveRun = mayHaveRun });
     }
 
     private SessionDecision DecideEnd(SessionCommands.End end, DateTimeOffset now)
@@ -406,18 +415,17 @@ internal sealed partial record SessionState
     private SessionState Complete(string reservationId, TraceStep step, bool keepKey, KeptAnswer? result)
     {
         var reservation = Open[reservationId];
-        return (
-            this with
-            {
-                Spent = Spent + step.Cost,
-                Reserved = Reserved - reservation.Amount,
-                Open = Open.Remove(reservationId),
-                Completed = Completed.Add(reservationId),
-                Trace = Trace.Add(step with { Index = Trace.Count }),
-                TraceTextBytes = TraceTextBytes + SessionLimits.GetTextBytes(step),
-                Guard = Guard.RecordCompletion(reservation.Operation, reservation.InputHash, step),
-            }
-        ).CompleteIdempotentOperation(reservation, keepKey, result);
+        var next = this with
+        {
+            Spent = Spent + step.Cost,
+            Reserved = Reserved - reservation.Amount,
+            Open = Open.Remove(reservationId),
+            Completed = Completed.Add(reservationId),
+            Trace = Trace.Add(step with { Index = Trace.Count }),
+            TraceTextBytes = TraceTextBytes + SessionLimits.GetTextBytes(step),
+            Guard = Guard.RecordCompletion(reservation.Operation, reservation.InputHash, step),
+        };
+        return next.CompleteIdempotentOperation(reservation, keepKey, result);
     }
 
     private SessionState Refund(SessionEvents.Refunded refunded)
