@@ -109,11 +109,12 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         for (var i = 0; i < MaxReplacementCandidates; i++)
         {
             var route = await RouteAsync(state, step, declined, available).ConfigureAwait(false);
-            if (
-                route.Value?.Worker is not { } worker
-                || GetRemotePeer(worker) is not { } peer
-                || await network.Heartbeats.IsAliveAsync(peer, TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false)
-            )
+            if (route.Value?.Worker is not { } worker || GetRemotePeer(worker) is not { } peer)
+            {
+                return route;
+            }
+
+            if (await network.Heartbeats.IsAliveAsync(peer, TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false))
             {
                 return route;
             }
@@ -159,13 +160,18 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         if (step.Worker is not { } worker)
         {
             await services.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Cancel(subtaskId), GracePeriod).ConfigureAwait(false);
+            return;
         }
-        else if (state.Ended?.Status == WorkStatus.Canceled && IsAgent(worker) && step.Input!.Contains(subtaskId.Value, StringComparison.Ordinal))
+
+        if (state.Ended?.Status == WorkStatus.Canceled && IsAgent(worker) && step.Input!.Contains(subtaskId.Value, StringComparison.Ordinal))
         {
             // An agent may have spent the price on subtasks, so it is paid for work that the caller no longer wants.
             await workers.CancelAsync(worker, subtaskId.Value).ConfigureAwait(false);
+            return;
         }
-        else if (await EndCallAsync(state, step, worker).ConfigureAwait(false) is { Refusal.Code: not ErrorCodes.NotFound })
+
+        var reply = await EndCallAsync(state, step, worker).ConfigureAwait(false);
+        if (reply is { Refusal.Code: not ErrorCodes.NotFound })
         {
             await AbandonAsync(state.Begun.Id, new TaskEffects.Abandon(step.Step.Id, step.Attempt, worker), cancellationToken).ConfigureAwait(false);
         }

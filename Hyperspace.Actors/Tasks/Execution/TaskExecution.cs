@@ -158,10 +158,17 @@ internal sealed record TaskExecution(TaskId Id)
     }
 
     /// <summary>Validates a task request after its budget has been determined.</summary>
-    public TaskExecution OnBudgetResolved(Reply<TaskRequest> request, DateTimeOffset now) =>
-        (request.Refusal ?? TaskValidation.Validate(request.Value!)) is { } refusal
-            ? (this with { Funding = FundingPhase.Unfunded }).Emit(new TaskEffects.ReplyToRunCallers(refusal)).CloseStaleListEntry(now)
-            : Emit(new TaskEffects.StartTrace(request.Value!));
+    public TaskExecution OnBudgetResolved(Reply<TaskRequest> request, DateTimeOffset now)
+    {
+        var refusal = request.Refusal ?? TaskValidation.Validate(request.Value!);
+        if (refusal is null)
+        {
+            return Emit(new TaskEffects.StartTrace(request.Value!));
+        }
+
+        var unfunded = this with { Funding = FundingPhase.Unfunded };
+        return unfunded.Emit(new TaskEffects.ReplyToRunCallers(refusal)).CloseStaleListEntry(now);
+    }
 
     /// <summary>Begins the task for a valid request.</summary>
     public TaskExecution Begin(TaskRequest request, DateTimeOffset now)
@@ -279,6 +286,7 @@ internal sealed record TaskExecution(TaskId Id)
         }
 
         var searchingSince = active.SearchingSince ?? now;
+        var discoveryTimeout = step.Attempt == 0 ? WorkerDiscoveryTimeout : RetryDiscoveryTimeout;
         return route.Refusal.Code switch
         {
             // All workers are busy. Retry them with backoff until the task times out.
@@ -292,7 +300,7 @@ internal sealed record TaskExecution(TaskId Id)
             ),
 
             // A peer that has just started has not discovered every worker yet, and a worker that disconnected may return.
-            ErrorCodes.NotFound when now - searchingSince < (step.Attempt == 0 ? WorkerDiscoveryTimeout : RetryDiscoveryTimeout) => ScheduleRetry(
+            ErrorCodes.NotFound when now - searchingSince < discoveryTimeout => ScheduleRetry(
                 stepId,
                 active with
                 {
@@ -348,7 +356,8 @@ internal sealed record TaskExecution(TaskId Id)
         var error = new Refusal(ErrorCodes.PeerUnreachable, $"The worker {step.Worker} was unreachable and was replaced.");
 
         // An unsent call has already reported its own failure.
-        return (search.IsUnsent ? this : Emit(new TaskEffects.ReportUnresponsive(step.Worker!.Value))).Persist(
+        var next = search.IsUnsent ? this : Emit(new TaskEffects.ReportUnresponsive(step.Worker!.Value));
+        return next.Persist(
             new TaskEvents.StepEnded(id, step.Attempt, StepOutcome.Replaced, null, error, Zero, now),
             new TaskEvents.StepStarted(id, step.Attempt + 1, other, replacement.Input, now) { PriceMicro = replacement.Price?.MicroUnits }
         );
@@ -514,10 +523,7 @@ internal sealed record TaskExecution(TaskId Id)
         {
             _ when write.Events[0] is TaskEvents.Begun => this,
             TaskEvents.SubtaskAsked => this,
-            TaskEvents.StepStarted started when write.Events[0] is TaskEvents.StepEnded replaced => Emit(
-                    new TaskEffects.Abandon(replaced.StepId, replaced.Attempt, State!.GetStep(replaced.StepId).Replaced[^1].Worker)
-                )
-                .OnStepStarted(started),
+            TaskEvents.StepStarted started when write.Events[0] is TaskEvents.StepEnded replaced => OnWorkerReplaced(replaced, started),
             TaskEvents.StepStarted started => OnStepStarted(started),
             TaskEvents.StepEnded ended => OnStepEnded(ended),
             TaskEvents.Ended ended => OnEnded(ended, write.StepsToCancel),
@@ -529,10 +535,19 @@ internal sealed record TaskExecution(TaskId Id)
     private TaskExecution Fund(TaskEvents.Begun begun) => Emit(new TaskEffects.Fund(begun)) with { Funding = FundingPhase.Pending };
 
     // A crash may have occurred before the refunds were requested.
-    private TaskExecution AbandonReplaced() =>
-        State!
-            .Steps.SelectMany(step => step.Replaced.Select(replaced => new TaskEffects.Abandon(step.Step.Id, replaced.Attempt, replaced.Worker)))
-            .Aggregate(this, (task, abandon) => task.Emit(abandon));
+    private TaskExecution AbandonReplaced()
+    {
+        var next = this;
+        foreach (var step in State!.Steps)
+        {
+            foreach (var (attempt, worker) in step.Replaced)
+            {
+                next = next.Emit(new TaskEffects.Abandon(step.Step.Id, attempt, worker));
+            }
+        }
+
+        return next;
+    }
 
     // Questions and their answers move the deadline.
     private TaskExecution ScheduleDeadline(DateTimeOffset now)
@@ -603,6 +618,12 @@ internal sealed record TaskExecution(TaskId Id)
         var previous = ActiveSteps.GetValueOrDefault(started.StepId) ?? new ActiveStep();
         var active = previous with { SearchingSince = null, Progress = null, StartedAt = started.At };
         return Call(step, active).Watch(step, TimeSpan.Zero).StartTimeout(step, started.At);
+    }
+
+    private TaskExecution OnWorkerReplaced(TaskEvents.StepEnded replaced, TaskEvents.StepStarted started)
+    {
+        var lostWorker = State!.GetStep(replaced.StepId).Replaced[^1].Worker;
+        return Emit(new TaskEffects.Abandon(replaced.StepId, replaced.Attempt, lostWorker)).OnStepStarted(started);
     }
 
     private TaskExecution OnStepEnded(TaskEvents.StepEnded ended)

@@ -77,20 +77,16 @@ internal static class PlanReader
             .GetReferencedSteps(input)
             .Concat(kind == StepKind.Plan ? GetPlanReferences(step["plan"]) : [])
             .Where(i => i != StepInput.TaskInputId);
-        return new PlanStep(
-            id,
-            kind,
-            work,
-            input?.ToJsonString() ?? "null",
-            [.. after.Concat(dependencies).Distinct(StringComparer.Ordinal)],
-            ReadBudget(step, currency, path),
-            ReadInteger(step, "tries", 1, TaskLimits.MaxTries, path) ?? (kind == StepKind.Plan ? 1 : TaskLimits.MaxTries),
-            ReadOutputSchema(step, path)
-        )
+        var inputJson = input?.ToJsonString() ?? "null";
+        var prerequisites = after.Concat(dependencies).Distinct(StringComparer.Ordinal).ToImmutableArray();
+        var budget = ReadBudget(step, currency, path);
+        var defaultTries = kind == StepKind.Plan ? 1 : TaskLimits.MaxTries;
+        var tries = ReadInteger(step, "tries", min: 1, TaskLimits.MaxTries, path) ?? defaultTries;
+        var outputSchema = ReadOutputSchema(step, path);
+        var timeoutMs = ReadInteger(step, "timeoutMs", min: 1, (int)TaskLimits.MaxTaskDuration.TotalMilliseconds, path);
+        return new PlanStep(id, kind, work, inputJson, prerequisites, budget, tries, outputSchema)
         {
-            Timeout = ReadInteger(step, "timeoutMs", 1, (int)TaskLimits.MaxTaskDuration.TotalMilliseconds, path) is { } ms
-                ? TimeSpan.FromMilliseconds(ms)
-                : null,
+            Timeout = timeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms) : null,
         };
     }
 

@@ -65,7 +65,8 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
         // Every peer can read an offer, which contains the task type.
         if (free.Count == 0 && step.Step.Kind != StepKind.Tool && work.Length > 0 && audience is { IsPublic: true })
         {
-            free = [.. (await network.OfferAsync(work, limit, capable.Count).ConfigureAwait(false)).Where(t => IsAllowed(t) && IsAffordable(t) && IsFree(t))];
+            var volunteers = await network.OfferAsync(work, limit, capable.Count).ConfigureAwait(false);
+            free = [.. volunteers.Where(t => IsAllowed(t) && IsAffordable(t) && IsFree(t))];
         }
 
         if (free.Count == 0)
@@ -179,10 +180,10 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
 
         if (capable.Count > 0)
         {
+            var lowestPrice = capable.Min(t => t.Definition.Price.MicroUnits) / (decimal)Amount.Scale;
             return new Refusal(
                 ErrorCodes.BudgetExceeded,
-                $"The lowest price for {DescribeTarget(step)} is {capable.Min(t => t.Definition.Price.MicroUnits) / (decimal)Amount.Scale:0.######}, but only "
-                    + $"{limit} is available for the step."
+                $"The lowest price for {DescribeTarget(step)} is {lowestPrice:0.######}, but only {limit} is available for the step."
             );
         }
 
