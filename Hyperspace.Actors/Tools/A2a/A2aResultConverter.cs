@@ -259,9 +259,17 @@ internal static class A2aResultConverter
                 return next.Text is not null && (next.Name.Length == 0 || next.Name == Name);
             }
 
-            return Bytes is not null
-                && next.Bytes is not null
-                && (next.Name.Length > 0 ? next.Name == Name : next.MediaType.Length == 0 && MediaType.Length > 0);
+            if (Bytes is null || next.Bytes is null)
+            {
+                return false;
+            }
+
+            if (next.Name.Length > 0)
+            {
+                return next.Name == Name;
+            }
+
+            return next.MediaType.Length == 0 && MediaType.Length > 0;
         }
 
         public bool HasSameContent(Part other) => Text == other.Text && Data == other.Data && Url == other.Url && Bytes.AsSpan().SequenceEqual(other.Bytes);

@@ -173,11 +173,19 @@ internal sealed partial record AgentProfile(
 
     private static string BuildDescription(JsonElement card, IReadOnlyCollection<JsonElement> skills)
     {
-        var lines = skills
-            .Select(s => (Name: s.GetStringOrNull("name") ?? s.GetStringOrNull("id") ?? AsString(s), Does: s.GetStringOrNull("description")))
-            .Where(s => s.Name is not null);
         var summary = card.GetStringOrNull("description") is { Length: > 0 } cardDescription ? cardDescription : $"The agent {card.GetStringOrNull("name")}.";
-        return string.Join('\n', lines.Select(s => s.Does is null ? $"- {s.Name}" : $"- {s.Name}: {s.Does}").Prepend(summary));
+        List<string> lines = [summary];
+        foreach (var skill in skills)
+        {
+            var name = skill.GetStringOrNull("name") ?? skill.GetStringOrNull("id") ?? AsString(skill);
+            var description = skill.GetStringOrNull("description");
+            if (name is not null)
+            {
+                lines.Add(description is null ? $"- {name}" : $"- {name}: {description}");
+            }
+        }
+
+        return string.Join('\n', lines);
     }
 
     private static IEnumerable<string> GetSkillTags(JsonElement skill) =>

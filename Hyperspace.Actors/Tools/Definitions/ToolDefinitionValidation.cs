@@ -15,6 +15,8 @@ internal static class ToolDefinitionValidation
     public const int MaxCapabilities = 32;
     public const int MaxCapabilityLength = 64;
 
+    private const int MaxQuotedLength = 80;
+
     /// <summary>Creates a tool id from the provider's peer id and the tool name.</summary>
     public static ToolId CreateId(PeerId provider, string name) => new($"{provider}/{name}");
 
@@ -121,5 +123,5 @@ internal static class ToolDefinitionValidation
 
     private static (ToolDefinition?, Refusal?) Invalid(string message) => (null, new Refusal(ErrorCodes.InvalidParams, message));
 
-    private static string Truncate(string text) => text.Length <= 80 ? text : text[..80] + "…";
+    private static string Truncate(string text) => text.Length <= MaxQuotedLength ? text : text[..MaxQuotedLength] + "…";
 }

@@ -20,6 +20,7 @@ namespace Hyperspace.Actors.Tools.Invocation;
 internal sealed class Purchase(InvocationServices services, PeerId seller, Currency currency, Reservation reservation, bool isStream)
 {
     private const int MaxVouchersInFlight = 32;
+    private const int MaxRefusalLength = 500;
     private static readonly TimeSpan ClaimRetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan VoucherTimeout = TimeSpan.FromSeconds(20);
     private readonly Queue<(ulong TotalMicro, Task<Reply<ByteString>> Receipt)> _vouchers = new();
@@ -97,7 +98,8 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
         var hasFrames = false;
         var frames = SendAsync(method, request, deadline, idle ?? deadline, ct).GetAsyncEnumerator(ct);
         await using var disposal = frames.ConfigureAwait(false);
-        for (IsInterrupted = false; ; hasFrames = true)
+        IsInterrupted = false;
+        while (true)
         {
             var frame = new T();
             try
@@ -117,6 +119,7 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
                 yield break;
             }
 
+            hasFrames = true;
             FollowReferral(request, frame);
             yield return frame;
         }
@@ -147,11 +150,19 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     /// <summary>Waits for the vouchers that cover a total, or for all if it is 0. Returns the first failure of any voucher, or null.</summary>
     public async ValueTask<Refusal?> WaitForVouchersAsync(ulong totalMicro = 0)
     {
-        for (var isCovered = false; !isCovered && _vouchers.TryDequeue(out var voucher); isCovered = totalMicro > 0 && voucher.TotalMicro >= totalMicro)
+        while (_vouchers.TryDequeue(out var voucher))
         {
             var reply = await voucher.Receipt.ConfigureAwait(false);
-            _voucherFailure = _voucherFailure ?? reply.Refusal;
-            _voucherReceipt = reply.Value is { IsEmpty: false } receipt ? receipt : _voucherReceipt;
+            _voucherFailure ??= reply.Refusal;
+            if (reply.Value is { IsEmpty: false } receipt)
+            {
+                _voucherReceipt = receipt;
+            }
+
+            if (totalMicro > 0 && voucher.TotalMicro >= totalMicro)
+            {
+                break;
+            }
         }
 
         return _voucherFailure;
@@ -194,10 +205,15 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     }
 
     /// <summary>Applies the refund that came with a failed call. Returns the payment after the refund, or null if there is none.</summary>
-    public async ValueTask<PaymentStatus?> ApplyRefundAsync(ToolOutcome? outcome) =>
-        First is not null && outcome is { Ok: false, Refund: { IsEmpty: false } refund }
-            ? await AskAsync(new PayerChannelCommands.ApplyRefund(Channel, reservation.Id, refund.ToByteArray(), reservation.SessionId)).ConfigureAwait(false)
-            : null;
+    public async ValueTask<PaymentStatus?> ApplyRefundAsync(ToolOutcome? outcome)
+    {
+        if (First is null || outcome is not { Ok: false, Refund: { IsEmpty: false } refund })
+        {
+            return null;
+        }
+
+        return await AskAsync(new PayerChannelCommands.ApplyRefund(Channel, reservation.Id, refund.ToByteArray(), reservation.SessionId)).ConfigureAwait(false);
+    }
 
     /// <summary>Gives up a call's result. The channel persists the claim, and requests the refund when the seller is reachable.</summary>
     public async Task ClaimRefundAsync()
@@ -243,7 +259,11 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
         var cost = payment?.Cost ?? (receipt is null ? default : Authorized);
 
         // A stream's receipt can include output that was lost and refunded.
-        cost = isStream && payment is { Refunded.IsZero: false } ? cost + payment.Refunded : cost;
+        if (isStream && payment is { Refunded.IsZero: false })
+        {
+            cost += payment.Refunded;
+        }
+
         var paid = !cost.IsZero ? new PaidCall(cost, reservation.StartedAt, receipt, isStream) : null;
         services.ReportToReputation(new ReputationCommands.CallCompleted(Channel.PayeePeerId, ok, paid, reservation.SessionId));
     }
@@ -310,11 +330,12 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
             }
         }
 
-        for (; hasFrame; hasFrame = await frames.MoveNextAsync().ConfigureAwait(false))
+        while (hasFrame)
         {
             // A member must not extend its own referral.
             _mayRefer = false;
             yield return frames.Current;
+            hasFrame = await frames.MoveNextAsync().ConfigureAwait(false);
         }
     }
 
@@ -331,16 +352,25 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
             _ => new(ErrorCodes.PeerUnreachable, $"The connection to the seller failed: {e.Message}"),
         };
 
-    private async Task<PaymentStatus?> AskAsync(IPayerChannelMessage message) =>
-        (await services.AskChannelAsync<PaymentStatus>(message).ConfigureAwait(false)).Value is { Outcome: not PaymentOutcome.Unknown } known ? known : null;
+    private async Task<PaymentStatus?> AskAsync(IPayerChannelMessage message)
+    {
+        var reply = await services.AskChannelAsync<PaymentStatus>(message).ConfigureAwait(false);
+        return reply.Value is { Outcome: not PaymentOutcome.Unknown } known ? known : null;
+    }
 
     private async Task<Reply<ByteString>> SendVoucherAsync(Amount increment, Amount total)
     {
         var raise = new MeteringCommands.Raise(Channel, reservation.Id, increment) { IsFromToken = reservation.IsFromToken };
-        var signed =
-            Approve is not null && await Approve(total).ConfigureAwait(false) is { } denied
-                ? denied
-                : await services.AskChannelAsync<VoucherSigned>(raise).ConfigureAwait(false);
+        if (Approve is not null)
+        {
+            var denied = await Approve(total).ConfigureAwait(false);
+            if (denied is not null)
+            {
+                return denied;
+            }
+        }
+
+        var signed = await services.AskChannelAsync<VoucherSigned>(raise).ConfigureAwait(false);
         if (signed.IsRefused)
         {
             return signed.Refusal;
@@ -357,11 +387,16 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
             var response = await services
                 .Peer.Rpc.CallUnaryAsync(seller, RpcMethods.ToolStreamPay, payment.ToByteArray(), VoucherTimeout)
                 .ConfigureAwait(false);
+            var reply = VoucherPaymentReply.Parser.ParseFrom(response.Span);
 
             // CONFLICT means that the stream ended while the voucher was in flight.
-            return VoucherPaymentReply.Parser.ParseFrom(response.Span) is var reply && reply is { Accepted: null, RefusedCode: not ErrorCodes.Conflict }
-                ? new Refusal(ErrorCodes.ChannelRefused, $"The seller rejected a voucher for this stream: {Truncation.ToLength(reply.RefusedMessage, 500)}")
-                : reply.Accepted?.ServiceReceipt ?? ByteString.Empty;
+            if (reply is { Accepted: null, RefusedCode: not ErrorCodes.Conflict })
+            {
+                var reason = Truncation.ToLength(reply.RefusedMessage, MaxRefusalLength);
+                return new Refusal(ErrorCodes.ChannelRefused, $"The seller rejected a voucher for this stream: {reason}");
+            }
+
+            return reply.Accepted?.ServiceReceipt ?? ByteString.Empty;
         }
         catch (Exception e) when (e is RpcException or InvalidProtocolBufferException)
         {

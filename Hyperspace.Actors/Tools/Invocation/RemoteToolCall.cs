@@ -22,6 +22,8 @@ namespace Hyperspace.Actors.Tools.Invocation;
 internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke command, PeerId provider, string name) : ToolCall(services, command, name)
 {
     private const int MaxResumptions = 4;
+    private const int MaxRefusalCodeLength = 64;
+    private const int MaxRefusalLength = 2000;
     private static readonly TimeSpan ResumeBackoff = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(3);
 
@@ -59,7 +61,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
 
         var causes = new List<string>();
         ToolPrice? lastPrice = null;
-        for (; ; Reservation.Id = Reservation.NewId())
+        while (true)
         {
             var (tool, offer) = await FindOfferAsync().ConfigureAwait(false);
             var price = offer?.Price ?? new ToolPrice(Amount.Zero(tool?.Price.Currency ?? Currency.Usdc));
@@ -80,7 +82,8 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
 
             var purchase = new Purchase(Services, provider, price.Amount.Currency, Reservation, isStream: tool is { Streams: true });
             var opening = price.Amount.IsZero ? Reservation.OpenAsync() : Reservation.OpenAsync(GetMaxCost(price), purchase.Channel.ToString());
-            var reply = await opening.ConfigureAwait(false) ?? await BuyAsync(purchase, price.Amount.IsZero ? null : offer, tool).ConfigureAwait(false);
+            var refusal = await opening.ConfigureAwait(false);
+            var reply = refusal ?? await BuyAsync(purchase, price.Amount.IsZero ? null : offer, tool).ConfigureAwait(false);
             if (reply.Value is { Cost.IsZero: false } or { Refunded.IsZero: false })
             {
                 Services.RecordPaidPrice(provider, Name, price);
@@ -93,6 +96,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             }
 
             causes.Add(Declined.Code);
+            Reservation.Id = Reservation.NewId();
         }
     }
 
@@ -106,9 +110,13 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
     protected virtual async Task<Reply<InvocationResult>> BuyAsync(Purchase purchase, Offer? offer, ToolDefinition? tool)
     {
         var isFirst = purchase.First is null;
-        if (offer is not null && await purchase.PayAsync(offer.Price.Amount, offer.Terms, offer.Binding, Name).ConfigureAwait(false) is { } unpaid)
+        if (offer is not null)
         {
-            return await Reservation.ReleaseAsync(unpaid).ConfigureAwait(false);
+            var unpaid = await purchase.PayAsync(offer.Price.Amount, offer.Terms, offer.Binding, Name).ConfigureAwait(false);
+            if (unpaid is not null)
+            {
+                return await Reservation.ReleaseAsync(unpaid).ConfigureAwait(false);
+            }
         }
 
         var answer = await SendAsync(purchase).ConfigureAwait(false);
@@ -132,16 +140,27 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
 
     protected sealed override async Task<Reply<InvocationResult>> FetchAsync(IdempotencyLookupResult earlier)
     {
-        // No payment would stop the provider from running a finished free call again.
         var purchase = new Purchase(Services, provider, earlier.Amount.Currency, Reservation, isStream: false);
-        if (earlier.ChannelKey is null ? earlier.Result is not null : !await purchase.RecallAsync().ConfigureAwait(false))
+        bool canResend;
+        if (earlier.ChannelKey is null)
+        {
+            // A free call has no voucher that would stop the provider from running it again after it has finished.
+            canResend = earlier.Result is null;
+        }
+        else
+        {
+            canResend = await purchase.RecallAsync().ConfigureAwait(false);
+        }
+
+        if (!canResend)
         {
             return await base.FetchAsync(earlier).ConfigureAwait(false);
         }
 
         // The earlier call has settled the payment.
         _settlement = Task.FromResult<PaymentStatus?>(null);
-        switch (await SendAsync(purchase).ConfigureAwait(false))
+        var answer = await SendAsync(purchase).ConfigureAwait(false);
+        switch (answer)
         {
             case { Outcome: { } outcome }:
                 var run = ToolRunResult.FromOutcome(outcome);
@@ -182,7 +201,9 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
     protected Refusal Decline(ToolRefused refused)
     {
         Services.Store.Remove(provider);
-        return Declined = new(refused.Code.Length is > 0 and <= 64 ? refused.Code : ErrorCodes.ToolFailed, Truncation.ToLength(refused.Message, 2000));
+        var code = refused.Code.Length is > 0 and <= MaxRefusalCodeLength ? refused.Code : ErrorCodes.ToolFailed;
+        Declined = new Refusal(code, Truncation.ToLength(refused.Message, MaxRefusalLength));
+        return Declined;
     }
 
     private async ValueTask<(ToolDefinition? Tool, Offer? Offer)> FindOfferAsync()
@@ -211,7 +232,12 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         }
 
         var unapproved = Services.ValidatePrice(provider, Name, price, Command.MaxPrice);
-        return invalid ?? (unapproved is not null && price.HasNoRefunds ? Append(unapproved, "The provider gives no refunds.") : unapproved);
+        if (invalid is not null)
+        {
+            return invalid;
+        }
+
+        return unapproved is not null && price.HasNoRefunds ? Append(unapproved, "The provider gives no refunds.") : unapproved;
     }
 
     private bool IsDeclinedAsOutdated(Purchase purchase, Offer? offer)
@@ -307,8 +333,8 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             run = run with { Error = $"{run.Error} {payment.Refunded} was refunded." };
         }
 
-        var result = await CommitAsync(run, payment.Cost, _receipt, isPaid && !run.Ok && payment.Refunded.IsZero, isLost: outcome is null)
-            .ConfigureAwait(false);
+        var mayBeRefunded = isPaid && !run.Ok && payment.Refunded.IsZero;
+        var result = await CommitAsync(run, payment.Cost, _receipt, mayBeRefunded, isLost: outcome is null).ConfigureAwait(false);
         return result with { Refunded = payment.Refunded };
     }
 
@@ -381,7 +407,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
                 purchase.Receipt ??= receipt.ServiceReceipt;
                 _receipt ??= new PaymentAccepted(receipt) { ServiceReceipt = ByteString.Empty };
             }
-            else if (frame is not { PaymentRequired: null, Outcome: null, Refused: null })
+            else if (frame.PaymentRequired is not null || frame.Outcome is not null || frame.Refused is not null)
             {
                 answer ??= frame;
             }

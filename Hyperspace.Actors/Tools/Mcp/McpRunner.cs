@@ -48,6 +48,11 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
     private const string BlockReason = "is blocked because the MCP server changed the tool's definition after it was registered.";
     private const int PinLength = 64;
 
+    // JSON-RPC error codes.
+    private const int ServerErrorCode = -32000;
+    private const int SessionNotFoundCode = -32001;
+    private const int InvalidRequestCode = -32600;
+
     /// <summary>The maximum time that a call waits for the owner's instance of a server to start.</summary>
     private static readonly TimeSpan StartupWaitTimeout = TimeSpan.FromSeconds(10);
 
@@ -164,7 +169,8 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
             try
             {
                 var response = await connection.CallAsync(request.Config.Tool, request.Parameters, request.OnProgress, cancellationToken).ConfigureAwait(false);
-                return McpResultConverter.ToResult(response, await connection.ReadLinksAsync(response, cancellationToken).ConfigureAwait(false));
+                var links = await connection.ReadLinksAsync(response, cancellationToken).ConfigureAwait(false);
+                return McpResultConverter.ToResult(response, links);
             }
             catch (McpProtocolException e) when (attempt == 0 && IsSessionExpired(e))
             {
@@ -181,8 +187,12 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
             }
             catch (Exception e) when (McpServerPool.IsServerFailure(e) && !cancellationToken.IsCancellationRequested)
             {
-                var wasNotDelivered =
-                    WasNotDelivered(e) || (connection.HasSession && MayBeUnknownSession(e) && await server.HasLostAsync(connection).ConfigureAwait(false));
+                var wasNotDelivered = WasNotDelivered(e);
+                if (!wasNotDelivered && connection.HasSession && MayBeUnknownSession(e))
+                {
+                    wasNotDelivered = await server.HasLostAsync(connection).ConfigureAwait(false);
+                }
+
                 if (wasNotDelivered || !connection.IsAlive)
                 {
                     await server.DropAsync(connection).ConfigureAwait(false);
@@ -287,7 +297,7 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
 
     // After a restart, server transports return these errors for old sessions, before any tool runs.
     private static bool IsSessionExpired(McpProtocolException e) =>
-        (int)e.ErrorCode is -32000 or -32001 or -32600 && e.Message.Contains("session", StringComparison.OrdinalIgnoreCase);
+        (int)e.ErrorCode is ServerErrorCode or SessionNotFoundCode or InvalidRequestCode && e.Message.Contains("session", StringComparison.OrdinalIgnoreCase);
 
     // MCP specifies 404 for an unknown session, but many servers return a status that could also concern only this call.
     private static bool MayBeUnknownSession(Exception e) => e is HttpRequestException { StatusCode: HttpStatusCode.BadRequest or HttpStatusCode.Unauthorized };

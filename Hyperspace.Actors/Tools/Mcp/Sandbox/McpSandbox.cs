@@ -185,7 +185,8 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
         List<string> copies = [];
         foreach (var cache in PackageCaches.Select(name => Path.Combine(Resolve(Home), name)))
         {
-            if (mounts.FindLast(mount => FilePaths.IsInside(mount.Path, cache) || FilePaths.IsInside(cache, mount.Path))?.Access != Access.Private)
+            var overlapping = mounts.FindLast(mount => FilePaths.IsInside(mount.Path, cache) || FilePaths.IsInside(cache, mount.Path));
+            if (overlapping?.Access != Access.Private)
             {
                 continue;
             }
@@ -260,14 +261,14 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
         // A path that leads through a writable folder is not mounted, because the server could have replaced a part of it with a link to a secret.
         var readable = SystemPaths.Where(Path.Exists).Concat(program).Concat(settings.AllowRead);
         var granted = readable.Select(path => CreateMount(path, Access.Read)).Concat(settings.AllowWrite.Select(path => CreateMount(path, Access.Write)));
-        var wanted = granted
-            .Where(mount => !FilePaths.GetResolutionSteps(mount.Path).Exists(IsBelowWritable))
-            .Append(new Mount(Home, home, Access.Private))
-            .SelectMany(mount => new[] { mount with { Path = mount.Source }, mount with { Access = Access.Link } })
-            .Where(mount => mount.Access != Access.Link || mount.Path != mount.Source)
-            .Concat(SystemSecrets.Where(Path.Exists).Select(Resolve).Append(data).Select(path => new Mount(path, path, Access.Hidden)));
+        var safe = granted.Where(mount => !FilePaths.GetResolutionSteps(mount.Path).Exists(IsBelowWritable)).Append(new Mount(Home, home, Access.Private));
 
-        return SelectEffectiveMounts(wanted, privateHome);
+        // Each path is mounted at its real location, and is linked from the requested location if that differs.
+        var visible = safe.SelectMany(mount => new[] { mount with { Path = mount.Source }, mount with { Access = Access.Link } })
+            .Where(mount => mount.Access != Access.Link || mount.Path != mount.Source);
+        var hidden = SystemSecrets.Where(Path.Exists).Select(Resolve).Append(data).Select(path => new Mount(path, path, Access.Hidden));
+
+        return SelectEffectiveMounts(visible.Concat(hidden), privateHome);
 
         bool IsMountable(string real) => !FilePaths.IsInside(data, real) && !tooBroad.Any(folder => FilePaths.IsInside(real, folder));
 
