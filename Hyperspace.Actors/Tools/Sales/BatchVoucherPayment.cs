@@ -45,13 +45,13 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
         var json = request.FindBatchPayment();
         var isInvalid = order.Refusal?.Code == ErrorCodes.InvalidParams;
         var payment = json is null ? null : BatchPayment.Read(json);
-        if (
-            isInvalid
-            && request is { IsUnpaid: true, QueryParameters: [] }
-            && await shop.ListBatchOffersAsync(route.Price).ConfigureAwait(false) is [_, ..] options
-        )
+        if (isInvalid && request is { IsUnpaid: true, QueryParameters: [] })
         {
-            return BatchResponses.PaymentRequired(Describe(), PaymentProblem.Required(order.Refusal!.Message), order.Refusal.Message, options);
+            var options = await shop.ListBatchOffersAsync(route.Price).ConfigureAwait(false);
+            if (options is [_, ..])
+            {
+                return BatchResponses.PaymentRequired(Describe(), PaymentProblem.Required(order.Refusal!.Message), order.Refusal.Message, options);
+            }
         }
 
         if (json is null || (order.Refusal is not null && payment is not { IsRefund: true }))
@@ -107,9 +107,13 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
 
         // The channel's lock ends with its process, so only the journal can keep a retry from running the tool again.
         IsUsed = isRetry;
-        return key is null || isRetry
-            ? null
-            : (await Channels.AskChannelAsync<PayeeChannelView>(new PayeeChannelCommands.StartUnpaid(_id, RequestId)).ConfigureAwait(false)).Refusal;
+        if (key is null || isRetry)
+        {
+            return null;
+        }
+
+        var started = await Channels.AskChannelAsync<PayeeChannelView>(new PayeeChannelCommands.StartUnpaid(_id, RequestId)).ConfigureAwait(false);
+        return started.Refusal;
     }
 
     private async Task<SaleResponse?> CheckVoucherAsync()
@@ -124,10 +128,8 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
             return Reject("channel_busy", "A refund or withdrawal of this channel is pending. Nothing was charged. Try again when it is complete.");
         }
 
-        if (
-            CumulativeMicro != Channel.Spent.MicroUnits + payment.PriceMicro
-            || CumulativeMicro > Channel.Deposit.MicroUnits + (payment.Deposit?.AmountMicro ?? 0)
-        )
+        var isNextVoucher = CumulativeMicro == Channel.Spent.MicroUnits + payment.PriceMicro;
+        if (!isNextVoucher || CumulativeMicro > Channel.Deposit.MicroUnits + (payment.Deposit?.AmountMicro ?? 0))
         {
             return await CorrectAsync().ConfigureAwait(false);
         }
@@ -209,7 +211,6 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
         }
 
         var (state, unfunded) = await ReadEscrowAsync().ConfigureAwait(false);
-        var tooSmall = $"The channel's deposit is below the minimum of {ToAmount(BatchLimits.MinDepositMicro)}. Nothing was charged.";
         if (unfunded is { } known)
         {
             return known;
@@ -217,6 +218,7 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
 
         if (state!.Deposit < BatchLimits.MinDepositMicro)
         {
+            var tooSmall = $"The channel's deposit is below the minimum of {ToAmount(BatchLimits.MinDepositMicro)}. Nothing was charged.";
             return new Refusal(ErrorCodes.ChannelRefused, $"{tooSmall} Add to it on chain, or use another salt.");
         }
 
@@ -233,7 +235,13 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
     {
         var open = new PayeeChannelCommands.OpenBatch(_id, payment.Terms, payment.Voucher);
         var opened = await GetOwnChannelAsync(open, ChannelLimits.ChainTimeout + ChannelLimits.AskTimeout).ConfigureAwait(false);
-        return opened.Refusal?.Code == ErrorCodes.ChannelRefused ? (await ReadEscrowAsync().ConfigureAwait(false)).Unfunded ?? opened : opened;
+        if (opened.Refusal?.Code != ErrorCodes.ChannelRefused)
+        {
+            return opened;
+        }
+
+        var (_, unfunded) = await ReadEscrowAsync().ConfigureAwait(false);
+        return unfunded ?? opened;
     }
 
     /// <summary>Returns the escrow's state. The second value is null if it holds funds, and otherwise the empty channel or the read's failure.</summary>
@@ -247,7 +255,10 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
         }
 
         var claimed = ToAmount((ulong)(state?.Settled ?? 0));
-        Reply<PayeeChannelView> empty = new PayeeChannelView(_id, Payer, Open: true, claimed, claimed, claimed, 0, false, ToAmount(0)) { Settled = claimed };
+        Reply<PayeeChannelView> empty = new PayeeChannelView(_id, Payer, Open: true, claimed, claimed, claimed, Vouchers: 0, RequestPaid: false, ToAmount(0))
+        {
+            Settled = claimed,
+        };
         return (state, refusal ?? empty);
     }
 
@@ -309,17 +320,25 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
         }
 
         var amount = ToAmount(deposit.AmountMicro);
-        return await shop.GetBalanceAsync(payment.Terms.ChainId, amount.Currency, Hex.Encode(payment.Terms.Payer.Span)).ConfigureAwait(false) switch
+        var holdings = await shop.GetBalanceAsync(payment.Terms.ChainId, amount.Currency, Hex.Encode(payment.Terms.Payer.Span)).ConfigureAwait(false);
+        if (holdings is not { } balance)
         {
-            null => Refuse(ErrorCodes.PeerUnreachable, "Could not check the balance because the chain is unreachable. Nothing was deposited. Try again."),
-            { } balance when balance < amount => Reject("insufficient_balance", $"The deposit is {amount}, but the payer's wallet holds only {balance}."),
-            _ when !shop.Sponsored.TryAcquire(Account) => Refuse(ErrorCodes.RateLimited, DescribeLimit("pay with the exact scheme")),
+            return Refuse(ErrorCodes.PeerUnreachable, "Could not check the balance because the chain is unreachable. Nothing was deposited. Try again.");
+        }
 
-            // A deposit in a channel that is refused afterwards could be recovered only with a withdrawal.
-            _ => await Channels.AdmitAsync(new ChannelListCommands.AdmitPayee(_id, Account, ToAmount(0))).ConfigureAwait(false) is { } refusal
-                ? RefuseChannel(refusal with { Message = $"{refusal.Message} Nothing was deposited." })
-                : null,
-        };
+        if (balance < amount)
+        {
+            return Reject("insufficient_balance", $"The deposit is {amount}, but the payer's wallet holds only {balance}.");
+        }
+
+        if (!shop.Sponsored.TryAcquire(Account))
+        {
+            return Refuse(ErrorCodes.RateLimited, DescribeLimit("pay with the exact scheme"));
+        }
+
+        // A deposit in a channel that is refused afterwards could be recovered only with a withdrawal.
+        var refusal = await Channels.AdmitAsync(new ChannelListCommands.AdmitPayee(_id, Account, ToAmount(0))).ConfigureAwait(false);
+        return refusal is null ? null : RefuseChannel(refusal with { Message = $"{refusal.Message} Nothing was deposited." });
     }
 
     private async Task<SaleResponse> ReturnDepositAsync()
@@ -342,13 +361,15 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
 
         // A full refund needs a limit too, because the client can refill the channel with one micro-unit through any facilitator.
         var isPartial = payment.RefundMicro < before.Deposit.MicroUnits - before.Spent.MicroUnits;
-        if (!(isPartial ? shop.Sponsored : shop.FullRefunds).TryAcquire(Account))
+        var quota = isPartial ? shop.Sponsored : shop.FullRefunds;
+        if (!quota.TryAcquire(Account))
         {
             return Reject("refund_amount_invalid", DescribeLimit(isPartial ? "request a full refund" : "withdraw from the escrow"));
         }
 
         var close = new PayeeChannelCommands.Close(_id, Payer, payment.Voucher) { RefundMicro = payment.RefundMicro };
-        if (PaidStreams.ToRefusal(await Channels.AskChannelAsync<IPayeeChannelReply>(close).ConfigureAwait(false)) is { } failed)
+        var closing = await Channels.AskChannelAsync<IPayeeChannelReply>(close).ConfigureAwait(false);
+        if (PaidStreams.ToRefusal(closing) is { } failed)
         {
             return Reject("refund_transaction_failed", failed.Message);
         }

@@ -39,7 +39,16 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
     /// <summary>The channel's state, if it rejected its payer's voucher.</summary>
     public ChannelStanding? Standing { get; private set; }
 
-    public override async ValueTask<bool> WasAcceptedAsync() => (_paid ??= (await GetPaidAsync().ConfigureAwait(false))?.RequestCost) is not null;
+    public override async ValueTask<bool> WasAcceptedAsync()
+    {
+        if (_paid is null)
+        {
+            var channel = await GetPaidAsync().ConfigureAwait(false);
+            _paid = channel?.RequestCost;
+        }
+
+        return _paid is not null;
+    }
 
     public override async ValueTask<Refusal?> AcceptAsync(bool isRetry)
     {
@@ -58,7 +67,7 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         var reply = await seller.Channels.AskChannelAsync<IVoucherReply>(accept, AcceptTimeout).ConfigureAwait(false);
         if (reply is { Refusal.Code: ErrorCodes.Timeout } or { Value: VoucherAccepted { IsRunningElsewhere: true } })
         {
-            throw Unknown();
+            throw OutcomeUnknown();
         }
 
         if (reply.Value is not VoucherAccepted accepted)
@@ -67,15 +76,8 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
             return PaidStreams.ToRefusal(reply);
         }
 
-        // A direct payment or a cheaper call with the same ID must neither start a run nor be refunded as one.
         IsRetry = accepted.IsDuplicate;
-        IsUsed =
-            IsRetry
-            && (
-                accepted.WasPaidBeforeRecovery
-                || Authorized.MicroUnits < order.Price.MicroUnits
-                || await GetPaidAsync().ConfigureAwait(false) is not { RequestRunning: true }
-            );
+        IsUsed = IsRetry && await IsUsedUpAsync(accepted).ConfigureAwait(false);
         _receipt = seller.SealReceipt(order.Caller!, RequestId, order.Tool?.Definition, Authorized);
         Confirmation = PaidStreams.ToWire(accepted, request.Voucher, RequestId, UnsafeByteOperations.UnsafeWrap(_receipt.Bytes));
         return null;
@@ -136,12 +138,12 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
             reply = await seller.Channels.AskChannelAsync<CallRefunded>(refund).ConfigureAwait(false);
         }
 
-        // After a timeout, the payer learns of the refund from channel.status.
         if (!reply.IsRefused)
         {
             return WithRefund(call.Outcome, reply.Value.Record);
         }
 
+        // After a timeout, the payer learns of the refund from channel.status.
         if (reply.Refusal.Code == ErrorCodes.Timeout)
         {
             return call.Outcome;
@@ -162,9 +164,8 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         // After an accepted retry, a lease that is still valid can only belong to this process, which is not running the call.
         if (stored is null && paid is { RequestLost: true } or { RequestRunning: true } && seller.Peer.Options.RefundsFailedCalls)
         {
-            stored = await RefundAsync(new(lost, paid.RequestCost, order.Cancels, _ => null)).ConfigureAwait(false) is { Refund.IsEmpty: false } refunded
-                ? refunded
-                : null;
+            var outcome = await RefundAsync(new FailedCall(lost, paid.RequestCost, order.Cancels, Store: _ => null)).ConfigureAwait(false);
+            stored = outcome.Refund.IsEmpty ? null : outcome;
         }
 
         return await base.ReplayAsync(paid is null ? null : stored).ConfigureAwait(false);
@@ -175,14 +176,27 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
     {
         if (Confirmation is not null && !seller.Channels.Unsent.TrySend(_channel, RequestId))
         {
-            throw Unknown();
+            throw OutcomeUnknown();
         }
+    }
+
+    // A direct payment or a cheaper call with the same ID must neither start a run nor be refunded as one.
+    private async ValueTask<bool> IsUsedUpAsync(VoucherAccepted duplicate)
+    {
+        if (duplicate.WasPaidBeforeRecovery || Authorized.MicroUnits < order.Price.MicroUnits)
+        {
+            return true;
+        }
+
+        var paid = await GetPaidAsync().ConfigureAwait(false);
+        return paid is not { RequestRunning: true };
     }
 
     // A member can be removed without knowing it, and its calls then count as lost. The journal decides between the result and the refund.
     private async ValueTask<Refusal?> CommitDeliveryAsync(PayeeChannelCommands.Delivered delivered)
     {
-        if (await ReportAsync(delivered with { AwaitsCommit = true }).ConfigureAwait(false) is { RequestRefund: null })
+        var channel = await ReportAsync(delivered with { AwaitsCommit = true }).ConfigureAwait(false);
+        if (channel is { RequestRefund: null })
         {
             return null;
         }
@@ -209,13 +223,13 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
 
     private static ToolOutcome WithRefund(ToolOutcome failed, ReadOnlySpan<byte> record) => new(failed) { Refund = ByteString.CopyFrom(record) };
 
-    private static RpcException Unknown() => new(RpcStatus.Unavailable, "The outcome of this request is not known yet. Retry with the same request id.");
+    private static RpcException OutcomeUnknown() => new(RpcStatus.Unavailable, "The outcome of this request is not known yet. Retry with the same request id.");
 
     private async Task<PayeeChannelView?> GetPaidAsync() =>
         await seller.Channels.AskChannelAsync<PayeeChannelView>(new PayeeChannelCommands.Get(_channel, RequestId)).ConfigureAwait(false) switch
         {
             { Value: { RequestPaid: true } view } when view.PayerPeerId == Payer => view,
-            { Refusal.Code: not ErrorCodes.ChannelNotFound } => throw Unknown(),
+            { Refusal.Code: not ErrorCodes.ChannelNotFound } => throw OutcomeUnknown(),
             _ => null,
         };
 }

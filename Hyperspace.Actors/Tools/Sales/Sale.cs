@@ -66,8 +66,16 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     private double RefundWeight => order.Caller is null || seller.IsStranger(payment.Account) ? 1 : ChannelLimits.MinRefundWeight;
 
     /// <summary>Starts the sale and waits for its result. Cancellation stops only the wait for a paid run.</summary>
-    public async Task<Reply<ToolOutcome>> RunAsync(CancellationToken cancellationToken) =>
-        await StartAsync(cancellationToken).ConfigureAwait(false) is { } refusal ? refusal : await Result.WaitAsync(cancellationToken).ConfigureAwait(false);
+    public async Task<Reply<ToolOutcome>> RunAsync(CancellationToken cancellationToken)
+    {
+        var refusal = await StartAsync(cancellationToken).ConfigureAwait(false);
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        return await Result.WaitAsync(cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>Checks the call, accepts its payment, and starts or joins the run. Returns a refusal, or null.</summary>
     public async ValueTask<Refusal?> StartAsync(CancellationToken cancellationToken)
@@ -104,6 +112,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             var running = isDetached ? seller.Running.GetOrAdd(Key, this) : this;
             if (running == this)
             {
+                // Reading the lazy result starts the run, which then owns the slot.
                 slot = null;
                 _ = Result;
                 return null;
@@ -265,11 +274,13 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         await UpdateAllowanceAsync(outcome, cost).ConfigureAwait(false);
         if (!outcome.Ok && seller.Peer.Options.RefundsFailedCalls)
         {
-            outcome = await payment.RefundAsync(new FailedCall(outcome, cost, order.Cancels || _canceled.Task.IsCompleted, Store)).ConfigureAwait(false);
+            var isCanceled = order.Cancels || _canceled.Task.IsCompleted;
+            outcome = await payment.RefundAsync(new FailedCall(outcome, cost, isCanceled, Store)).ConfigureAwait(false);
         }
 
         var unpaid = outcome.Refund.IsEmpty ? await payment.SettleAsync(cost, Store(outcome)).ConfigureAwait(false) : null;
-        if (unpaid is null && payment.IsFinal(outcome) && (outcome.Ok || caller is not { IsCancellationRequested: true }))
+        var isAbandoned = !outcome.Ok && caller is { IsCancellationRequested: true };
+        if (unpaid is null && payment.IsFinal(outcome) && !isAbandoned)
         {
             seller.Results.Add(Key, _fingerprint, outcome, IsPaid);
         }
@@ -353,8 +364,12 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         }
 
         PeerTelemetry.End(activity, run.Error);
-        var incomplete = order.RequiresCompleteResult && run.Ok ? ToolRunResult.CheckComplete(run.Content, run.TruncationNote) : null;
-        return (incomplete is null ? run : ToolRunResult.Failure(incomplete.Code, incomplete.Message)).ToOutcome(Time.GetElapsedTime(started));
+        if (order.RequiresCompleteResult && run.Ok && ToolRunResult.CheckComplete(run.Content, run.TruncationNote) is { } incomplete)
+        {
+            run = ToolRunResult.Failure(incomplete.Code, incomplete.Message);
+        }
+
+        return run.ToOutcome(Time.GetElapsedTime(started));
     }
 
     private async Task<ToolRunResult> CallAsync(CancellationToken stop)
@@ -393,16 +408,20 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             while (await queue.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
             {
                 var texts = new List<string>();
-                for (var length = 0; texts.Count < MaxBatchTokens && length < MaxBatchLength && queue.Reader.TryRead(out var text); length += text.Length)
+                var length = 0;
+                while (texts.Count < MaxBatchTokens && length < MaxBatchLength && queue.Reader.TryRead(out var text))
                 {
                     texts.Add(text);
+                    length += text.Length;
                 }
 
                 total += texts.Count;
                 yield return new TokenBatch(texts.ToArray());
             }
 
-            yield return await pump.ConfigureAwait(false) is { } error ? Meter.Fail(ErrorText.Parse(error)) : new ChatEvent.Finished("stop", new(0, 0, total));
+            var error = await pump.ConfigureAwait(false);
+            var usage = new TokenUsage(Input: 0, CachedInput: 0, Output: total);
+            yield return error is not null ? Meter.Fail(ErrorText.Parse(error)) : new ChatEvent.Finished("stop", usage);
         }
         finally
         {

@@ -37,10 +37,15 @@ public sealed class SaleRequest(string path, ReadOnlyMemory<byte> body, Func<str
     internal bool IsBarePost => QueryParameters is null && body.IsEmpty;
 
     /// <summary>Returns the request's only payment if its scheme is <c>batch-settlement</c>. Otherwise returns null.</summary>
-    internal JsonObject? FindBatchPayment() =>
-        this is { MppCredentials: [], PaymentSignature: [var header], XPayment: [] } && X402Headers.Read(header) is { } json && BatchPayment.HasScheme(json)
-            ? json
-            : null;
+    internal JsonObject? FindBatchPayment()
+    {
+        if (this is not { MppCredentials: [], PaymentSignature: [var header], XPayment: [] })
+        {
+            return null;
+        }
+
+        return X402Headers.Read(header) is { } json && BatchPayment.HasScheme(json) ? json : null;
+    }
 }
 
 /// <summary>The HTTP response to a request for a priced tool.</summary>

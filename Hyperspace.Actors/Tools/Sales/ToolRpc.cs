@@ -78,10 +78,8 @@ internal sealed class ToolRpc(Seller seller)
         var request = Parse(call.Payload, ToolInvocation.Parser, r => r.RequestId);
         var caller = call.Caller;
         using var scope = await seller.TryBeginAsync(stop).ConfigureAwait(false);
-        var order = WithAgreedPrice(
-            await seller.FindAsync(request.Tool, request.Params, streams: false, caller, stop).ConfigureAwait(false),
-            request.Agreed
-        ) with
+        var found = await seller.FindAsync(request.Tool, request.Params, streams: false, caller, stop).ConfigureAwait(false);
+        var order = WithAgreedPrice(found, request.Agreed) with
         {
             RunsToEnd = request.ToEnd,
             Cancels = request.Cancel,
@@ -154,10 +152,8 @@ internal sealed class ToolRpc(Seller seller)
     {
         var request = Parse(call.Payload, ToolStreamRequest.Parser, r => r.RequestId);
         using var scope = await seller.TryBeginAsync(stop).ConfigureAwait(false);
-        var order = WithAgreedPrice(
-            await seller.FindAsync(request.Tool, request.Params, streams: true, call.Caller, stop).ConfigureAwait(false),
-            request.Agreed
-        );
+        var found = await seller.FindAsync(request.Tool, request.Params, streams: true, call.Caller, stop).ConfigureAwait(false);
+        var order = WithAgreedPrice(found, request.Agreed);
         if (!order.Price.IsZero && request.Voucher is null)
         {
             yield return new ToolStreamFrame { PaymentRequired = CreateChallenge(order.Price) }.ToByteArray();
@@ -167,12 +163,11 @@ internal sealed class ToolRpc(Seller seller)
         var tool = order.Tool?.Definition;
         using var stream = CreateStream(call.Caller, request.RequestId, request.Voucher, request.LimitMicro, order.Name, tool);
         var refusal = scope is null ? Seller.ShuttingDown : await seller.PrepareAsync(order, caller: null, stop).ConfigureAwait(false);
-        if (
-            (refusal ?? await AdmitAsync(stream, request.Opening, order.Price.IsZero ? null : request.Voucher, tool!.GetCost(1)).ConfigureAwait(false)) is
-            { } refused
-        )
+        var voucher = order.Price.IsZero ? null : request.Voucher;
+        refusal ??= await AdmitAsync(stream, request.Opening, voucher, tool!.GetCost(1)).ConfigureAwait(false);
+        if (refusal is not null)
         {
-            yield return new ToolStreamFrame { Refused = ToWire(refused, null) }.ToByteArray();
+            yield return new ToolStreamFrame { Refused = ToWire(refusal, standing: null) }.ToByteArray();
             yield break;
         }
 
@@ -229,7 +224,8 @@ internal sealed class ToolRpc(Seller seller)
     public PaidStream CreateStream(PeerId buyer, string requestId, Voucher? voucher, ulong limitMicro, string product, ToolDefinition? tool)
     {
         var limit = new Amount(Math.Min(limitMicro, Amount.MaxMicroUnits), tool?.Price.Currency ?? Currency.Usdc);
-        return new(seller.Channels, new(buyer.ToString()), requestId, ChannelIds.ToId((voucher?.ChannelId ?? ByteString.Empty).Span), product, limit)
+        var channel = ChannelIds.ToId((voucher?.ChannelId ?? ByteString.Empty).Span);
+        return new PaidStream(seller.Channels, new(buyer.ToString()), requestId, channel, product, limit)
         {
             IsInArrears = tool is null,
             SignReceipt = paid => UnsafeByteOperations.UnsafeWrap(seller.SealReceipt(buyer, requestId, tool, paid).Bytes),
@@ -237,13 +233,21 @@ internal sealed class ToolRpc(Seller seller)
     }
 
     /// <summary>Registers a stream and accepts its first voucher, which is null if the stream is free. Returns a refusal, or null.</summary>
-    public async Task<Refusal?> AdmitAsync(PaidStream stream, OpenChannel? opening, Voucher? voucher, Amount firstCharge) =>
-        seller.Channels.Add(stream, seller.IsStranger(stream.Account))
-        ?? (
-            voucher is null
-                ? await seller.Quotas.AdmitFreeCallAsync(stream.Account).ConfigureAwait(false)
-                : await stream.AdmitAsync(opening, voucher, firstCharge).ConfigureAwait(false)
-        );
+    public async Task<Refusal?> AdmitAsync(PaidStream stream, OpenChannel? opening, Voucher? voucher, Amount firstCharge)
+    {
+        var refusal = seller.Channels.Add(stream, seller.IsStranger(stream.Account));
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        if (voucher is null)
+        {
+            return await seller.Quotas.AdmitFreeCallAsync(stream.Account).ConfigureAwait(false);
+        }
+
+        return await stream.AdmitAsync(opening, voucher, firstCharge).ConfigureAwait(false);
+    }
 
     private static ToolRefused ToWire(Refusal refusal, ChannelStanding? standing) =>
         new()
