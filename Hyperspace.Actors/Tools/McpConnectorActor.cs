@@ -175,17 +175,14 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
         if (command.Tools is null or [])
         {
             Release(key, immediately: false);
-            replyTo.Tell(
-                new McpServerRegistered(
-                    [],
-                    [.. tools.Where(t => t.UnusableReason is not null).Select(t => $"This peer cannot run the MCP tool '{t.Name}': {t.UnusableReason}.")]
-                )
-                {
-                    Available = [.. tools.Where(t => t.UnusableReason is null).Select(t => t.Name)],
-                    WorkingDirectoryProblem = spec.WorkingDirectoryProblem,
-                    ToolListWarning = connection.ToolListWarning,
-                }
-            );
+            var unusable = tools.Where(t => t.UnusableReason is not null).Select(t => $"This peer cannot run the MCP tool '{t.Name}': {t.UnusableReason}.");
+            var listing = new McpServerRegistered([], [.. unusable])
+            {
+                Available = [.. tools.Where(t => t.UnusableReason is null).Select(t => t.Name)],
+                WorkingDirectoryProblem = spec.WorkingDirectoryProblem,
+                ToolListWarning = connection.ToolListWarning,
+            };
+            replyTo.Tell(listing);
             return;
         }
 
@@ -211,7 +208,8 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
         }
 
         var login = _servers.Logins!.Find(new Uri(command.Url));
-        Sender.Tell(new McpLoginStored([.. _catalog.State.Servers.Where(s => _servers.Find(s.Key)?.Login == login).Select(s => s.Value.Prefix)]));
+        var affected = _catalog.State.Servers.Where(server => _servers.Find(server.Key)?.Login == login);
+        Sender.Tell(new McpLoginStored([.. affected.Select(server => server.Value.Prefix)]));
     }
 
     private void Retain(McpConnectorCommands.Retain retain)

@@ -88,11 +88,15 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
 
     protected override object WriteFailedReply => JournalFailed;
 
-    protected override string? HealthProblem =>
-        _state.Servers.Where(server => _servers.IsFailing(server.Key)).Select(server => server.Value.Prefix).Order(StringComparer.Ordinal).ToList()
-            is { Count: > 0 } failing
-            ? $"Unavailable MCP servers: {string.Join(", ", failing)}."
-            : null;
+    protected override string? HealthProblem
+    {
+        get
+        {
+            var failing = _state.Servers.Where(server => _servers.IsFailing(server.Key));
+            var names = failing.Select(server => server.Value.Prefix).Order(StringComparer.Ordinal).ToList();
+            return names.Count > 0 ? $"Unavailable MCP servers: {string.Join(", ", names)}." : null;
+        }
+    }
 
     /// <summary>Returns the name of a local tool, given either its id or its name.</summary>
     private string GetToolName(string tool) =>
@@ -120,7 +124,7 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
                 t.Definition,
                 _catalog.Self.ToString(),
                 MinReputationFilter.Unknown,
-                1,
+                Score: 1,
                 DiscoveryTiers.Registry
             )
             {
@@ -128,11 +132,12 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
             }),
         ]);
 
-    private async Task<BackendList> CheckBackendsAsync(ToolRegistryState state) =>
-        new(
-            await Task.WhenAll(state.Servers.Select(server => _servers.CheckAsync(server.Key, server.Value.Prefix))),
-            [.. state.Tools.Values.Where(tool => tool.Provider.Type != McpRunner.TypeName).Select(_seller.Backends.Describe).OfType<FailingTool>()]
-        );
+    private async Task<BackendList> CheckBackendsAsync(ToolRegistryState state)
+    {
+        var servers = await Task.WhenAll(state.Servers.Select(server => _servers.CheckAsync(server.Key, server.Value.Prefix)));
+        var failing = state.Tools.Values.Where(tool => tool.Provider.Type != McpRunner.TypeName).Select(_seller.Backends.Describe).OfType<FailingTool>();
+        return new BackendList(servers, [.. failing]);
+    }
 
     /// <summary>Returns the state as buyers see it, with each tool's availability and refund policy.</summary>
     private ToolRegistryState GetOffered()
@@ -240,9 +245,9 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
             .ReadAsync(command)
             .PipeTo(Self, replyTo, failure: e => new AgentCardReadResult(
                 command,
-                "",
-                null,
-                false,
+                Json: "",
+                Profile: null,
+                IsUntrusted: false,
                 new Refusal(ErrorCodes.Internal, $"Could not read the agent card: {e.Message}")
             ));
 
@@ -300,8 +305,16 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         PersistAllFor(replyTo, decision.Events, Apply, () =>
         {
             _projections.OnChanged(GetOffered());
-            decision.Events.ToList().ForEach(NotifyConnector);
-            decision.Events.ToList().ForEach(LogEvent);
+            foreach (var evt in decision.Events)
+            {
+                NotifyConnector(evt);
+            }
+
+            foreach (var evt in decision.Events)
+            {
+                LogEvent(evt);
+            }
+
             _projections.ReplyWhenDelivered(replyTo, reply(decision.Names), PeerCluster.WaitUntilAppliedAsync(Context.System));
         });
     }

@@ -80,7 +80,8 @@ internal sealed partial record ToolRegistryState
         // The user has not seen the tools that the server adds later, so they are never public.
         var futureOffer = audience.IsPublic ? offer with { Audience = Audience.Private } : offer;
         var server = new McpServerAdded(command.Spec, prefix) { AllToolsOffer = command.SelectedTools is null ? futureOffer : null };
-        var (added, skipped) = CreateToolEvents(server, offer, command.ListedTools.Where(t => command.SelectedTools?.Contains(t.Name) != false));
+        var selected = command.ListedTools.Where(t => command.SelectedTools is null || command.SelectedTools.Contains(t.Name));
+        var (added, skipped) = CreateToolEvents(server, offer, selected);
         if (added.Count == 0)
         {
             return ToolDecision.Refused(
@@ -114,6 +115,18 @@ internal sealed partial record ToolRegistryState
             return new ToolDecision([], [], null);
         }
 
+        var (events, blocked) = ReconcileKnownTools(command);
+        var (added, skipped) = server.AllToolsOffer is { } offer
+            ? CreateToolEvents(server, offer, command.ListedTools.Where(t => IsNew(CreateMcpToolName(server.Prefix, t.Name))))
+            : ([], []);
+        var restoredCount = events.OfType<ToolAdded>().Count(a => !Tools.ContainsKey(a.Tool.Definition.Name));
+        var remainingCapacity = ToolLimits.MaxTools - Tools.Count - restoredCount + events.OfType<ToolWithdrawn>().Count();
+        events.AddRange(added.Take(Math.Max(0, remainingCapacity)));
+        return new ToolDecision(events, [.. events.OfType<ToolAdded>().Select(a => a.Tool.Definition.Name)], null) { Skipped = [.. blocked, .. skipped] };
+    }
+
+    private (List<IToolRegistryEvent> Events, List<Refusal> Blocked) ReconcileKnownTools(McpToolsListed command)
+    {
         var listed = command.ListedTools.ToDictionary(t => t.Name);
         var events = new List<IToolRegistryEvent>();
         var blocked = new List<Refusal>();
@@ -147,13 +160,7 @@ internal sealed partial record ToolRegistryState
             }
         }
 
-        var (added, skipped) = server.AllToolsOffer is { } offer
-            ? CreateToolEvents(server, offer, command.ListedTools.Where(t => IsNew(CreateMcpToolName(server.Prefix, t.Name))))
-            : ([], []);
-        var restoredCount = events.OfType<ToolAdded>().Count(a => !Tools.ContainsKey(a.Tool.Definition.Name));
-        var remainingCapacity = ToolLimits.MaxTools - Tools.Count - restoredCount + events.OfType<ToolWithdrawn>().Count();
-        events.AddRange(added.Take(Math.Max(0, remainingCapacity)));
-        return new ToolDecision(events, [.. events.OfType<ToolAdded>().Select(a => a.Tool.Definition.Name)], null) { Skipped = [.. blocked, .. skipped] };
+        return (events, blocked);
 
         void WithdrawIfOffered(string name)
         {
@@ -180,19 +187,22 @@ internal sealed partial record ToolRegistryState
         var skipped = new List<Refusal>();
         foreach (var tool in tools.OrderBy(t => t.Name, StringComparer.Ordinal))
         {
-            var (definition, refusal) = tool.UnusableReason is { } reason
-                ? (null, new Refusal(ErrorCodes.InvalidParams, $"The bridge cannot run this tool: {reason}."))
-                : ToolDefinitionValidation.Normalize(
-                    new ToolDefinition(CreateMcpToolName(server.Prefix, tool.Name), tool.Description, offer.Capabilities, tool.InputSchema, offer.Price)
-                    {
-                        Audience = offer.Audience,
-                        Hints = tool.Hints,
-                    },
-                    serverValidates: true
-                );
+            if (tool.UnusableReason is { } reason)
+            {
+                Skip(tool, ErrorCodes.InvalidParams, $"The bridge cannot run this tool: {reason}.");
+                continue;
+            }
+
+            var name = CreateMcpToolName(server.Prefix, tool.Name);
+            var proposed = new ToolDefinition(name, tool.Description, offer.Capabilities, tool.InputSchema, offer.Price)
+            {
+                Audience = offer.Audience,
+                Hints = tool.Hints,
+            };
+            var (definition, refusal) = ToolDefinitionValidation.Normalize(proposed, serverValidates: true);
             if (definition is null)
             {
-                skipped.Add(new Refusal(refusal!.Code, $"MCP tool '{tool.Name}' was not registered. {refusal.Message}"));
+                Skip(tool, refusal!.Code, refusal.Message);
                 continue;
             }
 
@@ -201,6 +211,8 @@ internal sealed partial record ToolRegistryState
         }
 
         return (added, skipped);
+
+        void Skip(McpTool tool, string code, string message) => skipped.Add(new Refusal(code, $"MCP tool '{tool.Name}' was not registered. {message}"));
     }
 
     // Models limit tool names to 128 characters. A truncated name gets a hash suffix so that long names stay distinct.

@@ -15,6 +15,8 @@ internal static class DocumentText
     /// <summary>The maximum length of a passage, in characters. Longer paragraphs are split, and longer lines are truncated.</summary>
     public const int MaxPassageLength = 1500;
 
+    private const int MaxHeadingLevel = 6;
+
     /// <summary>Splits a document into passages, in document order.</summary>
     public static IReadOnlyList<Passage> Split(string fileName, string text)
     {
@@ -41,7 +43,11 @@ internal static class DocumentText
         {
             number++;
             var line = raw.Length > MaxPassageLength ? raw[..MaxPassageLength] : raw;
-            fenced ^= line.TrimStart().StartsWith("```", StringComparison.Ordinal);
+            if (line.TrimStart().StartsWith("```", StringComparison.Ordinal))
+            {
+                fenced = !fenced;
+            }
+
             if (!fenced && ParseHeading(line) is { } found)
             {
                 Flush();
@@ -57,7 +63,8 @@ internal static class DocumentText
 
             // End a passage at a blank line once it is long enough, or at any line when it is full.
             var full = current.Length + line.Length + 1 > MaxPassageLength;
-            if (full || (line.IsWhiteSpace() && !fenced && current.Length > MaxPassageLength / 2))
+            var isParagraphBreak = line.IsWhiteSpace() && !fenced;
+            if (full || (isParagraphBreak && current.Length > MaxPassageLength / 2))
             {
                 Flush();
             }
@@ -104,6 +111,12 @@ internal static class DocumentText
     private static string? ParseHeading(ReadOnlySpan<char> line)
     {
         var level = line.IndexOfAnyExcept('#');
-        return level is >= 1 and <= 6 && line[level] == ' ' && line[level..].Trim() is { Length: > 0 } text ? text.TrimEnd('#').TrimEnd().ToString() : null;
+        if (level is < 1 or > MaxHeadingLevel || line[level] != ' ')
+        {
+            return null;
+        }
+
+        var text = line[level..].Trim();
+        return text.IsEmpty ? null : text.TrimEnd('#').TrimEnd().ToString();
     }
 }

@@ -8,6 +8,8 @@ namespace Hyperspace.Actors.Tools.Schemas;
 /// </summary>
 internal static class SchemaKeywordValidator
 {
+    private const int MaxEchoedTypeLength = 80;
+
     private static readonly string[] Types = ["array", "boolean", "integer", "null", "number", "object", "string"];
 
     /// <summary>Validates the value of one keyword.</summary>
@@ -20,7 +22,7 @@ internal static class SchemaKeywordValidator
             case "type":
                 ValidateType(value, path);
                 break;
-            case "enum":
+            case "enum" or "examples":
                 Require(value.ValueKind == JsonValueKind.Array, path, "an array");
                 break;
             case "required" when value.ValueKind is not (JsonValueKind.True or JsonValueKind.False):
@@ -51,9 +53,6 @@ internal static class SchemaKeywordValidator
             case "title" or "description" or "format" or "$anchor" or "$id" or "$schema" or "$comment":
                 Require(value.ValueKind == JsonValueKind.String, path, "a string");
                 break;
-            case "examples":
-                Require(value.ValueKind == JsonValueKind.Array, path, "an array");
-                break;
             default:
                 break;
         }
@@ -75,7 +74,7 @@ internal static class SchemaKeywordValidator
         Require(names.Count > 0 && areStrings, path, "a type name or an array of type names");
         if (names.ConvertAll(name => name.GetString()!).Find(name => !Types.Contains(name)) is { } unknown)
         {
-            var shown = unknown.Length <= 80 ? unknown : unknown[..80] + "…";
+            var shown = unknown.Length <= MaxEchoedTypeLength ? unknown : unknown[..MaxEchoedTypeLength] + "…";
             throw new FormatException($"Invalid type '{shown}' at '{path}': expected one of {string.Join(", ", Types)}.");
         }
     }
