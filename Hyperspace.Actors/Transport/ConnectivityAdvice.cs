@@ -39,7 +39,7 @@ public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, 
     /// </summary>
     public ConnectivityResult? PunchFailure =>
         HasSucceeded(ConnectivityStep.Bootstrap) && !HasSucceeded(ConnectivityStep.ExternalAddress)
-            ? new ConnectivityResult(ConnectivityStep.ExternalAddress, false, "no node on the internet has reported it")
+            ? new ConnectivityResult(ConnectivityStep.ExternalAddress, Succeeded: false, "no node on the internet has reported it")
             : FindFailure(ConnectivityStep.NatType, ConnectivityStep.HolePunch);
 
     /// <summary>Returns the name under which diagnostics report a step.</summary>
@@ -95,6 +95,7 @@ public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, 
                 ? "The network mode 'off' disables port mapping and automatic relays. Run 'hyperspace network public' and restart the peer"
                 : "Enable UPnP or NAT-PMP on the router";
         var forward = $"{enable}, or forward TCP port {port} to this machine.";
+        var ticketOption = suggestTicket ? "join a circle with a ticket, or " : "";
         return step switch
         {
             ConnectivityStep.Dns or ConnectivityStep.Bootstrap when options?.PublicBootstrap is not null =>
@@ -102,9 +103,9 @@ public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, 
                     + "If the setting is correct, check that its nodes are running and that this machine is online.",
             ConnectivityStep.Dns => "Check this machine's internet connection and DNS settings, or set HYPERSPACE_PUBLIC_BOOTSTRAP to nodes with IP addresses.",
             ConnectivityStep.Bootstrap => "Check the internet connection, and set HTTPS_PROXY if this network requires a proxy. If the bootstrap nodes are "
-                + $"down, {(suggestTicket ? "join a circle with a ticket, or " : "")}set HYPERSPACE_PUBLIC_BOOTSTRAP to other nodes.",
+                + $"down, {ticketOption}set HYPERSPACE_PUBLIC_BOOTSTRAP to other nodes.",
             ConnectivityStep.Rendezvous => "The peer retries automatically. "
-                + $"To connect now, {(suggestTicket ? "join a circle with a ticket, or " : "")}run 'hyperspace connect'.",
+                + $"To connect now, {ticketOption}run 'hyperspace connect'.",
             ConnectivityStep.Mdns => "Allow multicast on UDP port 5353 in this machine's firewall.",
             ConnectivityStep.Reservation => $"{forward} Alternatively, start the peer with --relay and the address of a publicly reachable peer.",
             _ => $"{forward} Alternatively, add a publicly reachable peer to your circle, which then relays without limits.",

@@ -33,32 +33,7 @@ public static class TransportExtensions
     /// <param name="topics">Creates the gossip validators, keyed by topic prefix.</param>
     public static IServiceCollection AddNetwork(this IServiceCollection services, Func<TimeProvider, IReadOnlyDictionary<string, TopicValidator>> topics)
     {
-        services.AddSingleton(s => new Libp2pSwitch(
-            LightNetwork.ApplyConnectionLimits(
-                new SwitchOptions
-                {
-                    KeyPair = s.GetRequiredService<PeerIdentity>().Keys,
-                    IsBlocked = CreateBlockCheck(s),
-                    IsTrusted = s.GetService<IPeerDirectory>() is { } directory ? peer => directory.IsKnown(peer.ToString()) : null,
-                    IsLogged = NeighborSwitch.RunsHyperspace,
-                    ListenAddresses = s.GetRequiredService<PeerOptions>().Listen,
-                    JoinsPublicNetwork = s.GetRequiredService<PeerOptions>().JoinsNetwork,
-                    AgentVersion = s.GetRequiredService<PeerOptions>().AgentVersion,
-                    OptimisticProtocols = new HashSet<string>
-                    {
-                        RpcService.ProtocolId,
-                        s.GetRequiredService<PeerOptions>().KadProtocol,
-                        "/meshsub/1.2.0",
-                        "/libp2p/circuit/relay/0.2.0/hop",
-                        "/libp2p/circuit/relay/0.2.0/stop",
-                    },
-                    NeighborProtocol = RpcService.ProtocolId,
-                    TimeProvider = s.GetRequiredService<TimeProvider>(),
-                    LoggerFactory = s.GetRequiredService<ILoggerFactory>(),
-                },
-                s.GetRequiredService<PeerOptions>().Profile
-            )
-        ));
+        services.AddSingleton<Libp2pSwitch>(CreateSwitch);
         services.AddSingleton(s =>
         {
             var time = s.GetRequiredService<TimeProvider>();
@@ -92,7 +67,7 @@ public static class TransportExtensions
             s.GetRequiredService<NetworkProtocols>().Routing,
             s.GetRequiredService<ISwitch>(),
             s.GetService<IPeerDirectory>(),
-            !ServesOnlyMembers(s)
+            isEnabled: !ServesOnlyMembers(s)
         ));
         services.AddSingleton<IndexService>();
         services.AddSingleton<IIndex>(s => s.GetRequiredService<IndexService>());
@@ -139,6 +114,33 @@ public static class TransportExtensions
                 resolver.GetService<NetworkProtocols>().Reachability.StartMdns();
             }
         );
+
+    private static Libp2pSwitch CreateSwitch(IServiceProvider services)
+    {
+        var options = services.GetRequiredService<PeerOptions>();
+        var switchOptions = new SwitchOptions
+        {
+            KeyPair = services.GetRequiredService<PeerIdentity>().Keys,
+            IsBlocked = CreateBlockCheck(services),
+            IsTrusted = services.GetService<IPeerDirectory>() is { } directory ? peer => directory.IsKnown(peer.ToString()) : null,
+            IsLogged = NeighborSwitch.RunsHyperspace,
+            ListenAddresses = options.Listen,
+            JoinsPublicNetwork = options.JoinsNetwork,
+            AgentVersion = options.AgentVersion,
+            OptimisticProtocols = new HashSet<string>
+            {
+                RpcService.ProtocolId,
+                options.KadProtocol,
+                "/meshsub/1.2.0",
+                "/libp2p/circuit/relay/0.2.0/hop",
+                "/libp2p/circuit/relay/0.2.0/stop",
+            },
+            NeighborProtocol = RpcService.ProtocolId,
+            TimeProvider = services.GetRequiredService<TimeProvider>(),
+            LoggerFactory = services.GetRequiredService<ILoggerFactory>(),
+        };
+        return new Libp2pSwitch(LightNetwork.ApplyConnectionLimits(switchOptions, options.Profile));
+    }
 
     private static bool ServesOnlyMembers(IServiceProvider services) => services.GetRequiredService<PeerOptions>().Network == NetworkMode.Circles;
 
