@@ -19,6 +19,10 @@ public sealed record ModelOffer(string Name, ModelPrice Price, ModelFeatures Fea
     /// <summary>The output limit of a request that sets none, if the context size is unknown.</summary>
     public const int DefaultMaxTokens = 8192;
 
+    private const int MinDefaultOutputTokens = 1024;
+    private const int MaxDefaultOutputTokens = 4 * DefaultMaxTokens;
+    private const int PromptSafetyFactor = 2;
+
     /// <summary>The peers that can discover and use the model.</summary>
     public Audience Audience { get; init; } = Audience.Public;
 
@@ -59,12 +63,10 @@ public sealed record ModelOffer(string Name, ModelPrice Price, ModelFeatures Fea
             return Math.Min(limit, ContextTokens);
         }
 
-        return (int)
-            Math.Clamp(
-                ContextTokens - (2 * request.EstimatedInputTokens),
-                Math.Min(ContextTokens, 1024),
-                Math.Max(1024, Math.Min(ContextTokens, 4 * DefaultMaxTokens))
-            );
+        var available = ContextTokens - (PromptSafetyFactor * request.EstimatedInputTokens);
+        var min = Math.Min(ContextTokens, MinDefaultOutputTokens);
+        var max = Math.Clamp(ContextTokens, MinDefaultOutputTokens, MaxDefaultOutputTokens);
+        return (int)Math.Clamp(available, min, max);
     }
 }
 
