@@ -217,19 +217,24 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
             );
         }
 
-        if (
-            !call.TryGetProperty("params", out var parameters)
-            && call.EnumerateObject().Select(p => p.Name).FirstOrDefault(IsMisspelledParams) is { } misspelled
-        )
+        return (method, ReadParameters(call));
+    }
+
+    private static JsonElement ReadParameters(JsonElement call)
+    {
+        var hasParameters = call.TryGetProperty("params", out var parameters);
+        if (!hasParameters && call.EnumerateObject().Select(p => p.Name).FirstOrDefault(IsMisspelledParams) is { } misspelled)
         {
             throw new JsonRpcException(JsonRpcException.InvalidRequest, NameSuggestions.Validate([misspelled], ["params"], "member")!);
         }
 
-        return
-            parameters.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null or JsonValueKind.Object
-            || (parameters.ValueKind == JsonValueKind.Array && parameters.GetArrayLength() == 0)
-            ? (method, parameters)
-            : throw JsonRpcException.BadParams("\"params\" must be an object. Positional parameters are not supported.");
+        var isEmptyArray = parameters.ValueKind == JsonValueKind.Array && parameters.GetArrayLength() == 0;
+        if (isEmptyArray || parameters.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null or JsonValueKind.Object)
+        {
+            return parameters;
+        }
+
+        throw JsonRpcException.BadParams("\"params\" must be an object. Positional parameters are not supported.");
     }
 
     // JSON-RPC allows extra members, but ignoring a misspelled "params" would call the method without parameters.

@@ -88,14 +88,14 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
             ToolStream call => OfTool(call.ToolId),
             ToolRecover call => OfTool(call.ResultId),
             BridgeAgentCard call => OfTool(call.ToolId),
-            Tool tool => If(isStranger(tool.Provider)),
-            Hit hit => If(isStranger(hit.Provider)),
-            SkillContent content => If(!content.Trusted),
-            SkillInstallResult { Skill.Audience: PeerDirectoryExtensions.PublicName } result => If(isStranger(result.Skill.Author)),
-            IncomingCall call => If(isStranger(call.Caller)),
-            GossipMessage message => If(isStranger(message.From ?? "")),
-            Contracts.Inference.ChatEvent.Started chat => If(isStranger(chat.Seller)),
-            AssignedTask => If(request is RecursiveServe { Audience: PeerDirectoryExtensions.PublicName }),
+            Tool tool => StrangerIf(isStranger(tool.Provider)),
+            Hit hit => StrangerIf(isStranger(hit.Provider)),
+            SkillContent content => StrangerIf(!content.Trusted),
+            SkillInstallResult { Skill.Audience: PeerDirectoryExtensions.PublicName } result => StrangerIf(isStranger(result.Skill.Author)),
+            IncomingCall call => StrangerIf(isStranger(call.Caller)),
+            GossipMessage message => StrangerIf(isStranger(message.From ?? "")),
+            Contracts.Inference.ChatEvent.Started chat => StrangerIf(isStranger(chat.Seller)),
+            AssignedTask => StrangerIf(request is RecursiveServe { Audience: PeerDirectoryExtensions.PublicName }),
             PublicBullet or Lesson { Origin: Stranger } or Bullet { Origin: Stranger } or RecalledItem { Origin: Stranger } => TextOrigin.Stranger,
             PendingRecord { Origin: Stranger } or Run { Trusted: false, Outline: false } => TextOrigin.Stranger,
             RecalledMemory note => OfNote(note.Origin, note.Audience, note.Author),
@@ -104,13 +104,14 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
 
             // A task's step does not name its workers. MCP tools read their run's session without showing its results.
             Session session => OfAll(session.Trace.Where(step => session.AgentId != "mcp" || step.Kind != Contracts.State.StepKinds.Task)),
-            TraceStep step => step.Kind == Contracts.State.StepKinds.Task ? If(step.Output is not null || step.Error is not null) : OfTool(step.Name),
+            TraceStep { Kind: Contracts.State.StepKinds.Task } step => StrangerIf(step.Output is not null || step.Error is not null),
+            TraceStep step => OfTool(step.Name),
 
             // The workers of a nested plan are not listed.
             TaskResult task => task.Steps.Max(step =>
-                If(step.TaskId is not null) ?? step.History.Select(tried => tried.Worker).Append(step.Worker).Max(OfTool)
+                StrangerIf(step.TaskId is not null) ?? step.History.Select(tried => tried.Worker).Append(step.Worker).Max(OfTool)
             ),
-            TaskView task => task.Steps.Max(step => If(step.Subtask is not null) ?? OfTool(step.Worker?.Value)),
+            TaskView task => task.Steps.Max(step => StrangerIf(step.Subtask is not null) ?? OfTool(step.Worker?.Value)),
             TaskProgress progress => OfAll(progress.Task),
             Either<IReadOnlyList<Tool>, Discovery> found => OfAll(found.List ?? found.Record!.Tools),
             PlaybookBullets playbook => OfAll(playbook.Bullets, playbook.PublicBullets),
@@ -125,11 +126,11 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
             _ => TextOrigin.Stranger,
         };
 
-        static TextOrigin? If(bool isOutside) => isOutside ? TextOrigin.Stranger : null;
+        static TextOrigin? StrangerIf(bool isOutside) => isOutside ? TextOrigin.Stranger : null;
         TextOrigin? OfAll(params IEnumerable<object> items) => items.Max(item => Classify(item, request, isStranger));
 
         TextOrigin? OfNote(string? origin, string? audience, string author) =>
-            If(origin == Stranger || (audience == PeerDirectoryExtensions.PublicName && isStranger(author)));
+            StrangerIf(origin == Stranger || (audience == PeerDirectoryExtensions.PublicName && isStranger(author)));
 
         TextOrigin? OfTool(string? id)
         {

@@ -38,6 +38,8 @@ internal static class RequestScope
         "This project is not bound to a circle, so its text stays private, and no circle's lessons or tools are available. "
         + "To bind it, the user can run 'hyperspace circle use NAME --folder .' in the project. 'hyperspace circle list' shows the names.";
 
+    private const int MaxEchoedNameLength = 64;
+
     private static readonly AsyncLocal<Request?> Current = new();
 
     /// <summary>Whether the current request has used its scope, and the scope is unbound.</summary>
@@ -204,15 +206,15 @@ internal static class RequestScope
             PeerDirectoryExtensions.PrivateName => scope.Private,
             PeerDirectoryExtensions.PublicName when TokenAudience is null => Audience.Public,
             PeerDirectoryExtensions.PublicName => throw Denied("The token is limited to one audience, so it cannot publish."),
-            _ => circles.FirstOrDefault(circle => circle.Name == name)?.Audience
-                ?? throw JsonRpcException.FromRefusal(
-                    new Refusal(
-                        ErrorCodes.InvalidParams,
-                        $"Unknown audience '{Truncation.ToLength(name, 64)}'. Nothing was shared. "
-                            + $"Use one of: private, {string.Concat(circles.Select(c => c.Name + ", "))}public."
-                    )
-                ),
+            _ => circles.FirstOrDefault(circle => circle.Name == name)?.Audience ?? throw UnknownAudience(name, circles.Select(circle => circle.Name)),
         };
+    }
+
+    private static JsonRpcException UnknownAudience(string name, IEnumerable<string> circles)
+    {
+        var choices = string.Join(", ", circles.Prepend(PeerDirectoryExtensions.PrivateName).Append(PeerDirectoryExtensions.PublicName));
+        var message = $"Unknown audience '{Truncation.ToLength(name, MaxEchoedNameLength)}'. Nothing was shared. Use one of: {choices}.";
+        return JsonRpcException.FromRefusal(new Refusal(ErrorCodes.InvalidParams, message));
     }
 
     private static JsonRpcException Denied(string message) => JsonRpcException.FromRefusal(new Refusal(ErrorCodes.OperationDenied, message));

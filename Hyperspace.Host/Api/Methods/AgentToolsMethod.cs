@@ -17,6 +17,8 @@ internal sealed class AgentToolsMethod(PeerActors actors, IPeerDirectory directo
 {
     // Model providers accept 64 characters, and a suffix takes nine.
     private const int MaxNameLength = 55;
+    private const int SuffixBytes = 4;
+    private const int MaxCandidates = 100;
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(5);
 
     public ApiMethod Create() => ApiMethod.Create((Dto.AgentTools request, CancellationToken ct) => ListAsync(request, ct));
@@ -24,7 +26,7 @@ internal sealed class AgentToolsMethod(PeerActors actors, IPeerDirectory directo
     private static string GetFunctionName(Dto.Tool tool) =>
         string.Concat(tool.Name.Take(MaxNameLength).Select(c => char.IsAsciiLetterOrDigit(c) || c == '-' ? c : '_'));
 
-    private static string GetSuffix(Dto.Tool tool) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(tool.Id)).AsSpan(0, 4));
+    private static string GetSuffix(Dto.Tool tool) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(tool.Id)).AsSpan(0, SuffixBytes));
 
     private async Task<IReadOnlyList<Dto.Tool>> ListAsync(Dto.AgentTools request, CancellationToken cancellationToken)
     {
@@ -54,9 +56,11 @@ internal sealed class AgentToolsMethod(PeerActors actors, IPeerDirectory directo
 
     private async Task<Dto.Tool> FindAsync(string id, bool hasBudget, CancellationToken cancellationToken)
     {
-        var discover = new ToolCommands.Discover(id[(id.LastIndexOf('/') + 1)..], [], null, null, 100, SearchTimeout) { MinScore = 0 };
+        var name = id[(id.LastIndexOf('/') + 1)..];
+        var discover = new ToolCommands.Discover(name, Capabilities: [], MinReputation: null, MaxPrice: null, MaxCandidates, SearchTimeout) { MinScore = 0 };
         var found = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, cancellationToken: cancellationToken);
-        return found.Tools.Select(tool => ApiResults.From(tool, directory)).FirstOrDefault(tool => tool.Id == id) switch
+        var match = found.Tools.Select(tool => ApiResults.From(tool, directory)).FirstOrDefault(tool => tool.Id == id);
+        return match switch
         {
             null => throw JsonRpcException.FromRefusal(
                 new Refusal(ErrorCodes.ToolNotFound, $"Tool '{id}' was not found. Pass an ID (PEER/NAME) from 'hyperspace discover'.")

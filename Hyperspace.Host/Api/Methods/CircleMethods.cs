@@ -21,10 +21,7 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
             ApiMethod.Create((Dto.CircleInvite r, CancellationToken ct) => InviteAsync(r, ct)),
             ApiMethod.Create((Dto.CircleJoin r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Join(r.Ticket, r.ReplaceUnused), ct)),
             ApiMethod.Create((Dto.CircleList _, CancellationToken ct) => AskForCirclesAsync(new CircleCommands.List(), ct)),
-            ApiMethod.Create(
-                async (Dto.CircleMembers r, CancellationToken ct) =>
-                    ApiResults.MapAll((await AskAsync<CircleView>(new CircleCommands.Get(r.Name), ct)).Members, ToApi)
-            ),
+            ApiMethod.Create((Dto.CircleMembers r, CancellationToken ct) => ListMembersAsync(r, ct)),
             ApiMethod.Create(
                 (Dto.CirclePromote r, CancellationToken ct) =>
                     AskForChangeAsync(new CircleCommands.SetRole(r.Name, r.PeerId, Enum.Parse<CircleRole>(r.Role, ignoreCase: true)), ct)
@@ -66,6 +63,12 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
         }
 
         return new Dto.CircleInvitation(issued.Ticket, issued.ExpiresAt, issued.Id);
+    }
+
+    private async Task<IReadOnlyList<Dto.CircleMember>> ListMembersAsync(Dto.CircleMembers request, CancellationToken cancellationToken)
+    {
+        var circle = await AskAsync<CircleView>(new CircleCommands.Get(request.Name), cancellationToken);
+        return ApiResults.MapAll(circle.Members, ToApi);
     }
 
     private Dto.DefaultAudience GetDefault()
@@ -144,7 +147,11 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
 
         // A choice in a linked worktree replaces the choice for its repository, and outlives the worktree.
         var folder = ProjectFolders.Normalize(request.Folder) ?? throw JsonRpcException.BadParams("Invalid 'folder': expected an absolute path.");
-        folder = GitRepository.Find(folder) is { } repository ? repository.Map(folder, repository.MainRoot) : folder;
+        if (GitRepository.Find(folder) is { } repository)
+        {
+            folder = repository.Map(folder, repository.MainRoot);
+        }
+
         return new(request.Name, folder, ProjectBindings.Scan(folder));
     }
 

@@ -125,7 +125,8 @@ internal sealed class LessonResults(
     private async Task<Dto.Lesson> GetAsync(string id, CancellationToken cancellationToken)
     {
         // The measurement can change the lesson's verdict and status.
-        outcomes.Measure(await ResolveAsync(id, cancellationToken), directory.GetRequestScope());
+        var unmeasured = await ResolveAsync(id, cancellationToken);
+        outcomes.Measure(unmeasured, directory.GetRequestScope());
         var entry = await ResolveAsync(id, cancellationToken);
         return ToDetails(entry) with { Sources = entry.Lesson.Sources };
     }
@@ -142,6 +143,12 @@ internal sealed class LessonResults(
         return peers.Count == 0
             ? null
             : new(peers.Sum(p => p.ErrorsBefore), peers.Sum(p => p.SessionsBefore), peers.Sum(p => p.ErrorsAfter), peers.Sum(p => p.SessionsAfter), verdict);
+    }
+
+    private bool HasAudience(LessonEntry entry, string name)
+    {
+        var audiences = entry.Lesson.Origins.Select(origin => origin.Audience).Append(entry.Audience);
+        return audiences.Any(audience => directory.GetAudienceName(audience) == name);
     }
 
     private bool HasEvidence(LessonEntry entry, string? evidence) =>
@@ -174,9 +181,7 @@ internal sealed class LessonResults(
     {
         var audience = request.Audience is null or "public" ? request.Audience : directory.GetAudienceName(directory.ResolveAudience(request.Audience));
         var all = request.ForExport ? await SelectForExportAsync(request.TaskType, cancellationToken) : await GetAllAsync(request.TaskType, cancellationToken);
-        var matches = all.Where(entry =>
-                audience is null || entry.Lesson.Origins.Select(o => o.Audience).Append(entry.Audience).Any(a => directory.GetAudienceName(a) == audience)
-            )
+        var matches = all.Where(entry => audience is null || HasAudience(entry, audience))
             .Where(entry => request.Author is null || request.Author == entry.Author || request.Author == directory.GetDisplayName(entry.Author))
             .Where(entry => request.Project is null || ProjectScope.Matches(entry.Lesson.Project, request.Project))
             .Where(entry => request.Status is null || ToApi(entry.Lesson.Status) == request.Status)

@@ -44,10 +44,9 @@ internal sealed class SkillMethods(
     /// <summary>Brings the search index up to date, and returns the test for the hits that the caller may receive.</summary>
     public async Task<Func<MatrixHit, bool>> PrepareSearchAsync()
     {
-        var visible = (await GetVisibleAsync())
-            .Versions.Where(skill => skill is { IsPending: false, IsCurrent: true } && !IsWithheld(skill))
-            .Select(skill => skill.Id)
-            .ToHashSet();
+        var snapshot = await GetVisibleAsync();
+        var searchable = snapshot.Versions.Where(skill => skill is { IsPending: false, IsCurrent: true } && !IsWithheld(skill));
+        var visible = searchable.Select(skill => skill.Id).ToHashSet();
         return hit => !MatrixCommands.SetSkills.Owns(hit.Capability.Id) || visible.Contains(hit.Capability.Id);
     }
 
@@ -231,7 +230,9 @@ internal sealed class SkillMethods(
             .Installations.Where(state => state.Name == skill.Name)
             .Concat(all.Followed)
             .FirstOrDefault(state => state.Audience == skill.Audience.Value);
-        var diff = await skills.InstallAsync(skill, GetParents(request.Into, skill.Audience, known), request.Approve == skill.Version, cancellationToken);
+        var parents = GetParents(request.Into, skill.Audience, known);
+        var isApproved = request.Approve == skill.Version;
+        var diff = await skills.InstallAsync(skill, parents, isApproved, cancellationToken);
         return new(ToApi(skill, await GetVisibleAsync()), diff);
     }
 
@@ -296,16 +297,13 @@ internal sealed class SkillMethods(
             throw JsonRpcException.BadParams("This peer has no home directory for skills. Pass --into with a folder.");
         }
 
-        return
-        [
-            .. parents
-                .Select(parent => ProjectFolders.Normalize(parent) ?? throw JsonRpcException.BadParams($"'{parent}' is not an absolute path."))
-                .Distinct(),
-        ];
+        var normalized = parents.Select(parent => ProjectFolders.Normalize(parent) ?? throw JsonRpcException.BadParams($"'{parent}' is not an absolute path."));
+        return [.. normalized.Distinct()];
     }
 
     private async Task<Skill> ResolveAsync(string name, SkillSnapshot all, CancellationToken cancellationToken)
     {
+        // Approved versions take precedence over pending ones, and stored versions over local folders.
         var matches = all
             .Versions.Where(skill => IsNamedBy(skill, name))
             .OrderBy(skill => skill.IsPending)

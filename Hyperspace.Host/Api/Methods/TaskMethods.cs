@@ -23,6 +23,8 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>recursive.*</c> API methods.</summary>
 internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, ShareMode shareMode, WorkerLessons lessons)
 {
+    private const int TaskIdBytes = 16;
+
     // The reply arrives only after an initial search for workers and the budget reservation.
     private static readonly TimeSpan BeginTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan TimeoutMargin = TimeSpan.FromSeconds(30);
@@ -37,14 +39,8 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             ApiMethod.Create((Dto.RecursiveAnswer request, INotificationSink? client, CancellationToken ct) => AnswerAsync(request, client, ct)),
             ApiMethod.Create((Dto.RecursiveResume request, INotificationSink? client, CancellationToken ct) => ResumeAsync(request, client, ct)),
             ApiMethod.Create((Dto.RecursiveList request, CancellationToken ct) => ListAsync(request, ct)),
-            ApiMethod.Create(
-                async (Dto.RecursiveRate r, CancellationToken ct) =>
-                    ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Rate(new(r.TaskId), r.Reward, r.StepId), cancellationToken: ct))
-            ),
-            ApiMethod.Create(
-                async (Dto.RecursiveCancel request, CancellationToken ct) =>
-                    ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Cancel(new TaskId(request.TaskId)), cancellationToken: ct))
-            ),
+            ApiMethod.Create((Dto.RecursiveRate request, CancellationToken ct) => RateAsync(request, ct)),
+            ApiMethod.Create((Dto.RecursiveCancel request, CancellationToken ct) => CancelAsync(request, ct)),
             ApiMethod.Create(
                 (Dto.RecursiveServe request, INotificationSink? client, CancellationToken ct) =>
                     TaskWorkers.ServeAsync(request, client, actors, system, directory, lessons, ct)
@@ -77,7 +73,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
     }
 
     /// <summary>Derives a task ID from an idempotency key.</summary>
-    public static string DeriveTaskId(string key) => "task_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)).AsSpan(0, 16));
+    public static string DeriveTaskId(string key) => "task_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)).AsSpan(0, TaskIdBytes));
 
     private Dto.TaskResult ToApi(TaskView task) =>
         new(
@@ -143,6 +139,20 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             t.StartedAt,
             t.EndedAt
         ));
+    }
+
+    private async Task<Dto.TaskResult> RateAsync(Dto.RecursiveRate request, CancellationToken ct)
+    {
+        var command = new TaskCommands.Rate(new TaskId(request.TaskId), request.Reward, request.StepId);
+        var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(command, cancellationToken: ct);
+        return ToApi(task);
+    }
+
+    private async Task<Dto.TaskResult> CancelAsync(Dto.RecursiveCancel request, CancellationToken ct)
+    {
+        var command = new TaskCommands.Cancel(new TaskId(request.TaskId));
+        var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(command, cancellationToken: ct);
+        return ToApi(task);
     }
 
     private async Task<Dto.NotedTask> CompleteAsync(Dto.RecursiveComplete request, CancellationToken ct)
@@ -341,8 +351,11 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         }
     }
 
-    private async Task<Dto.NotedTask> ReportAsync(object report, CancellationToken cancellationToken) =>
-        new((await actors.AskAsync<ActorKeys.Workers, WorkAcknowledged>(report, cancellationToken: cancellationToken)).WorkId);
+    private async Task<Dto.NotedTask> ReportAsync(object report, CancellationToken cancellationToken)
+    {
+        var acknowledged = await actors.AskAsync<ActorKeys.Workers, WorkAcknowledged>(report, cancellationToken: cancellationToken);
+        return new Dto.NotedTask(acknowledged.WorkId);
+    }
 
     private static SessionId? ToSessionId(string? id) => id is null ? null : new SessionId(id);
 

@@ -16,6 +16,9 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>token.*</c> and <c>dashboard.link</c> API methods.</summary>
 internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory, IServer server)
 {
+    private const decimal DefaultLimitUsdc = 1;
+    private const int LinkSuffixLength = 8;
+
     public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create((Dto.TokenCreate r, CancellationToken _) => CreateAsync(r)),
@@ -54,7 +57,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
             audience = Audience.Private;
         }
 
-        var limit = (request.Limit ?? 1).ToAmount(Currency.Usdc);
+        var limit = (request.Limit ?? DefaultLimitUsdc).ToAmount(Currency.Usdc);
         var (token, secret) = await tokens.CreateAsync(request.Name, scope, TimeSpan.FromSeconds(request.ExpiresInSeconds), limit, audience);
         return new(ToApi(token), secret);
     }
@@ -63,7 +66,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
     {
         // A dashboard session can approve.
         RequestScope.Caller.RequirePerson();
-        var name = $"link-{RandomNumberGenerator.GetHexString(8, lowercase: true)}";
+        var name = $"link-{RandomNumberGenerator.GetHexString(LinkSuffixLength, lowercase: true)}";
         var (link, code) = await tokens.CreateAsync(name, TokenScope.Link, DashboardLimits.CodeLifetime);
         var origin = server.Features.GetRequiredFeature<IServerAddressesFeature>().Addresses.First();
         return new Dto.DashboardAddress($"{origin}/#code={code}", ToApi(link).ExpiresAt!.Value);

@@ -49,7 +49,7 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
             throw JsonRpcException.BadParams("'fallback' needs a search query, and an 'idempotencyKey' so that a retry cannot pay a second tool.");
         }
 
-        var search = new ToolCommands.Discover(query, [], null, null, MaxCandidates, SearchTimeout) { QuotesPrices = false };
+        var search = new ToolCommands.Discover(query, [], MinReputation: null, MaxPrice: null, MaxCandidates, SearchTimeout) { QuotesPrices = false };
         var discovery = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(search, cancellationToken: ct);
         var ranked = discovery.Tools;
         var first = ranked.FirstOrDefault(tool => tool.Id == call.ToolId);
@@ -138,11 +138,13 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
 
     private bool CanReplace(DiscoveredTool other, DiscoveredTool? first, ToolCommands.Invoke call)
     {
-        var named = call.ToolId.Value.Split('/');
+        var idParts = call.ToolId.Value.Split('/');
+        var originalPeerId = idParts[0];
+        var originalName = idParts[^1];
         var definition = other.Definition;
-        var isAsTrusted = GetTrust(other.PeerId) >= GetTrust(named[0]) && (other.IsTrusted || other.Reputation >= first?.Reputation);
+        var isAsTrusted = GetTrust(other.PeerId) >= GetTrust(originalPeerId) && (other.IsTrusted || other.Reputation >= first?.Reputation);
         using var parameters = StrictJson.Parse(call.Params);
-        if (!isAsTrusted || !SharesCircles(other.PeerId, named[0]) || !IsSameJob(other, first, named[^1]))
+        if (!isAsTrusted || !SharesCircles(other.PeerId, originalPeerId) || !IsSameJob(other, first, originalName))
         {
             return false;
         }
