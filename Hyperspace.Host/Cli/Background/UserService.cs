@@ -109,15 +109,22 @@ internal sealed record UserService(
     /// <summary>Unregisters and deletes the service, if it exists.</summary>
     public async Task RemoveAsync(CancellationToken cancellationToken)
     {
-        if (File.Exists(DefinitionFile))
+        if (!File.Exists(DefinitionFile))
         {
-            if (await RunAsync(Disable, cancellationToken) is { } error && await RunAsync(Query, cancellationToken) is null)
+            return;
+        }
+
+        var error = await RunAsync(Disable, cancellationToken);
+        if (error is not null)
+        {
+            var isStillRegistered = await RunAsync(Query, cancellationToken) is null;
+            if (isStillRegistered)
             {
                 throw new CommandException($"Cannot remove the {Title} '{Name}' ({error}). Remove it manually, then try again.");
             }
-
-            File.Delete(DefinitionFile);
         }
+
+        File.Delete(DefinitionFile);
     }
 
     internal static UserService Systemd(string[] command, Dictionary<string, string> variables, string log)
@@ -149,11 +156,11 @@ internal sealed record UserService(
             "systemd user service",
             file,
             unit,
-            Control("show-environment"),
-            Control("enable", file),
-            Control("is-enabled", Name),
-            Control("start", Name),
-            Control("disable", "--now", Name)
+            Probe: Control("show-environment"),
+            Enable: Control("enable", file),
+            Query: Control("is-enabled", Name),
+            Start: Control("start", Name),
+            Disable: Control("disable", "--now", Name)
         );
     }
 
@@ -178,11 +185,11 @@ internal sealed record UserService(
             "launchd agent",
             file,
             list,
-            Control("print", ""),
-            Control("bootstrap", " \"$0\""),
-            Control("print"),
-            Control("kickstart"),
-            Control("bootout")
+            Probe: Control("print", ""),
+            Enable: Control("bootstrap", " \"$0\""),
+            Query: Control("print"),
+            Start: Control("kickstart"),
+            Disable: Control("bootout")
         );
     }
 
@@ -206,6 +213,15 @@ internal sealed record UserService(
               </Exec></Actions>
             </Task>
             """;
-        return new("logon task", file, task, ["schtasks.exe", "/?"], Control("/Create", "/F", "/XML", file), Control("/Query"), [], Control("/Delete", "/F"));
+        return new(
+            "logon task",
+            file,
+            task,
+            Probe: ["schtasks.exe", "/?"],
+            Enable: Control("/Create", "/F", "/XML", file),
+            Query: Control("/Query"),
+            Start: [],
+            Disable: Control("/Delete", "/F")
+        );
     }
 }

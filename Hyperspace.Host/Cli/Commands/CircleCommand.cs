@@ -12,6 +12,8 @@ internal static class CircleCommand
 {
     private const string TicketVariable = "HYPERSPACE_TICKET";
 
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(1);
+
     private static string? TicketFromEnvironment => Terminal.GetVariable(TicketVariable) is { Length: > 0 } ticket ? ticket : null;
 
     public static Command Create()
@@ -94,22 +96,10 @@ internal static class CircleCommand
     /// <summary>Joins a circle, and shows the progress and any problems.</summary>
     public static async Task<Circle> JoinAsync(ApiClient client, CircleJoin request, CancellationToken cancellationToken)
     {
-        async Task<int> CountAsync() => (await client.CallAsync(new CircleList(), cancellationToken)).Sum(circle => circle.Records);
-
         var known = await client.CallAsync(new CircleList(), cancellationToken);
         var before = known.Sum(circle => circle.Records);
         var join = client.CallAsync(request, cancellationToken);
-        using (var progress = ProgressIndicator.Start("Contacting a member"))
-        {
-            while (progress is not null && await Task.WhenAny(join, Task.Delay(TimeSpan.FromSeconds(1), RealTime.Clock, cancellationToken)) != join)
-            {
-                var received = await CountAsync() - before;
-                if (received > 0)
-                {
-                    progress.Message = $"Receiving and indexing records ({received} so far)";
-                }
-            }
-        }
+        await ShowProgressAsync(client, join, before, cancellationToken);
 
         var joined = await join;
         if (known is [{ Members: 1 } unused] && await client.CallAsync(new CircleList(), cancellationToken) is [{ Members: > 1 }])
@@ -126,6 +116,25 @@ internal static class CircleCommand
 
     /// <summary>Returns the message that confirms a join.</summary>
     public static string DescribeJoined(Circle circle) => $"Joined circle '{circle.Name}', which has {circle.Members} members. {DescribeDefault(circle)}";
+
+    private static async Task ShowProgressAsync(ApiClient client, Task join, int recordsBefore, CancellationToken cancellationToken)
+    {
+        using var progress = ProgressIndicator.Start("Contacting a member");
+        if (progress is null)
+        {
+            return;
+        }
+
+        while (await Task.WhenAny(join, Task.Delay(ProgressInterval, RealTime.Clock, cancellationToken)) != join)
+        {
+            var circles = await client.CallAsync(new CircleList(), cancellationToken);
+            var received = circles.Sum(circle => circle.Records) - recordsBefore;
+            if (received > 0)
+            {
+                progress.Message = $"Receiving and indexing records ({received} so far)";
+            }
+        }
+    }
 
     private static Command Switch(string name, string description, Func<CircleConfigure, bool, CircleConfigure> apply, Func<Circle, string> format)
     {
@@ -190,7 +199,8 @@ internal static class CircleCommand
         var members = await cli.CallAsync(new CircleMembers(circle));
         var self = members.Single(member => member.Status == "this peer");
         var isLastDevice = members.Count(member => member.Person == self.Person) == 1;
-        return (await cli.CallAsync(new CircleTickets(circle))).Where(ticket => isLastDevice && ticket.IssuedBy == self.DisplayName);
+        var tickets = await cli.CallAsync(new CircleTickets(circle));
+        return tickets.Where(ticket => isLastDevice && ticket.IssuedBy == self.DisplayName);
     }
 
     // The key is not an argument, which would stay in the shell's history.

@@ -16,6 +16,7 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class ImportCommand
 {
     private const int PreviewLength = 120;
+    private const int DefaultRuns = 20;
     private const int MaxRuns = 200;
 
     public static Command Create()
@@ -32,7 +33,7 @@ internal static class ImportCommand
         {
             Description = "The task type for all imported runs (default: derived from the tools that each run used).",
         };
-        var limit = CommonOptions.CreateNumber("--limit", $"The maximum number of runs to import, newest first (1 to {MaxRuns}).", 20, 1, MaxRuns);
+        var limit = CommonOptions.CreateNumber("--limit", $"The maximum number of runs to import, newest first (1 to {MaxRuns}).", DefaultRuns, 1, MaxRuns);
         var yes = new Option<bool>("--yes", "-y") { Description = "Import without asking for confirmation." };
         var audience = new Option<string?>("--audience") { Description = "The recipients: private, public or a circle's name (default: private)." };
         return new Command("import", "Import lessons from instruction files, and runs from transcripts. Shows a preview and asks for confirmation.")
@@ -94,7 +95,8 @@ internal static class ImportCommand
         {
             foreach (var project in instructions)
             {
-                added -= await project.ApplyAsync(cli.Data, imported, cli.Token);
+                var refused = await project.ApplyAsync(cli.Data, imported, cli.Token);
+                added -= refused;
             }
 
             await RecordAsync(cli, previews, imported);
@@ -187,18 +189,16 @@ internal static class ImportCommand
         try
         {
             var preview = (await cli.Api.CallAsync(parameters with { Preview = true }, cli.Token)).Preview!;
-            foreach (var other in run.CallFolders.Where(other => audience is null && other != run.Folder && LocalUserIdentifiers.IsLocal(other)))
+            if (audience is null && await SpansAudiencesAsync(cli, run, folder))
             {
-                if (await GetAudienceAsync(cli.Api, other, cli.Token) != await GetAudienceAsync(cli.Api, folder, cli.Token))
-                {
-                    throw new CommandException("It spans projects with different audiences. To import it, pass --audience.", ErrorCodes.OperationDenied);
-                }
+                throw new CommandException("It spans projects with different audiences. To import it, pass --audience.", ErrorCodes.OperationDenied);
             }
 
             if (await IsOutsideProjectAsync(cli, preview.Audience, folder))
             {
                 // An audience outside the project may not see its paths and names either.
-                var details = new PersonalDataRedactor(LocalUserIdentifiers.Collect(run.Locations).Concat(run.Locations), preview.Audience == "public");
+                var identifiers = LocalUserIdentifiers.Collect(run.Locations).Concat(run.Locations);
+                var details = new PersonalDataRedactor(identifiers, isPublic: preview.Audience == "public");
                 parameters = TranscriptRunConverter.ToRecordParameters(run, taskType, details) with { Audience = preview.Audience };
                 preview = (await cli.Api.CallAsync(parameters with { Preview = true }, cli.Token)).Preview!;
             }
@@ -210,6 +210,21 @@ internal static class ImportCommand
             Print.Notices($"Skipped a run: {Print.EscapeLine(e.Message)}");
             return null;
         }
+    }
+
+    private static async Task<bool> SpansAudiencesAsync(CommandContext cli, TranscriptRun run, string folder)
+    {
+        foreach (var other in run.CallFolders.Where(other => other != run.Folder && LocalUserIdentifiers.IsLocal(other)))
+        {
+            var otherAudience = await GetAudienceAsync(cli.Api, other, cli.Token);
+            var ownAudience = await GetAudienceAsync(cli.Api, folder, cli.Token);
+            if (otherAudience != ownAudience)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private static async Task<bool> IsOutsideProjectAsync(CommandContext cli, string audience, string folder) =>

@@ -127,11 +127,12 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
         {
             return
             [
-                .. InstructionFile.FindIn(current?.Root ?? ".", current is not null),
+                .. InstructionFile.FindIn(current?.Root ?? ".", isRecursive: current is not null),
                 .. InstructionFile.UserFiles,
                 .. current is null ? [] : InstructionFile.FindMemories(current),
             ];
         }
+
         if (Directory.Exists(path))
         {
             return InstructionFile.FindIn(path, isRecursive: true);
@@ -152,6 +153,27 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
     {
         // The tag is part of a lesson's ID, so two projects can have the same rule.
         var tag = TaskTypes.Normalize($"instructions {GitRepository.Find(files.Key)?.Name}");
+        var (wanted, sources, skipped) = ReadLessons(files, tag, getAudience);
+        var known = await ListAllAsync(client, tag, cancellationToken);
+        var self = (await client.CallAsync(new NodeInfo(), cancellationToken)).PeerId;
+        var stored = known.ToLookup(lesson => GetKey(lesson.Text));
+        var added = wanted.Values.Where(add => NeedsAdding(add, stored, log, circle)).ToList();
+        var unwanted = known.FindAll(old => old.Author == self && !wanted.ContainsKey(GetKey(old.Text)));
+        var removed = unwanted.FindAll(old => old.Source is { } source && (sources.Contains(source) || isDeleted(files.Key, source)));
+        if (!log.IsSharing)
+        {
+            KeepShared(removed);
+        }
+
+        return new(files.Key, circle, added, removed, wanted.Count - added.Count, skipped);
+    }
+
+    private static (Dictionary<string, LessonsAdd> Wanted, HashSet<string> Sources, int Skipped) ReadLessons(
+        IEnumerable<InstructionFile> files,
+        string tag,
+        Func<InstructionFile, string> getAudience
+    )
+    {
         var wanted = new Dictionary<string, LessonsAdd>();
         var sources = new HashSet<string>();
         var skipped = 0;
@@ -177,18 +199,7 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
             }
         }
 
-        var known = await ListAllAsync(client, tag, cancellationToken);
-        var self = (await client.CallAsync(new NodeInfo(), cancellationToken)).PeerId;
-        var stored = known.ToLookup(lesson => GetKey(lesson.Text));
-        var added = wanted.Values.Where(add => NeedsAdding(add, stored, log, circle)).ToList();
-        var unwanted = known.FindAll(old => old.Author == self && !wanted.ContainsKey(GetKey(old.Text)));
-        var removed = unwanted.FindAll(old => old.Source is { } source && (sources.Contains(source) || isDeleted(files.Key, source)));
-        if (!log.IsSharing)
-        {
-            KeepShared(removed);
-        }
-
-        return new(files.Key, circle, added, removed, wanted.Count - added.Count, skipped);
+        return (wanted, sources, skipped);
     }
 
     private static async Task<List<Lesson>> ListAllAsync(ApiClient client, string tag, CancellationToken cancellationToken)
