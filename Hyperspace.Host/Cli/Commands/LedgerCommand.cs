@@ -101,7 +101,13 @@ internal static class LedgerCommand
         PrintNext(page.Next);
     }
 
-    private static void PrintNext(string? cursor) => Terminal.Out.Write(cursor is null ? "" : $"Next page: --after {cursor}\n");
+    private static void PrintNext(string? cursor)
+    {
+        if (cursor is not null)
+        {
+            Terminal.Out.Write($"Next page: --after {cursor}\n");
+        }
+    }
 
     private static void PrintAudit(Audit audit)
     {
@@ -142,7 +148,8 @@ internal static class LedgerCommand
 
     private static void PrintSettlement(Settlement settlement)
     {
-        Print.Lines($"Round {settlement.Round} of {PeerNames.Replace(settlement.PeerId)}{(settlement.Published ? "" : ", not published yet")}");
+        var status = settlement.Published ? "" : ", not published yet";
+        Print.Lines($"Round {settlement.Round} of {PeerNames.Replace(settlement.PeerId)}{status}");
         new Table<SettlementLine>("No debts changed.")
             .Label("DEBTOR", line => PeerNames.Replace(line.Counterparty))
             .Number("THIS ROUND", line => line.Net)

@@ -89,13 +89,13 @@ internal static class LessonsCommand
     }
 
     private static Command Review(string decision, string description, string done) =>
-        new ApiCommand<LessonsReview>(decision, description)
-            .Argument(r => r.Ids)
-            .Runs((cli, r) => cli.ShowAsync(r with { Decision = decision }, result =>
-                    {
-                        var waiting = result.Waiting ? " Waiting for another member to come online." : "";
-                        return $"{done} for the circle {string.Join(" and ", result.Circles)}.{waiting}";
-                    }));
+        new ApiCommand<LessonsReview>(decision, description).Argument(r => r.Ids).Runs((cli, r) => ReviewAsync(cli, r with { Decision = decision }, done));
+
+    private static Task ReviewAsync(CommandContext cli, LessonsReview request, string done) => cli.ShowAsync(request, result =>
+        {
+            var waiting = result.Waiting ? " Waiting for another member to come online." : "";
+            return $"{done} for the circle {string.Join(" and ", result.Circles)}.{waiting}";
+        });
 
     private static async Task ListAsync(CommandContext cli, LessonsList request)
     {
@@ -166,10 +166,13 @@ internal static class LessonsCommand
             ? $"Retracted the lesson from {LessonFormatter.DescribeAudience(audiences)}."
             : "Deleted the lesson on this peer.";
 
-    private static string FormatSaved(Lesson lesson) =>
-        $"{LessonFormatter.Format(lesson)}\n{lesson.Stops}\nAudience: {LessonFormatter.DescribeAudience(lesson.Audience)}.{DescribeDelivery(lesson)}"
-        + (lesson.HeldFor is null ? "" : $" {OutsideText.HeldNotice}")
-        + (lesson.Status == "pending" ? " Agents receive the lesson after an admin approves it." : "");
+    private static string FormatSaved(Lesson lesson)
+    {
+        var summary = $"{LessonFormatter.Format(lesson)}\n{lesson.Stops}\nAudience: {LessonFormatter.DescribeAudience(lesson.Audience)}.";
+        var heldNotice = lesson.HeldFor is null ? "" : $" {OutsideText.HeldNotice}";
+        var reviewNotice = lesson.Status == "pending" ? " Agents receive the lesson after an admin approves it." : "";
+        return summary + DescribeDelivery(lesson) + heldNotice + reviewNotice;
+    }
 
     private static string DescribeDelivery(Lesson lesson) => lesson.Delivery == "waiting" ? " Saved here, and waiting for another member to come online." : "";
 }

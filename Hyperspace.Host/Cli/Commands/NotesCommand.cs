@@ -64,7 +64,7 @@ internal static class NotesCommand
     private static void PrintNotes(IReadOnlyList<KeptMemory> notes) =>
         new Table<KeptMemory>("You have no notes. To store one, run 'hyperspace notes add TEXT'.")
             .Label("ID", note => ShortIds.ForNote(note.Id))
-            .Text("NOTE", note => Mark(note.Content, note.ReplacedBy))
+            .Text("NOTE", note => MarkIfReplaced(note.Content, note.ReplacedBy))
             .Label("AUDIENCE", note => note.Audience)
             .Label("WHEN", note => note.At)
             .Optional("SESSION", note => note.SessionId)
@@ -74,13 +74,13 @@ internal static class NotesCommand
     private static void PrintMatches(IReadOnlyList<RecalledMemory> notes) =>
         new Table<RecalledMemory>("No notes match.")
             .Label("ID", note => note.Audience == "public" ? note.Id : ShortIds.ForNote(note.Id))
-            .Text("NOTE", note => Mark(note.Content, note.ReplacedBy))
+            .Text("NOTE", note => MarkIfReplaced(note.Content, note.ReplacedBy))
             .Label("FROM", note => note.Trusted ? PeerNames.Replace(note.Author) : "stranger")
             .Label("WHEN", note => note.At)
             .Optional("AUDIENCE", note => note.Audience)
             .Print(notes);
 
-    private static string Mark(string text, string? replacedBy) => replacedBy is null ? text : $"(replaced) {text}";
+    private static string MarkIfReplaced(string text, string? replacedBy) => replacedBy is null ? text : $"(replaced) {text}";
 
     private static void PrintNote(KeptMemory note) =>
         Print.Rows([
@@ -117,9 +117,11 @@ internal static class NotesCommand
         }
 
         List<KeptMemory> notes = [];
-        while (await cli.CallAsync(request with { Before = notes.LastOrDefault()?.Id }) is { Notes.Count: > 0 } page)
+        var page = await cli.CallAsync(request with { Before = null });
+        while (page is { Notes.Count: > 0 })
         {
             notes.AddRange(page.Notes);
+            page = await cli.CallAsync(request with { Before = notes[^1].Id });
         }
 
         await cli.PrintAsync(notes, _ => notes.ForEach(note => Print.Verbatim(Print.ToJson(note))));

@@ -47,18 +47,7 @@ internal static class PeerCommands
             "Rate a peer's service. A rating with a payment receipt is shared: with the circle if the provider is a member, and otherwise publicly."
         )
             .With(r => r.PeerId, r => r.SessionId, r => r.RequestId)
-            .Runs(
-                (cli, r) =>
-                {
-                    string?[] subjects = [r.PeerId, r.SessionId, r.RequestId];
-                    if (subjects.Count(id => id is not null) != 1)
-                    {
-                        throw CommandException.Usage("Specify exactly one of --peer, --session or --request.");
-                    }
-
-                    return cli.ShowAsync(r, Print.Fields);
-                }
-            );
+            .Runs(RateAsync);
 
     public static Command Shared() =>
         new ApiCommand<SharedList>("shared", "List the data that has left this peer, and its recipients.")
@@ -66,6 +55,17 @@ internal static class PeerCommands
             .With(r => r.Kind, r => r.To, r => r.All, r => r.Limit)
             .Option(r => r.Since, help: "The first local date to show, such as 2026-12-31.", parse: text => Values.Date(text, DateTimeKind.Local))
             .Runs((cli, r) => cli.ShowAsync(r, items => PrintShared(items, r.Limit)));
+
+    private static Task RateAsync(CommandContext cli, ReputationRate request)
+    {
+        string?[] subjects = [request.PeerId, request.SessionId, request.RequestId];
+        if (subjects.Count(id => id is not null) != 1)
+        {
+            throw CommandException.Usage("Specify exactly one of --peer, --session or --request.");
+        }
+
+        return cli.ShowAsync(request, Print.Fields);
+    }
 
     private static async Task OpenDashboardAsync(CommandContext cli, DashboardLink request, bool opensBrowser)
     {
@@ -121,7 +121,10 @@ internal static class PeerCommands
             .Text("CONTENT", item => item.Count > 1 ? $"({item.Count} times) {item.Summary}" : item.Summary)
             .Optional("ID", item => item.Id)
             .Print(items);
-        Print.Notices(items.Count == limit ? $"Showing the newest {items.Count} entries. To see more, raise --limit or add a filter." : null);
+        if (items.Count == limit)
+        {
+            Print.Notices($"Showing the newest {items.Count} entries. To see more, raise --limit or add a filter.");
+        }
     }
 
     private static string DescribeRecipient(SharedItem item) =>

@@ -44,14 +44,20 @@ internal static class ServeCommand
             .Argument(r => r.TaskType, "TYPE")
             .With(r => r.Price, r => r.Description, r => r.AtOnce, r => r.Audience);
         command.Add(program);
-        return command.Runs(
-            (cli, r) =>
-                r.Audience == "public" && !cli.Get(noSandbox)
-                    ? throw CommandException.Usage(
-                        "A worker has no sandbox, so strangers' tasks could use your files, credentials and network. Pass --no-sandbox to publish it."
-                    )
-                    : new TaskWorker(cli.Data, r, (task, ct) => RunProgramAsync(task, cli.Get(program), ct), Terminal.Error).RunAsync(cli.Token)
-        );
+        return command.Runs(ServeAsync);
+
+        Task ServeAsync(CommandContext cli, RecursiveServe request)
+        {
+            if (request.Audience == "public" && !cli.Get(noSandbox))
+            {
+                throw CommandException.Usage(
+                    "A worker has no sandbox, so strangers' tasks could use your files, credentials and network. Pass --no-sandbox to publish it."
+                );
+            }
+
+            var worker = new TaskWorker(cli.Data, request, (task, ct) => RunProgramAsync(task, cli.Get(program), ct), Terminal.Error);
+            return worker.RunAsync(cli.Token);
+        }
     }
 
     private static async Task<(JsonNode? Output, string? Error)> RunProgramAsync(AssignedTask task, string[] program, CancellationToken cancellationToken)

@@ -53,7 +53,7 @@ internal static class TaskCommand
                 .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, waits: !cli.Get(noWait))),
             new ApiCommand<RecursiveList>("list", "List this peer's tasks, newest first.").With(r => r.Limit).Runs(ListAsync),
             new ApiCommand<RecursiveCancel>("cancel", "Cancel a task and all its subtasks.").Runs(
-                (cli, r) => cli.ShowAsync(r, task => PrintTask(cli.Parsed, task, () => { }))
+                (cli, r) => cli.ShowAsync(r, task => PrintTask(cli.Parsed, task, saveFiles: () => { }))
             ),
             new ApiCommand<RecursiveRate>("rate", "Judge a task's result, so that later tasks go to the best worker.")
                 .With(r => r.StepId)
@@ -141,12 +141,17 @@ internal static class TaskCommand
     private static void PrintSummary(ParseResult parsed, TaskResult task)
     {
         var error = task.Error is null ? "" : $". {CliErrorTranslator.FormatError(parsed, task.Error)}";
-        var results = task.SharedResults ? "with results" : "without results";
-        Print.Notices([
-            $"{ShortIds.ForTask(task.TaskId)}: {task.Status}, {task.Spent} of {task.Budget} USDC spent{error}",
-            .. task.Status == "failed" ? GetAdvice(task, error) : [],
-            task.SharedWith is null or "private" ? null : $"The run was recorded for '{task.SharedWith}', {results}.",
-        ]);
+        Print.Notices($"{ShortIds.ForTask(task.TaskId)}: {task.Status}, {task.Spent} of {task.Budget} USDC spent{error}");
+        if (task.Status == "failed")
+        {
+            Print.Notices(GetAdvice(task, error));
+        }
+
+        if (task.SharedWith is not (null or "private"))
+        {
+            var results = task.SharedResults ? "with results" : "without results";
+            Print.Notices($"The run was recorded for '{task.SharedWith}', {results}.");
+        }
     }
 
     private static IEnumerable<string> GetAdvice(TaskResult task, string error)
@@ -178,9 +183,12 @@ internal static class TaskCommand
 
         // The list's journal holds no text, so that deleting a task erases its input.
         Dictionary<string, JsonElement?> inputs = [];
-        foreach (var task in cli.IsJson ? [] : tasks)
+        if (!cli.IsJson)
         {
-            inputs[task.TaskId] = await FindInputAsync(cli, task.TaskId);
+            foreach (var task in tasks)
+            {
+                inputs[task.TaskId] = await FindInputAsync(cli, task.TaskId);
+            }
         }
 
         var table = new Table<ListedTask>("This peer has no tasks. To delegate one, run 'hyperspace task run TASK'.")

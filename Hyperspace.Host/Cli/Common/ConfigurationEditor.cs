@@ -54,8 +54,7 @@ internal abstract class ConfigurationEditor
 
             if (node.Find(path[depth]) is not { } child)
             {
-                var nested = Enumerable.Reverse(path[(depth + 1)..]).Aggregate(value.DeepClone(), (inner, name) => new JsonObject { [name] = inner });
-                Insert(node, path[..depth], path[depth], nested);
+                Insert(node, path[..depth], path[depth], WrapInObjects(path[(depth + 1)..], value));
                 return;
             }
 
@@ -135,11 +134,11 @@ internal abstract class ConfigurationEditor
     {
         if (parent.Children is not [.., var last])
         {
-            Splice((parent.ValueStart + 1)..(parent.ValueStart + 1), Format(name, value, null));
+            Splice((parent.ValueStart + 1)..(parent.ValueStart + 1), Format(name, value, indent: null));
         }
         else if (GetIndent(last.Start) is not { } indent)
         {
-            Splice(last.End..last.End, $", {Format(name, value, null)}");
+            Splice(last.End..last.End, $", {Format(name, value, indent: null)}");
         }
         else
         {
@@ -206,6 +205,17 @@ internal abstract class ConfigurationEditor
     protected CommandException Invalid(string reason) =>
         new($"Cannot use {_file}: {reason.TrimEnd('.')}. Nothing was written. Correct the file, then run the command again.");
 
+    private static JsonNode WrapInObjects(string[] path, JsonNode value)
+    {
+        var nested = value.DeepClone();
+        for (var depth = path.Length - 1; depth >= 0; depth--)
+        {
+            nested = new JsonObject { [path[depth]] = nested };
+        }
+
+        return nested;
+    }
+
     private ConfigurationNode? Find(string[] path) => path.Aggregate<string, ConfigurationNode?>(Root, (node, name) => node?.Find(name));
 
     private int? FindComma(ConfigurationNode node)
@@ -264,7 +274,7 @@ internal abstract class ConfigurationEditor
         }
         else
         {
-            Splice(node.ValueStart..node.End, Format(null, value, GetIndent(node.Start)));
+            Splice(node.ValueStart..node.End, Format(name: null, value, GetIndent(node.Start)));
         }
     }
 

@@ -53,12 +53,23 @@ internal static class Print
     }
 
     /// <summary>Returns the members of a record and of its nested records.</summary>
-    public static IEnumerable<Field> Flatten(string prefix, object record) =>
-        record
-            .GetType()
-            .GetProperties()
-            .Select(property => new Field(prefix + GetName(property), property.GetValue(record)))
-            .SelectMany(row => row.Value is { } value and not Array && ApiRecord.IsRecordType(value.GetType()) ? Flatten($"{row.Name} ", value) : [row]);
+    public static IEnumerable<Field> Flatten(string prefix, object record)
+    {
+        foreach (var property in record.GetType().GetProperties())
+        {
+            var row = new Field(prefix + GetName(property), property.GetValue(record));
+            if (row.Value is null or Array || !ApiRecord.IsRecordType(row.Value.GetType()))
+            {
+                yield return row;
+                continue;
+            }
+
+            foreach (var nested in Flatten($"{row.Name} ", row.Value))
+            {
+                yield return nested;
+            }
+        }
+    }
 
     /// <summary>Prints escaped text to standard output or standard error, with <see cref="TextLayout.Wrap"/> on a terminal.</summary>
     public static void Wrapped(TextWriter writer, string text) => writer.WriteLine(TextLayout.Wrap(text, GetWidth(writer)));
@@ -92,11 +103,13 @@ internal static class Print
     public static void Verbatim(string text) => Terminal.Out.WriteLine(Terminal.IsOutputRedirected ? text : EscapeLines(text));
 
     /// <summary>Escapes each line of untrusted text with <see cref="EscapeLine"/>, preserving line breaks and tabs.</summary>
-    internal static string EscapeLines(string text) =>
-        string.Join(
-            '\n',
-            text.Replace("\r\n", "\n", StringComparison.Ordinal).Split('\n').Select(line => string.Join('\t', line.Split('\t').Select(EscapeLine)))
-        );
+    internal static string EscapeLines(string text)
+    {
+        var lines = text.Replace("\r\n", "\n", StringComparison.Ordinal).Split('\n');
+        return string.Join('\n', lines.Select(EscapeBetweenTabs));
+
+        static string EscapeBetweenTabs(string line) => string.Join('\t', line.Split('\t').Select(EscapeLine));
+    }
 
     /// <summary>Escapes untrusted text like <see cref="EscapeLines"/>. Later lines are indented, so that they cannot imitate the command's own lines.</summary>
     internal static string EscapeIndented(string text) => EscapeLines(text).Replace("\n", "\n  ", StringComparison.Ordinal);

@@ -65,12 +65,7 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         var after = await agentC.SolveAsync(Questions[2..], maxAttempts: 1);
         Report("learned", $"C imitates A on its questions and 2 new ones: {after.Count(run => run.Solved)} of {after.Count} answered", GetSuccess(after) == 1);
 
-        var byA = await GetBalanceAsync(a);
-        var byC = await GetBalanceAsync(c);
-        var sold = await GetBalanceAsync(b);
-        var matchesRuns = byA == runs.Sum(run => run.Spent) && byC == before.Concat(after).Sum(run => run.Spent);
-        var isBalanced = sold > 0 && sold == byA + byC && matchesRuns;
-        Report("ledger", $"balances match: A owes {byA}, C owes {byC}, B is owed {sold} USDC", isBalanced);
+        var sold = await VerifyLedgerAsync(a, b, c, spentByA: runs.Sum(run => run.Spent), spentByC: before.Concat(after).Sum(run => run.Spent));
         var lessons = (await CallAsync(c, new LessonsList(Author: a.Host.PeerId))).Lessons;
         return new DemoReport(_steps, [.. lessons.Select(lesson => lesson.Text)], GetSuccess(before), GetSuccess(after), sold);
     }
@@ -155,6 +150,18 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         var sent = await CountAsync("run", CircleName);
         var isPrivate = await CountAsync("run", "public") + await CountAsync("lesson", "public") == 0;
         Report("shared", $"A sent {sent} runs to its circle; the public received only outlines, without questions or answers", sent > 0 && isPrivate);
+    }
+
+    /// <summary>Verifies that the buyers' debts match their spending and the seller's balance. Returns that balance.</summary>
+    private async Task<decimal> VerifyLedgerAsync(DemoPeer a, DemoPeer b, DemoPeer c, decimal spentByA, decimal spentByC)
+    {
+        var owedByA = await GetBalanceAsync(a);
+        var owedByC = await GetBalanceAsync(c);
+        var sold = await GetBalanceAsync(b);
+        var matchesRuns = owedByA == spentByA && owedByC == spentByC;
+        var isBalanced = sold > 0 && sold == owedByA + owedByC && matchesRuns;
+        Report("ledger", $"balances match: A owes {owedByA}, C owes {owedByC}, B is owed {sold} USDC", isBalanced);
+        return sold;
     }
 
     private async Task<decimal> GetBalanceAsync(DemoPeer peer)

@@ -76,38 +76,18 @@ internal static class McpInstallCommand
         {
             name,
             yes,
-        }.WithHandler(
-            (parsed, cancellationToken) =>
-            {
-                var client = FindClient(parsed.GetValue(name)!);
-                var installer = new ClientInstaller(client, GetPatchDirectory(ServerEntryFeature.ReadCommand(client, [])));
-                var changed = installer.PlanUninstall().Changed;
-                if (changed.Count == 0)
-                {
-                    Print.Lines($"Hyperspace is not installed in {client.Title}. Checked {string.Join(" and ", client.Files)}.");
-                    return Task.FromResult(0);
-                }
-
-                foreach (var change in changed)
-                {
-                    Print.Lines(change.DescribeRemoval("Hyperspace"));
-                }
-
-                return ApplyAsync(parsed.GetValue(yes), installer.Uninstall, $"Uninstalled. Restart {client.Title}.", cancellationToken);
-            }
-        );
+        }.WithHandler((parsed, cancellationToken) => UninstallAsync(FindClient(parsed.GetValue(name)!), parsed.GetValue(yes), cancellationToken));
     }
 
     // Returns null to keep the choice of an earlier install.
-    private static bool? ChooseHooks(bool isRequested, bool isDeclined)
-    {
-        if (isRequested && isDeclined)
+    private static bool? ChooseHooks(bool isRequested, bool isDeclined) =>
+        (isRequested, isDeclined) switch
         {
-            throw CommandException.Usage("--hooks and --no-hooks cannot be combined. Pass one of them.");
-        }
-
-        return isRequested || isDeclined ? isRequested : null;
-    }
+            (true, true) => throw CommandException.Usage("--hooks and --no-hooks cannot be combined. Pass one of them."),
+            (true, false) => true,
+            (false, true) => false,
+            (false, false) => null,
+        };
 
     private static async Task<int> InstallAsync(
         McpClientConfiguration client,
@@ -128,6 +108,24 @@ internal static class McpInstallCommand
         changes.Notes.ForEach(Print.Lines);
         var done = $"Installed. Restart {client.Title}, then ask it to find a tool with hyperspace.";
         return await ApplyAsync(isConfirmed, () => installer.Install(server), done, cancellationToken);
+    }
+
+    private static Task<int> UninstallAsync(McpClientConfiguration client, bool isConfirmed, CancellationToken cancellationToken)
+    {
+        var installer = new ClientInstaller(client, GetPatchDirectory(ServerEntryFeature.ReadCommand(client, [])));
+        var changed = installer.PlanUninstall().Changed;
+        if (changed.Count == 0)
+        {
+            Print.Lines($"Hyperspace is not installed in {client.Title}. Checked {string.Join(" and ", client.Files)}.");
+            return Task.FromResult(0);
+        }
+
+        foreach (var change in changed)
+        {
+            Print.Lines(change.DescribeRemoval("Hyperspace"));
+        }
+
+        return ApplyAsync(isConfirmed, installer.Uninstall, $"Uninstalled. Restart {client.Title}.", cancellationToken);
     }
 
     // HYPERSPACE_NETWORK is ignored, because the client may start the peer without this shell's variables.

@@ -11,6 +11,8 @@ namespace Hyperspace.Host.Cli.Net;
 internal sealed class NetCommandDispatcher : IDisposable
 {
     private const int MaxCount = 100_000;
+    private const int DefaultEchoBytes = 32;
+    private const int MaxEchoBytes = 1 << 30;
     private readonly NetPeer _peer;
     private readonly NetGossipCommands _gossip;
     private readonly Dictionary<string, Func<NetRequest, CancellationToken, Task<NetReply>>> _commands;
@@ -110,7 +112,8 @@ internal sealed class NetCommandDispatcher : IDisposable
         var rtts = new List<double>();
         while (rtts.Count < count)
         {
-            rtts.Add((await _peer.Ping.PingAsync(peer, cancellationToken)).TotalMilliseconds);
+            var rtt = await _peer.Ping.PingAsync(peer, cancellationToken);
+            rtts.Add(rtt.TotalMilliseconds);
         }
 
         return new RoundTripsReply(rtts, Percentile(rtts, 0.5), Percentile(rtts, 0.99));
@@ -118,7 +121,7 @@ internal sealed class NetCommandDispatcher : IDisposable
 
     private async Task<NetReply> EchoAsync(NetRequest request, CancellationToken cancellationToken)
     {
-        var bytes = RequireInRange(request.Bytes, "bytes", fallback: 32, min: 0, max: 1 << 30);
+        var bytes = RequireInRange(request.Bytes, "bytes", DefaultEchoBytes, min: 0, MaxEchoBytes);
         var count = RequireInRange(request.Count, "count", fallback: 1, min: 1, MaxCount);
         var start = RealTime.Clock.GetTimestamp();
         var rounds = await _peer.Echo.EchoAsync(RequirePeerId(request), bytes, count, cancellationToken);

@@ -205,9 +205,11 @@ internal sealed class Settings
         {
             foreach (var (setting, value) in _given)
             {
-                if ((IsExplicit(setting, value) || !setting.IsDeployment) && shouldSave(setting, value, file.Get(setting)))
+                var isExplicit = IsExplicit(setting, value);
+                var isSavable = isExplicit || !setting.IsDeployment;
+                if (isSavable && shouldSave(setting, value, file.Get(setting)))
                 {
-                    file.Set(setting, value.Text, IsExplicit(setting, value));
+                    file.Set(setting, value.Text, isExplicit);
                 }
             }
         });

@@ -106,7 +106,8 @@ internal sealed class PracticeLoop(
     /// <summary>Starts from the guidance that the peer had when the session began, except for solutions of held-out tasks.</summary>
     private async Task LoadGuidanceAsync()
     {
-        var audience = (await api.CallAsync(new LearningReflect("success", ["Preview"], TaskType: tag, Preview: true), cancellationToken)).Audience;
+        var preview = await api.CallAsync(new LearningReflect("success", ["Preview"], TaskType: tag, Preview: true), cancellationToken);
+        var audience = preview.Audience;
         var known = await api.CallAsync(new LearningContext(tag, Limit: MaxKnownLessons, TokenBudget: MaxKnownTokens, Notes: "none"), cancellationToken);
         _known.AddRange(
             known
@@ -114,8 +115,11 @@ internal sealed class PracticeLoop(
                 .Select(lesson => new CurrentLesson(lesson.Id, lesson.Text, IsGenerated: false))
         );
         var lessons = _known.Select(lesson => PracticePrompts.Lesson(lesson.Text));
-        var examples = known.Exemplars.Where(run => IsUsable(run.RecordedAt, run.SharedWith) && !_heldOut.Exists(task => task.Text == $"{run.Input}"));
-        _guidance.AddRange(lessons.Concat(examples.Select(run => PracticePrompts.Example($"{run.Input}", $"{run.Output}"))).Order(StringComparer.Ordinal));
+        var examples = known
+            .Exemplars.Where(run => IsUsable(run.RecordedAt, run.SharedWith))
+            .Where(run => !_heldOut.Exists(task => task.Text == $"{run.Input}"))
+            .Select(run => PracticePrompts.Example($"{run.Input}", $"{run.Output}"));
+        _guidance.AddRange(lessons.Concat(examples).Order(StringComparer.Ordinal));
 
         // The model could repeat its guidance in a lesson or an example, so the session's audience must already have that guidance.
         bool IsUsable(DateTimeOffset? date, string readers) =>
@@ -127,7 +131,8 @@ internal sealed class PracticeLoop(
         var prompt = PracticePrompts.Propose(count, agent.Check, _training.Take(BatchSize), _rated.TakeLast(2 * BatchSize));
         var reply = await session.RunAsync("Proposing tasks", [new(prompt, Sample: _round)], cancellationToken);
         var lines = reply[0].Answer.Split('\n', StringSplitOptions.TrimEntries).Where(line => line.StartsWith('{'));
-        return (prompt, [.. lines.Select(line => PracticeTask.Parse(line.TrimEnd(','))).OfType<PracticeTask>().DistinctBy(task => task.Text).Take(count)]);
+        var tasks = lines.Select(line => PracticeTask.Parse(line.TrimEnd(','))).OfType<PracticeTask>();
+        return (prompt, [.. tasks.DistinctBy(task => task.Text).Take(count)]);
     }
 
     /// <summary>Attempts given and proposed tasks, and rewards the proposer. Returns the attempts by task, with the frontier first.</summary>
@@ -136,17 +141,7 @@ internal sealed class PracticeLoop(
         var (prompt, proposed) = await ProposeAsync(ProposalsPerRound);
         var texts = _heldOut.Concat(_training).Concat(proposed).Select(task => task.Text).Concat(_rated.Select(task => task.Task));
         var clusters = PracticeRules.GroupSimilar(texts, text => text);
-        List<AgentRequest> requests =
-        [
-            .. from task in given.Union(proposed.Where(task => !RevealsHeldOut(task)))
-            from sample in Enumerable.Range(_round * samples, samples)
-            select new AgentRequest(PracticePrompts.Solve(_guidance, task), task, sample),
-        ];
-        var results = await session.RunAsync($"Round {_round}: solving", requests, cancellationToken);
-        var groups = requests
-            .Zip(results, (asked, result) => new Rollout(asked.Task!, asked.Prompt, result))
-            .Where(run => run.Result.Passed is not null)
-            .ToLookup(run => run.Task);
+        var groups = await SolveAsync(given.Union(proposed.Where(task => !RevealsHeldOut(task))), samples);
         ExportRollouts(groups);
 
         var rated = (
@@ -154,10 +149,7 @@ internal sealed class PracticeLoop(
             let rate = groups[task].Average(run => (double?)run.Reward)
             select new RatedTask(task.Text, rate, PracticeRules.GetTaskReward(rate ?? 0, GetSimilar(task).Count - 1))
         ).ToList();
-        foreach (var (task, (_, rate, reward)) in proposed.Zip(rated))
-        {
-            Export("proposer", prompt, task.Json, reward, PracticeRules.GetAdvantage(reward, rated.ConvertAll(other => other.Reward)), rate);
-        }
+        ExportProposals(prompt, proposed, rated);
 
         _rated.AddRange(rated);
         return [.. groups.OrderByDescending(group => PracticeRules.IsOnFrontier(group.Average(run => run.Reward)))];
@@ -168,6 +160,31 @@ internal sealed class PracticeLoop(
         bool RevealsHeldOut(PracticeTask task) =>
             _heldOut.Exists(other => other.Text == task.Text)
             || (_heldOut.IntersectBy(GetSimilar(task), other => other.Text).Any() && !_training.IntersectBy(GetSimilar(task), other => other.Text).Any());
+    }
+
+    private async Task<ILookup<PracticeTask, Rollout>> SolveAsync(IEnumerable<PracticeTask> tasks, int samples)
+    {
+        List<AgentRequest> requests =
+        [
+            .. from task in tasks
+            from sample in Enumerable.Range(_round * samples, samples)
+            select new AgentRequest(PracticePrompts.Solve(_guidance, task), task, sample),
+        ];
+        var results = await session.RunAsync($"Round {_round}: solving", requests, cancellationToken);
+        return requests
+            .Zip(results, (asked, result) => new Rollout(asked.Task!, asked.Prompt, result))
+            .Where(run => run.Result.Passed is not null)
+            .ToLookup(run => run.Task);
+    }
+
+    private void ExportProposals(string prompt, List<PracticeTask> proposed, List<RatedTask> rated)
+    {
+        var rewards = rated.ConvertAll(other => other.Reward);
+        foreach (var (task, rating) in proposed.Zip(rated))
+        {
+            var advantage = PracticeRules.GetAdvantage(rating.Reward, rewards);
+            Export("proposer", prompt, task.Json, rating.Reward, advantage, rating.SuccessRate);
+        }
     }
 
     private void ExportRollouts(ILookup<PracticeTask, Rollout> groups)
@@ -222,7 +239,8 @@ internal sealed class PracticeLoop(
     private async Task<List<string>> KeepLessonIfBetterAsync(string text, HeldOutScore current)
     {
         List<string> guidance = [PracticePrompts.Lesson(text)];
-        if (await TestCandidateAsync("the lesson", guidance, current) is not { } score)
+        var score = await TestCandidateAsync("the lesson", guidance, current);
+        if (score is null)
         {
             return [];
         }
@@ -240,12 +258,18 @@ internal sealed class PracticeLoop(
     {
         var examples = solved.ExceptBy(_examples.Select(example => example.Run.Task), run => run.Task).Take(BatchSize).ToList();
         var guidance = examples.ConvertAll(run => PracticePrompts.Example(run.Task.Text, run.Result.Answer));
-        if (examples.Count == 0 || await TestCandidateAsync("the examples", guidance, current) is not { } set)
+        if (examples.Count == 0)
         {
             return [];
         }
 
-        var evidence = $"{set.Passed} of {set.Tasks} held-out tasks passed with this set of examples and {current.Passed} without.";
+        var score = await TestCandidateAsync("the examples", guidance, current);
+        if (score is null)
+        {
+            return [];
+        }
+
+        var evidence = $"{score.Passed} of {score.Tasks} held-out tasks passed with this set of examples and {current.Passed} without.";
         _examples.AddRange(examples.Select(run => (run, evidence)));
         return guidance;
     }

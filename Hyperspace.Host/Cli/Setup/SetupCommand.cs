@@ -102,7 +102,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         await ConfirmAsync();
 
         await StartAsync(managedService);
-        var failedClients = clients.FindAll(client => !client.TryApply());
+        var areClientsApplied = TryApplyAll(clients);
         using var api = ApiClient.ForDataDirectory(data);
         var circle = await EnterCircleAsync(api, ticket, options);
         if (circle is { Role: not "reader" })
@@ -119,7 +119,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         var (isPeerBroken, isSetupBroken) = await DiagnoseAsync(api);
 
         // Repeating setup cannot fix the peer's own findings, such as a missing internet connection.
-        var code = failedClients.Count > 0 || isSetupBroken ? 1 : importCode;
+        var code = areClientsApplied && !isSetupBroken ? importCode : 1;
         Print.Lines(code == 0 ? "\nSetup is complete. Restart your coding agents." : "\nFix the problems above, then run 'hyperspace setup' again.");
         if (circle is { Role: "admin", Members: 1 })
         {
@@ -127,6 +127,18 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         }
 
         return code;
+    }
+
+    /// <summary>Applies every plan, even after a failure. Returns whether all succeeded.</summary>
+    private static bool TryApplyAll(IEnumerable<ClientPlan> clients)
+    {
+        var succeeded = true;
+        foreach (var client in clients)
+        {
+            succeeded &= client.TryApply();
+        }
+
+        return succeeded;
     }
 
     private async Task ConfirmAsync()
@@ -168,11 +180,11 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         }
 
         await BackgroundPeer.EnsureRunningAsync(data, cancellationToken);
-        var failedClients = ClientPlan.ForDetected(data).FindAll(client => client.IsConnected && !client.TryApply());
+        var areClientsApplied = TryApplyAll(ClientPlan.ForDetected(data).Where(client => client.IsConnected));
         Print.Lines("The peer is running this version.");
         var findings = (await SetupDiagnosis.AskPeerAsync(data, cancellationToken))?.Findings ?? [];
         Print.Notices(findings.Where(found => found.Part == SharingFindings.Repositories).Select(found => $"{found.Problem} {found.Remedy}"));
-        return failedClients.Count > 0 ? 1 : 0;
+        return areClientsApplied ? 0 : 1;
     }
 
     private string? TakeTicket()
@@ -334,8 +346,14 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
 
     private Task<Circle?> EnterCircleAsync(ApiClient api, string? ticket, PeerOptions options)
     {
-        var step = new CircleSetup(api, parsed.GetValue(NoSkills) || parsed.GetValue(AlwaysOn) ? [] : options.SkillFolders.Installed, cancellationToken);
-        return ticket is null ? step.CreateAsync(parsed.GetValue(CommonOptions.Circle)) : step.JoinAsync(ticket, parsed.GetValue(Ticket) is null);
+        var skipsSkills = parsed.GetValue(NoSkills) || parsed.GetValue(AlwaysOn);
+        var step = new CircleSetup(api, skipsSkills ? [] : options.SkillFolders.Installed, cancellationToken);
+        if (ticket is null)
+        {
+            return step.CreateAsync(parsed.GetValue(CommonOptions.Circle));
+        }
+
+        return step.JoinAsync(ticket, isFromEnvironment: parsed.GetValue(Ticket) is null);
     }
 
     private async Task<int> SetUpServerAsync(string? ticket)
@@ -397,13 +415,14 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         await WaitForRelayAsync(api, expectsRelay);
 
         // The teammate's peer would otherwise disclose more than this user chose to.
-        var privacy = (options.Network == NetworkMode.Circles ? " --network circles" : "") + (options.Share == ShareMode.None ? " --share none" : "");
+        var networkOption = options.Network == NetworkMode.Circles ? " --network circles" : "";
+        var shareOption = options.Share == ShareMode.None ? " --share none" : "";
         var invitation = await api.CallAsync(new CircleInvite(circle), cancellationToken);
         Print.Lines("Send this command privately to a teammate. They join as soon as you are both online:");
 
         // The installer cannot change the PATH of the terminal in which it ran. A teammate may also have installed a package.
         var path = OperatingSystem.IsWindows() ? "" : "PATH=\"$PATH:$HOME/.local/bin\" ";
-        Print.Verbatim($"\n  {path}hyperspace setup {invitation.Ticket}{privacy}\n");
+        Print.Verbatim($"\n  {path}hyperspace setup {invitation.Ticket}{networkOption}{shareOption}\n");
         Print.Lines("If a recovery key is shown above, move it to a password manager now.");
         Print.Lines($"The ticket admits one machine within 24 hours. For another ticket, run: hyperspace circle invite {circle}");
     }

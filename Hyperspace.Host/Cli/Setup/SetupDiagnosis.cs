@@ -190,7 +190,9 @@ internal static class SetupDiagnosis
             var lesson = await api.CallAsync(new LessonsAdd(text, Audience: "private"), cancellationToken);
             try
             {
-                return await ReachesHookAsync(data, [new() { ["hook_event_name"] = "UserPromptSubmit", ["prompt"] = text }], text, cancellationToken)
+                Dictionary<string, object> prompt = new() { ["hook_event_name"] = "UserPromptSubmit", ["prompt"] = text };
+                var isDelivered = await ReachesHookAsync(data, [prompt], text, cancellationToken);
+                return isDelivered
                     ? null
                     : Findings.Broken("hooks", "A test lesson did not reach the hook.", "Check that curl supports --unix-socket, and see 'hyperspace logs'.");
             }

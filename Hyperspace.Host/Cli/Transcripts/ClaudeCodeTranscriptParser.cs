@@ -46,8 +46,9 @@ internal sealed partial class ClaudeCodeTranscriptParser(RunCollector runs)
         {
             runs.End(TranscriptRunOutcome.Interrupted);
         }
-        else if (ReadNotification(text, at))
+        else if (IsNotification(text))
         {
+            ReadNotification(text, at);
             _command = null;
         }
         else if (IsStartedByTimerOrAgent(line))
@@ -104,26 +105,26 @@ internal sealed partial class ClaudeCodeTranscriptParser(RunCollector runs)
         // The result of a background task arrives later, in a notification.
         else if (details.FindString("backgroundTaskId") is null && !details.IsTrue("isAsync"))
         {
-            runs.AddToolResult(id, text, !isError && !details.IsTrue("interrupted"), at);
+            runs.AddToolResult(id, text, ok: !isError && !details.IsTrue("interrupted"), at);
         }
     }
 
-    /// <summary>Records the result of a background task. Returns false if the text is not a task notification.</summary>
-    private bool ReadNotification(string text, DateTimeOffset? at)
+    private static bool IsNotification(string text) => text.StartsWith("<task-notification>", StringComparison.Ordinal);
+
+    /// <summary>Records the result of a background task. Ignores text that is not a task notification.</summary>
+    private void ReadNotification(string text, DateTimeOffset? at)
     {
-        if (!text.StartsWith("<task-notification>", StringComparison.Ordinal))
+        if (!IsNotification(text))
         {
-            return false;
+            return;
         }
 
         var fields = NotificationField().Matches(text).ToLookup(field => field.Groups[1].Value, field => field.Groups[2].Value);
         var status = fields["status"].FirstOrDefault();
         if (status is "completed" or "failed")
         {
-            runs.AddToolResult(fields["tool-use-id"].FirstOrDefault() ?? "", fields["summary"].FirstOrDefault() ?? "", status == "completed", at);
+            runs.AddToolResult(fields["tool-use-id"].FirstOrDefault() ?? "", fields["summary"].FirstOrDefault() ?? "", ok: status == "completed", at);
         }
-
-        return true;
     }
 
     private void ReadAssistant(JsonElement line, JsonElement message, DateTimeOffset? at)

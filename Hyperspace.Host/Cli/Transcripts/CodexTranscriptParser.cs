@@ -100,14 +100,16 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
         var id = GetCallId(item);
         var status = item.FindString("status");
         AddCall(id, tool, input, at);
-        _statuses[id] = status == "completed";
-        if (status == "declined" || (status != "completed" && tool != "exec_command" && Denial().IsMatch(output ?? "")))
+        var isCompleted = status == "completed";
+        _statuses[id] = isCompleted;
+        var mayReportDenial = !isCompleted && tool != "exec_command";
+        if (status == "declined" || (mayReportDenial && Denial().IsMatch(output ?? "")))
         {
             runs.Deny(id);
         }
         else
         {
-            runs.AddToolResult(id, output ?? "", status == "completed", at);
+            runs.AddToolResult(id, output ?? "", ok: isCompleted, at);
         }
     }
 
@@ -134,7 +136,7 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
             case "web_search_call":
                 // The model provider runs the search, so the transcript has no result line and sometimes no ID.
                 runs.AddToolCall(id, "web_search", item.FindMember("action") ?? default, at);
-                runs.AddToolResult(id, "", item.FindString("status") != "failed", at);
+                runs.AddToolResult(id, output: "", ok: item.FindString("status") != "failed", at);
                 break;
             case "function_call_output" or "custom_tool_call_output":
                 ReadOutput(id, item.FindMember("output"), at);

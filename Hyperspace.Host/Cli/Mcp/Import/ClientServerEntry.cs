@@ -38,7 +38,8 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
                 return server with { SkipReason = "It is Hyperspace's own server." };
             }
 
-            if (Take("type", "transport")?.ToString() is { } type && !Transports.Contains(type))
+            var type = Take("type", "transport")?.ToString();
+            if (type is not null && !Transports.Contains(type))
             {
                 _missing.Add($"The transport '{type}' is not supported. Use stdio, HTTP or SSE.");
             }
@@ -84,7 +85,8 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
             }
         }
 
-        if (Take("envFile") is { } file)
+        var file = Take("envFile");
+        if (file is not null)
         {
             foreach (var (name, value) in ClientVariables.ReadEnvFile(ToFullPath(file)).Reverse())
             {
@@ -98,7 +100,8 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
     private BridgeRegisterMcpServer ConvertCommand()
     {
         var env = TakeEnvironment();
-        var cwd = Take("cwd") is { } directory ? ToFullPath(directory) : variables.Workspace;
+        var directory = Take("cwd");
+        var cwd = directory is null ? variables.Workspace : ToFullPath(directory);
         _serverVariables = [.. env.Select(variable => variable.Key)];
 
         List<string> command = entry["command"] is JsonArray ? TakeList("command")! : [$"{Take("command")}"];
@@ -110,10 +113,14 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
         }
 
         // The client ran the server without a sandbox. The paths in the entry show which files it needs.
-        var written = line.Skip(1).Where(argument => Path.IsPathFullyQualified(argument) || argument.Split('/')[0] is "." or "..");
-        var paths = written.Where(argument => !ScriptExtensions.Contains(Path.GetExtension(argument))).Select(argument => Path.GetFullPath(argument, cwd));
-        var read = env.Values.Where(value => Path.IsPathFullyQualified(value) && File.Exists(value)).Distinct();
-        return new($"stdio://{line[0]}", line[1..], env, AllowRead: [.. read], AllowWrite: [.. paths.Where(Path.Exists).Distinct()], Cwd: cwd);
+        var writable = line.Skip(1)
+            .Where(argument => Path.IsPathFullyQualified(argument) || argument.Split('/')[0] is "." or "..")
+            .Where(argument => !ScriptExtensions.Contains(Path.GetExtension(argument)))
+            .Select(argument => Path.GetFullPath(argument, cwd))
+            .Where(Path.Exists)
+            .Distinct();
+        var readable = env.Values.Where(value => Path.IsPathFullyQualified(value) && File.Exists(value)).Distinct();
+        return new($"stdio://{line[0]}", line[1..], env, AllowRead: [.. readable], AllowWrite: [.. writable], Cwd: cwd);
     }
 
     private BridgeRegisterMcpServer ConvertUrl()
@@ -122,15 +129,17 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
         var headers = TakeMap("headers", "http_headers");
         foreach (var (header, name) in TakeMap("env_http_headers"))
         {
-            headers[header] = GetRequired($"{name}");
+            headers[header] = GetRequired(name);
         }
 
-        if (Take("bearer_token_env_var") is { } token)
+        var tokenVariable = Take("bearer_token_env_var");
+        if (tokenVariable is not null)
         {
-            headers["Authorization"] = $"Bearer {GetRequired($"{token}")}";
+            headers["Authorization"] = $"Bearer {GetRequired(tokenVariable.ToString())}";
         }
 
-        if (Take("headersHelper") is not null)
+        var headersHelper = Take("headersHelper");
+        if (headersHelper is not null)
         {
             _missing.Add("headersHelper is not supported. Import the server's URL with --header.");
         }
