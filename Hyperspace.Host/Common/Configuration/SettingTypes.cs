@@ -17,6 +17,7 @@ internal static class SettingTypes
     private const string Unlimited = "unlimited";
     private const int MaxStripeIdLength = 512;
     private const int MaxClusterNameLength = 64;
+    private const int MaxDurationDays = 30;
 
     public static SettingType<string> Text { get; } = new(v => v.Text);
 
@@ -69,21 +70,7 @@ internal static class SettingTypes
             }
         );
 
-    public static SettingType<DatabaseUrl?> PostgresUrl { get; } =
-        new(v =>
-        {
-            if (v.Text.Length == 0)
-            {
-                return null;
-            }
-
-            if (!DatabaseUrl.TryParse(v.Text, out var url, out var error))
-            {
-                throw v.Error(error);
-            }
-
-            return url;
-        });
+    public static SettingType<DatabaseUrl?> PostgresUrl { get; } = new(ParsePostgresUrl);
 
     public static SettingType<string> ClusterName { get; } = new(ParseClusterName);
 
@@ -138,12 +125,23 @@ internal static class SettingTypes
 
     /// <summary>Returns a type that also accepts the empty string, as null. <paramref name="emptyRank"/> is the rank of the behavior without a value.</summary>
     public static SettingType<T?> Optional<T>(SettingType<T> type, decimal emptyRank = 0)
-        where T : struct =>
-        new(v => v.Text.Length == 0 ? null : type.Parse(v), value => value is { } set ? type.Format!(set) : "")
+        where T : struct
+    {
+        var optional = new SettingType<T?>(Parse, Format) { IsFlag = type.IsFlag };
+        if (type.Rank is not { } rank)
         {
-            IsFlag = type.IsFlag,
-            Rank = type.Rank is { } rank ? v => v.Text.Length == 0 ? emptyRank : rank(v) : null,
+            return optional;
+        }
+
+        return optional with
+        {
+            Rank = value => value.Text.Length == 0 ? emptyRank : rank(value),
         };
+
+        T? Parse(SettingValue given) => given.Text.Length == 0 ? null : type.Parse(given);
+
+        string Format(T? parsed) => parsed is null ? "" : type.Format!(parsed.Value);
+    }
 
     /// <summary>Returns a type for an optional HTTP or HTTPS URL. Errors omit the URL, which can contain a password.</summary>
     public static SettingType<Uri?> Url(string expected, Func<Uri, bool> isValid) =>
@@ -256,6 +254,21 @@ internal static class SettingTypes
         return new ClusterEndpoint(text[..colon], port);
     }
 
+    private static DatabaseUrl? ParsePostgresUrl(SettingValue value)
+    {
+        if (value.Text.Length == 0)
+        {
+            return null;
+        }
+
+        if (!DatabaseUrl.TryParse(value.Text, out var url, out var error))
+        {
+            throw value.Error(error);
+        }
+
+        return url;
+    }
+
     private static string ParseClusterName(SettingValue value)
     {
         var hasValidCharacters = value.Text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
@@ -329,12 +342,12 @@ internal static class SettingTypes
             [.., 'd'] => TimeSpan.FromDays(count),
             _ => TimeSpan.Zero,
         };
-        if (duration.TotalDays is > 0 and <= 30)
+        if (duration.TotalDays is > 0 and <= MaxDurationDays)
         {
             return duration;
         }
 
-        throw value.Invalid("duration", "1s to 30d, such as 90s, 10m, 12h or 7d");
+        throw value.Invalid("duration", $"1s to {MaxDurationDays}d, such as 90s, 10m, 12h or 7d");
     }
 
     private static TimeSpan ParseDays(SettingValue value)
