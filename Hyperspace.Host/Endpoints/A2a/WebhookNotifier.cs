@@ -21,6 +21,7 @@ internal sealed partial class WebhookNotifier : IDisposable
 {
     private const string FileName = "webhooks.json";
     private const int MaxAttempts = 4;
+    private const int BackoffFactor = 4;
     private const int MaxWebhooks = 1000;
     private const int MaxWebhooksPerTask = 10;
     private static readonly TimeSpan PostTimeout = TimeSpan.FromSeconds(15);
@@ -71,10 +72,8 @@ internal sealed partial class WebhookNotifier : IDisposable
         var hook = Webhook.Parse(task.Value, given);
         lock (_gate)
         {
-            if (
-                !_hooks.ContainsKey((hook.TaskId, hook.Id))
-                && (_hooks.Count >= MaxWebhooks || _hooks.Keys.Count(k => k.TaskId == hook.TaskId) >= MaxWebhooksPerTask)
-            )
+            var isNew = !_hooks.ContainsKey((hook.TaskId, hook.Id));
+            if (isNew && IsAtLimit(hook.TaskId))
             {
                 throw new A2aException(
                     A2aError.InvalidParams,
@@ -131,6 +130,8 @@ internal sealed partial class WebhookNotifier : IDisposable
     }
 
     public void Dispose() => _http.Dispose();
+
+    private bool IsAtLimit(string taskId) => _hooks.Count >= MaxWebhooks || _hooks.Keys.Count(key => key.TaskId == taskId) >= MaxWebhooksPerTask;
 
     private void Start(Webhook hook)
     {
@@ -205,28 +206,34 @@ internal sealed partial class WebhookNotifier : IDisposable
         return [];
     }
 
+    private static HttpRequestMessage CreateRequest(Webhook hook, string notification)
+    {
+        var request = new HttpRequestMessage(HttpMethod.Post, hook.Url)
+        {
+            Content = new StringContent(notification, new MediaTypeHeaderValue(hook.IsOlder ? "application/json" : "application/a2a+json", "utf-8")),
+        };
+        if (hook.Token is not null)
+        {
+            request.Headers.TryAddWithoutValidation("X-A2A-Notification-Token", hook.Token);
+        }
+
+        if (hook.Scheme is not null)
+        {
+            request.Headers.TryAddWithoutValidation("Authorization", $"{hook.Scheme} {hook.Credentials}");
+        }
+
+        return request;
+    }
+
     private async Task PostAsync(Webhook hook, string notification, CancellationToken stopping)
     {
         var backoff = InitialBackoff;
-        for (var attempt = 1; ; attempt++, backoff *= 4)
+        for (var attempt = 1; ; attempt++)
         {
             string reason;
             try
             {
-                using var request = new HttpRequestMessage(HttpMethod.Post, hook.Url)
-                {
-                    Content = new StringContent(notification, new MediaTypeHeaderValue(hook.IsOlder ? "application/json" : "application/a2a+json", "utf-8")),
-                };
-                if (hook.Token is not null)
-                {
-                    request.Headers.TryAddWithoutValidation("X-A2A-Notification-Token", hook.Token);
-                }
-
-                if (hook.Scheme is not null)
-                {
-                    request.Headers.TryAddWithoutValidation("Authorization", $"{hook.Scheme} {hook.Credentials}");
-                }
-
+                using var request = CreateRequest(hook, notification);
                 using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stopping);
                 if (response.IsSuccessStatusCode)
                 {
@@ -235,7 +242,7 @@ internal sealed partial class WebhookNotifier : IDisposable
 
                 reason = $"the receiver returned HTTP {(int)response.StatusCode}";
             }
-            catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !stopping.IsCancellationRequested)
+            catch (Exception e) when ((e is HttpRequestException or TaskCanceledException) && !stopping.IsCancellationRequested)
             {
                 reason = e.Message;
             }
@@ -247,6 +254,7 @@ internal sealed partial class WebhookNotifier : IDisposable
             }
 
             await Task.Delay(backoff, RealTime.Clock, stopping);
+            backoff *= BackoffFactor;
         }
     }
 

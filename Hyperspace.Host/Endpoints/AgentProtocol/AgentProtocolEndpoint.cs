@@ -60,7 +60,7 @@ internal static partial class AgentProtocolEndpoint
         MapThreads(api);
         MapRuns(api, "/runs");
         MapRuns(api, "/threads/{thread}/runs");
-        api.MapRoute("POST", "/runs/search", ProtocolFields.SearchRuns, call => call.Get<ProtocolRuns>().SearchAsync(null, call.Body, call.Aborted));
+        api.MapRoute("POST", "/runs/search", ProtocolFields.SearchRuns, call => call.Get<ProtocolRuns>().SearchAsync(threadId: null, call.Body, call.Aborted));
         api.MapRoute("GET", "/threads/{thread}/runs", ProtocolFields.ListRuns, call =>
             call.Get<ProtocolRuns>().SearchAsync(call.ThreadId, call.Query, call.Aborted)
         );
@@ -91,7 +91,7 @@ internal static partial class AgentProtocolEndpoint
         api.MapRoute("POST", "/threads/{thread}/history", ProtocolFields.PostHistory, call =>
             call.Get<ProtocolThreads>().GetHistoryAsync(call.ThreadId!, call.Body, call.Aborted)
         );
-        api.MapRoute("GET", "/threads/{thread}/state", ProtocolFields.GetState, call => GetCheckpointAsync(call, null));
+        api.MapRoute("GET", "/threads/{thread}/state", ProtocolFields.GetState, call => GetCheckpointAsync(call, id: null));
         api.MapRoute("GET", "/threads/{thread}/state/{id}", ProtocolFields.GetState, call => GetCheckpointAsync(call, call.GetPathParameter("id")));
         api.MapRoute("POST", "/threads/{thread}/state/checkpoint", ProtocolFields.PostState, call =>
             GetCheckpointAsync(call, call.Body.FindMember("checkpoint")?.FindString("checkpoint_id"))
@@ -136,7 +136,7 @@ internal static partial class AgentProtocolEndpoint
         });
         api.MapRoute("POST", runs + "/{run}/cancel", ProtocolFields.CancelRun, async call =>
         {
-            await call.Get<ProtocolRuns>().CancelAsync(await GetRunAsync(call), call.Query.FindString("action") == "rollback", call.Aborted);
+            await call.Get<ProtocolRuns>().CancelAsync(await GetRunAsync(call), isRollback: call.Query.FindString("action") == "rollback", call.Aborted);
             return null;
         });
         api.MapRoute("DELETE", runs + "/{run}", RequestFields.None, async call =>
@@ -199,7 +199,8 @@ internal static partial class AgentProtocolEndpoint
             // Send spaces before the response to keep the connection open.
             var ended = runs.WaitAsync(run, call.Aborted);
             await call.WaitWithKeepAliveAsync(ended, " ", Json);
-            return isLangGraphClient ? await runs.GetValuesAsync(await ended, call.Aborted) : await runs.GetResultAsync(await ended, call.Aborted);
+            var stopped = await ended;
+            return isLangGraphClient ? await runs.GetValuesAsync(stopped, call.Aborted) : await runs.GetResultAsync(stopped, call.Aborted);
         }
         catch (OperationCanceledException) when (call.Aborted.IsCancellationRequested && cancelOnDisconnect)
         {
@@ -218,9 +219,8 @@ internal static partial class AgentProtocolEndpoint
 
         try
         {
-            await SendAsync(call, runs.StreamAsync(run, RunRequest.ParseStreamModes(modes), endsAtInterrupt: true, call.Aborted), e =>
-                FormatEvent(e.Event, e.Data)
-            );
+            var events = runs.StreamAsync(run, RunRequest.ParseStreamModes(modes), endsAtInterrupt: true, call.Aborted);
+            await SendAsync(call, events, e => FormatEvent(e.Event, e.Data));
         }
         catch (OperationCanceledException) when (call.Aborted.IsCancellationRequested && cancelOnDisconnect)
         {
@@ -306,7 +306,8 @@ internal static partial class AgentProtocolEndpoint
             var queryFields = fields.IsQuery ? fields : RequestFields.None;
             bodyFields.Validate(call.Body, "");
             queryFields.Validate(call.Query, "");
-            if (await handler(call) is { } json)
+            var json = await handler(call);
+            if (json is not null)
             {
                 await call.WriteAsync(json == ProtocolCall.Null ? "null" : json.ToJsonString(JsonText.Plain), Json);
             }

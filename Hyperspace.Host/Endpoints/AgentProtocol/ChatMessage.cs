@@ -70,7 +70,7 @@ internal sealed record ChatMessage(string Id, string Role, string Text, string? 
             // LangChain serializes an instance as the path of its class, such as HumanMessage, and the constructor's arguments.
             JsonValueKind.Object when message.FindMember("kwargs") is { ValueKind: JsonValueKind.Object } arguments => ParseObject(
                 arguments,
-                message.FindMember("id").EnumerateItems().LastOrDefault().ToString().Split("Message")[0].ToLowerInvariant()
+                GetTypeFromClass(message)
             ),
             JsonValueKind.Object => ParseObject(message),
             JsonValueKind.String => new ChatMessage(Guid.NewGuid().ToString(), "user", message.GetString()!),
@@ -81,6 +81,13 @@ internal sealed record ChatMessage(string Id, string Role, string Text, string? 
                 "Invalid 'messages': expected objects such as {\"role\":\"user\",\"content\":\"…\"}, [role, content] pairs or strings."
             ),
         };
+
+    // Turns a class path that ends in HumanMessage into "human".
+    private static string GetTypeFromClass(JsonElement message)
+    {
+        var className = message.FindMember("id").EnumerateItems().LastOrDefault().ToString();
+        return className.Split("Message")[0].ToLowerInvariant();
+    }
 
     private static ChatMessage ParseObject(JsonElement message, string? className = null)
     {

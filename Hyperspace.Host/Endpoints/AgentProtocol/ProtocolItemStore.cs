@@ -24,6 +24,8 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
     private const int MaxQueryResults = 100;
     private const int DefaultNamespaceLimit = 100;
     private const int HashBytes = 16;
+    private const string SessionPrefix = "item-";
+    private const string Wildcard = "*";
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
     private readonly StripedLock _itemLocks = new();
 
@@ -91,7 +93,7 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
         var depth = A2aTaskService.ReadInteger(body, "max_depth") ?? MaxDepth;
         var offset = A2aTaskService.ReadInteger(body, "offset") ?? 0;
         var limit = A2aTaskService.ReadInteger(body, "limit") ?? DefaultNamespaceLimit;
-        var notes = await ScanAsync(GetTag(prefix.TakeWhile(name => name != "*")), cancellationToken);
+        var notes = await ScanAsync(GetTag(prefix.TakeWhile(name => name != Wildcard)), cancellationToken);
         if (notes.Count >= ThreadLimits.MaxScannedNotes)
         {
             throw CreateScanError(notes.Count);
@@ -106,7 +108,7 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
         return [.. all.Skip(offset).Take(limit)];
 
         static bool Matches(IEnumerable<string> names, IReadOnlyList<string> pattern) =>
-            names.Select((name, i) => pattern[i] == "*" ? "*" : name).SequenceEqual(pattern);
+            names.Select((name, i) => pattern[i] == Wildcard ? Wildcard : name).SequenceEqual(pattern);
     }
 
     private static IReadOnlyList<string> ParseNamespace(JsonElement? given) => [.. given.EnumerateItems().Select(name => name.GetString()!)];
@@ -123,7 +125,7 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
 
     private static JsonArray ToJson(IReadOnlyList<string> names) => [.. names.Select(n => JsonValue.Create(n))];
 
-    private static string GetSessionId(IReadOnlyList<string> space, string key) => "item-" + ComputeHash([.. space, key]);
+    private static string GetSessionId(IReadOnlyList<string> space, string key) => SessionPrefix + ComputeHash([.. space, key]);
 
     private static string GetTag(IEnumerable<string> space) => "items-" + ComputeHash([.. space]);
 
@@ -136,7 +138,7 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
     // An item has two notes while it is being replaced, or if a crash interrupted the replacement. The newest note is the item.
     private static IEnumerable<JsonObject> ParseItems(IEnumerable<MemoryNote> notes, bool isScored = false) =>
         notes
-            .Where(note => note.SessionId.Value.StartsWith("item-", StringComparison.Ordinal) && note.Content.StartsWith('{'))
+            .Where(note => note.SessionId.Value.StartsWith(SessionPrefix, StringComparison.Ordinal) && note.Content.StartsWith('{'))
             .GroupBy(note => note.SessionId)
             .Select(versions => isScored ? versions.MaxBy(note => note.At)! : versions.First())
             .Select(note => ParseItem(note, isScored));

@@ -54,29 +54,12 @@ internal static class ProtocolRunMapper
         // The task was created through another API.
         if (A2aTaskMapper.GetOriginalMessage(task)?["parts"] is not JsonArray parts)
         {
-            var text = StrictJson.ParseNode(task.Request.Input) switch
-            {
-                JsonValue input => input.ToString(),
-                JsonObject input => ((input["messages"] as JsonArray)?.LastOrDefault() as JsonObject)?["content"]?.ToString(),
-                _ => null,
-            };
+            var text = FindInputText(task);
             return text is null ? [] : [new ChatMessage($"{task.Id}-0", "user", text)];
         }
 
-        return parts
-            .OfType<JsonObject>()
-            .Where(part => part["text"] is not null)
-            .Select(
-                (part, i) =>
-                {
-                    var metadata = part["metadata"] as JsonObject;
-                    return new ChatMessage(
-                        metadata?["id"]?.ToString() ?? $"{task.Id}-{i}",
-                        ChatMessage.ParseRole(metadata?["role"]?.ToString()),
-                        part["text"]!.ToString()
-                    );
-                }
-            );
+        var textParts = parts.OfType<JsonObject>().Where(part => part["text"] is not null);
+        return textParts.Select((part, index) => ToMessage(part, defaultId: $"{task.Id}-{index}"));
     }
 
     /// <summary>Converts a task to an Agent Protocol run object.</summary>
@@ -112,7 +95,27 @@ internal static class ProtocolRunMapper
         return new JsonObject { ["error"] = code, ["message"] = message };
     }
 
-    private static JsonObject? GetOwnContext(TaskView task) => (StrictJson.ParseNode(task.Request.Context ?? "null") as JsonObject)?[ContextName] as JsonObject;
+    private static string? FindInputText(TaskView task) =>
+        StrictJson.ParseNode(task.Request.Input) switch
+        {
+            JsonValue input => input.ToString(),
+            JsonObject input when input["messages"] is JsonArray and [.., JsonObject last] => last["content"]?.ToString(),
+            _ => null,
+        };
+
+    private static ChatMessage ToMessage(JsonObject part, string defaultId)
+    {
+        var metadata = part["metadata"] as JsonObject;
+        var id = metadata?["id"]?.ToString() ?? defaultId;
+        var role = ChatMessage.ParseRole(metadata?["role"]?.ToString());
+        return new ChatMessage(id, role, part["text"]!.ToString());
+    }
+
+    private static JsonObject? GetOwnContext(TaskView task)
+    {
+        var context = StrictJson.ParseNode(task.Request.Context ?? "null") as JsonObject;
+        return context?[ContextName] as JsonObject;
+    }
 
     private static (string Code, string Message) GetError(TaskView task)
     {

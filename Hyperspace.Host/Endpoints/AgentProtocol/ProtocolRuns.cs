@@ -153,7 +153,8 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
     )
     {
         yield return ("metadata", new JsonObject { ["run_id"] = ProtocolRunMapper.ToRunId(run.Id), ["thread_id"] = A2aTaskMapper.GetContextId(run) });
-        var input = (await GetStateBeforeAsync(run, cancellationToken)).WithInput(run).ToJson();
+        var before = await GetStateBeforeAsync(run, cancellationToken);
+        var input = before.WithInput(run).ToJson();
         if (!ProtocolRunMapper.HasStopped(run) && modes.Contains("values"))
         {
             yield return ("values", input);
@@ -205,7 +206,7 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
             {
                 yield return (RunChange.Stopped, now, interrupt ?? "");
             }
-            else if (interrupt is null && now.Steps.Select(s => s.Progress).LastOrDefault(p => p is not null) is { } progress && progress != lastProgress)
+            else if (interrupt is null && FindProgress(now) is { } progress && progress != lastProgress)
             {
                 lastProgress = progress;
                 yield return (RunChange.Progressed, now, progress);
@@ -227,6 +228,8 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
         var runs = await threads.GetRunsAsync(thread, entries, cancellationToken);
         return runs.TakeWhile(r => r.Id != run.Id).Aggregate(thread.State, (state, r) => state.After(r));
     }
+
+    private static string? FindProgress(TaskView run) => run.Steps.Select(step => step.Progress).LastOrDefault(progress => progress is not null);
 
     // The tracing modes show a run as a graph with one node.
     private static IEnumerable<(string Event, JsonNode Data)> CreateTraceEvents(TaskView run, JsonObject values, bool isEnd)
@@ -319,9 +322,12 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
             yield return ("messages/complete", ChatMessage.ToJson(replies));
         }
 
-        foreach (var reply in modes.Contains("messages-tuple") ? replies : [])
+        if (modes.Contains("messages-tuple"))
         {
-            yield return ("messages", new JsonArray(reply.ToJson(), new JsonObject { ["run_id"] = ProtocolRunMapper.ToRunId(run.Id) }));
+            foreach (var reply in replies)
+            {
+                yield return ("messages", new JsonArray(reply.ToJson(), new JsonObject { ["run_id"] = ProtocolRunMapper.ToRunId(run.Id) }));
+            }
         }
 
         foreach (var evt in CreateTraceEvents(run, before.GetValuesAfter(run), isEnd: true).Where(e => modes.Contains(e.Event)))

@@ -21,9 +21,10 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
     public const string DefaultAgentId = "hyperspace";
 
     private const int MaxHistoryCharacters = 128 * 1024;
+    private const string DefaultStreamMode = "values";
     private static readonly string[] SupportedStreamModes =
     [
-        "values",
+        DefaultStreamMode,
         "updates",
         "messages",
         "messages-tuple",
@@ -118,7 +119,7 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
 
         if (modes.Length == 0)
         {
-            return [SupportedStreamModes[0]];
+            return [DefaultStreamMode];
         }
 
         return modes;

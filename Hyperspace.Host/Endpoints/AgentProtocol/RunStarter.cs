@@ -26,13 +26,7 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
     public async Task<TaskView> StartAsync(string? threadId, JsonElement body, CancellationToken cancellationToken)
     {
         var run = RunRequest.Parse(body);
-        string?[] named = [threadId, body.FindString("thread_id"), body.FindMember("config")?.FindMember("configurable")?.FindString("thread_id")];
-        threadId = named.OfType<string>().Distinct().ToList() switch
-        {
-            [] => null,
-            [var only] => only,
-            _ => throw AgentProtocolException.Invalid("The request names more than one thread. Remove 'thread_id' from the body."),
-        };
+        threadId = ResolveThreadId(threadId, body);
         if (body.FindString("on_completion") == "delete" && threadId is not null)
         {
             throw AgentProtocolException.Invalid(
@@ -57,6 +51,17 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
         }
 
         return await _threadLocks.RunAsync(threadId, () => StartInThreadAsync(threadId, run, body, cancellationToken), cancellationToken);
+    }
+
+    private static string? ResolveThreadId(string? threadId, JsonElement body)
+    {
+        string?[] named = [threadId, body.FindString("thread_id"), body.FindMember("config")?.FindMember("configurable")?.FindString("thread_id")];
+        return named.OfType<string>().Distinct().ToList() switch
+        {
+            [] => null,
+            [var only] => only,
+            _ => throw AgentProtocolException.Invalid("The request names more than one thread. Remove 'thread_id' from the body."),
+        };
     }
 
     private async Task<TaskView> StartInThreadAsync(string threadId, RunRequest run, JsonElement body, CancellationToken cancellationToken)
@@ -105,16 +110,18 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
             }
         }
 
-        store.Update(thread.Id, (changed, _) =>
+        LabelThread(thread.Id, run.AgentId);
+        return await tasks.RunAsync(submission, CancellationToken.None);
+    }
+
+    private void LabelThread(string threadId, string agentId) => store.Update(threadId, (changed, _) =>
         {
             // Chat interfaces list an agent's threads by these labels.
             var metadata = (JsonObject)changed.Metadata.DeepClone();
-            metadata["graph_id"] = run.AgentId;
-            metadata["assistant_id"] = run.AgentId;
+            metadata["graph_id"] = agentId;
+            metadata["assistant_id"] = agentId;
             return changed with { Metadata = metadata };
         });
-        return await tasks.RunAsync(submission, CancellationToken.None);
-    }
 
     private async Task<TaskView> AnswerAsync(string threadId, TaskView task, RunRequest run, ThreadState state)
     {

@@ -16,7 +16,7 @@ internal sealed class ThreadFeed(ThreadStore store, ProtocolThreads threads, Pro
     /// <summary>Yields the events of a thread's runs in the same format as the stream of a single run.</summary>
     public async IAsyncEnumerable<(string Event, JsonNode Data)> StreamRunsAsync(string threadId, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        await foreach (var run in WatchRunsAsync(threadId, null, cancellationToken))
+        await foreach (var run in WatchRunsAsync(threadId, since: null, cancellationToken))
         {
             await foreach (var evt in runs.StreamAsync(run, RunRequest.ParseStreamModes(null), endsAtInterrupt: false, cancellationToken))
             {
@@ -76,9 +76,12 @@ internal sealed class ThreadFeed(ThreadStore store, ProtocolThreads threads, Pro
             var next = tasks.WaitForNextTaskAsync();
             var all = await threads.GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken);
             reported ??= [.. all.SkipLast(1).Where(run => since is null || RunEvents.GetLastSequence(run) <= since).Select(run => run.Id)];
-            foreach (var run in all.Where(run => reported.Add(run.Id)))
+            foreach (var run in all)
             {
-                yield return run;
+                if (reported.Add(run.Id))
+                {
+                    yield return run;
+                }
             }
 
             await next.WaitAsync(cancellationToken);
