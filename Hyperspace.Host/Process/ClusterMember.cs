@@ -222,7 +222,8 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         {
             if (joining.IsCompletedSuccessfully && await joining is { } selling)
             {
-                await selling.StopAsync(_status.LeaderGateway == gateway && !system.WhenTerminated.IsCompleted ? DrainTimeout : TimeSpan.Zero);
+                var canDrain = _status.LeaderGateway == gateway && !system.WhenTerminated.IsCompleted;
+                await selling.StopAsync(canDrain ? DrainTimeout : TimeSpan.Zero);
                 host.Services.GetRequiredService<MemberToolSales>().OnServerStopped();
             }
 
@@ -257,9 +258,13 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         var sales = member.GetRequiredService<MemberToolSales>();
         try
         {
-            return options.Pay is { } pay && await sales.TryStartAsync(pay)
-                ? await PayServer.StartMemberAsync(PayServer.Bind(options), pay, sales, member.GetRequiredService<ILoggerFactory>())
-                : null;
+            if (options.Pay is not { } pay || !await sales.TryStartAsync(pay))
+            {
+                return null;
+            }
+
+            var socket = PayServer.Bind(options);
+            return await PayServer.StartMemberAsync(socket, pay, sales, member.GetRequiredService<ILoggerFactory>());
         }
         catch (CommandException e)
         {

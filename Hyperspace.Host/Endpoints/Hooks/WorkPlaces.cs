@@ -24,17 +24,17 @@ internal sealed class WorkPlaces(HookInput input, ProjectBindings projects)
     /// <param name="action">The requested action, or null for any other event.</param>
     public List<string?> List(AgentAction? action)
     {
-        var plain = _checkout is null ? ProjectFolders.Normalize(input.Folder ?? "") : null;
+        var nonGitFolder = _checkout is null ? ProjectFolders.Normalize(input.Folder ?? "") : null;
         var folder = input.ToolFolder;
         var entered = Filter([folder, .. action?.ListFolders(folder) ?? []]).Select(path => GitRepository.Find(path)?.Root);
-        var edited = Filter(action?.ListEditedFolders(folder) ?? []).Select(path => LocateEdit(path, plain));
+        var edited = Filter(action?.ListEditedFolders(folder) ?? []).Select(path => LocateEdit(path, nonGitFolder));
         var read = Filter([input.FileFolder, .. action?.ListNamedFolders(folder) ?? [], .. ScriptPaths.ListFolders(action, folder)]).Select(LocateRead);
         var places = entered.Concat(edited).Concat(read).OfType<string>().ToList();
 
         // A folder outside Git is a place of work too, unless it is the parent of the repositories that the agent enters.
-        if (plain is not null && places.Exists(place => !FilePaths.IsInside(plain, place)))
+        if (nonGitFolder is not null && places.Exists(place => !FilePaths.IsInside(nonGitFolder, place)))
         {
-            places.Add(plain);
+            places.Add(nonGitFolder);
         }
 
         return [_checkout, .. places.Distinct()];
@@ -67,12 +67,12 @@ internal sealed class WorkPlaces(HookInput input, ProjectBindings projects)
 
     private static string GetFirstName(string root, string path) => Path.GetRelativePath(root, path).Split(Path.DirectorySeparatorChar)[0];
 
-    private string? LocateEdit(string folder, string? plain) =>
+    private string? LocateEdit(string folder, string? nonGitFolder) =>
         GitRepository.Find(folder) switch
         {
             { } repository => repository.Root,
             null when IsScratch(folder) => null,
-            null when plain is not null && FilePaths.IsInside(plain, folder) => plain,
+            null when nonGitFolder is not null && FilePaths.IsInside(nonGitFolder, folder) => nonGitFolder,
             null => folder,
         };
 
@@ -92,6 +92,7 @@ internal sealed class WorkPlaces(HookInput input, ProjectBindings projects)
         }
 
         // A repository inside the session's own, such as a submodule, is a dependency.
-        return place.Kind != ScopeKind.Bound && _checkout is not null && FilePaths.IsInside(_checkout, folder) ? null : checkout;
+        var isDependency = place.Kind != ScopeKind.Bound && _checkout is not null && FilePaths.IsInside(_checkout, folder);
+        return isDependency ? null : checkout;
     }
 }

@@ -34,7 +34,10 @@ internal sealed class ResponsesEncoder(ResponsesRequest request, string id, Date
         {
             var items = output.Select(item => JsonSerializer.SerializeToElement(item, JsonText.Plain)).ToList();
             store($"resp_{id}", [.. request.Items.Select(item => item.Clone()), .. items]);
-            items.ForEach(item => store(item.FindString("id")!, [item]));
+            foreach (var stored in items)
+            {
+                store(stored.FindString("id")!, [stored]);
+            }
         }
 
         var reason = GetIncompleteReason(end);
@@ -160,7 +163,8 @@ internal sealed class ResponsesEncoder(ResponsesRequest request, string id, Date
         {
             AnswerBlockKind.Text => ("message", "msg"),
             AnswerBlockKind.Reasoning => ("reasoning", "rs"),
-            _ => tool is { IsCustom: true } ? ("custom_tool_call", "ctc") : ("function_call", "fc"),
+            _ when tool is { IsCustom: true } => ("custom_tool_call", "ctc"),
+            _ => ("function_call", "fc"),
         };
         var item = new JsonObject
         {
@@ -193,7 +197,8 @@ internal sealed class ResponsesEncoder(ResponsesRequest request, string id, Date
 
         if (tool is { IsCustom: true })
         {
-            item["input"] = content.Length > 0 && ParseArguments(block)?["input"] is JsonValue value && value.TryGetValue(out string? input) ? input : content;
+            var argument = content.Length > 0 ? ParseArguments(block)?["input"] : null;
+            item["input"] = argument is JsonValue value && value.TryGetValue(out string? input) ? input : content;
         }
         else
         {

@@ -108,7 +108,8 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
     /// <summary>Writes a heading, followed by the lessons that have not been written yet. Writes nothing if there are no such lessons.</summary>
     public void WriteLessons(string heading, IEnumerable<ToolLesson> lessons)
     {
-        if (lessons.Select(lesson => lesson.Item).Where(item => !_writtenIds.Contains(item.Id)).ToList() is [_, ..] items)
+        var items = lessons.Select(lesson => lesson.Item).Where(item => !_writtenIds.Contains(item.Id)).ToList();
+        if (items.Count > 0)
         {
             Write($"{heading}\n{LessonText.FormatList(items)}", items);
         }
@@ -158,12 +159,17 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
     {
         var text = _text.ToString();
         var unpriced = _lessons.SelectMany(lesson => lesson.Mentions.Tools).Except(_pricedIds).Where(id => text.Contains(id, StringComparison.Ordinal));
-        foreach (var tool in unpriced.Where(IsAffordable).Take(MaxAddedTools).ToList().Select(Quote).OfType<Tool>())
+        foreach (var toolId in unpriced.Where(IsAffordable).Take(MaxAddedTools).ToList())
         {
-            _text.Append($"Price of {tool.Id} [{tool.Trust}]: {PinnedTool.FormatPrice(tool)}\n");
+            var tool = Quote(toolId);
+            if (tool is not null)
+            {
+                _text.Append($"Price of {tool.Id} [{tool.Trust}]: {PinnedTool.FormatPrice(tool)}\n");
+            }
         }
 
-        return $"{_text}{(_isIncomplete ? "[Further matches were omitted, because the answer is too long. Use a more specific query.]" : "")}".TrimEnd();
+        var notice = _isIncomplete ? "[Further matches were omitted, because the answer is too long. Use a more specific query.]" : "";
+        return $"{_text}{notice}".TrimEnd();
     }
 
     private void Write(string text, List<RecalledItem> items)

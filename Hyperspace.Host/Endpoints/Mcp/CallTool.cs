@@ -57,7 +57,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         var parameters = args.Parameters is { ValueKind: JsonValueKind.String } text
             ? ParseArguments(text.GetString()!)
             : args.Parameters ?? JsonElement.Parse("{}");
-        return await GetPartAsync(run, toolId, tool is { PerTokens: > 0 }, parameters, args.Part, cancellationToken);
+        return await GetPartAsync(run, toolId, isStreaming: tool is { PerTokens: > 0 }, parameters, args.Part, cancellationToken);
     }
 
     /// <summary>
@@ -90,7 +90,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         if (SkillReader.IsSkill(toolId))
         {
             var (text, isTrusted) = await SkillReader.ReadAsync(run, toolId, parameters, cancellationToken);
-            var parts = new ResultParts([ResultContent.CreateText(text)], !isTrusted, false);
+            var parts = new ResultParts([ResultContent.CreateText(text)], isStranger: !isTrusted, isError: false);
             Caller.Runs.LongResults.Store(run.Id, toolId, parameters, parts);
             return parts.Get(1, DescribePartRequest);
         }
@@ -212,7 +212,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         var peer = await run.Api.CallAsync(new NodeInfo(), cancellationToken);
         return toolId.StartsWith(peer.PeerId + "/", StringComparison.Ordinal) && peer.Underway.Count > 0
             ? LongRunningWork.Format(peer.Underway)
-            : $"Running '{toolId[(toolId.IndexOf('/', StringComparison.Ordinal) + 1)..]}'.";
+            : $"Running '{ToolMentionParser.GetName(toolId)}'.";
     }
 
     /// <inheritdoc/>
@@ -244,7 +244,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         var parts = new ResultParts(
             error is null ? blocks : PrependError(error, blocks),
             Caller.Directory.IsStrangerTool(toolId),
-            error is not null,
+            isError: error is not null,
             defersLinks: true
         );
         Caller.Runs.LongResults.Store(run.Id, toolId, parameters, parts, Caller.Reader);
@@ -292,7 +292,8 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         if (named.All(IsStranger))
         {
             // The model may know the name from a lesson, or from before the peer restarted.
-            named = [.. (await run.Api.CallAsync(new ToolDiscover(nameOrId), cancellationToken)).List!.Where(t => t.Name == nameOrId)];
+            var discovered = await run.Api.CallAsync(new ToolDiscover(nameOrId), cancellationToken);
+            named = [.. discovered.List!.Where(t => t.Name == nameOrId)];
         }
 
         List<Client.Api.Tool> matches = named.FirstOrDefault(t => t.Trust == "own") is { } own ? [own] : [.. named.Where(t => !IsStranger(t))];
@@ -349,10 +350,8 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     {
         try
         {
-            return JsonSerializer.SerializeToElement(
-                StrictJson.ParseNode(text) as JsonObject ?? throw new JsonException("The value is not an object."),
-                JsonText.Plain
-            );
+            var arguments = StrictJson.ParseNode(text) as JsonObject ?? throw new JsonException("The value is not an object.");
+            return JsonSerializer.SerializeToElement(arguments, JsonText.Plain);
         }
         catch (JsonException e)
         {

@@ -25,6 +25,8 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
 {
     private const int MaxSteps = 256;
     private const int MaxTaskLength = 8192;
+    private const string HelpfulRating = "helpful";
+    private const string WrongRating = "wrong";
 
     public static readonly Tool Definition = Define(
         "report_outcome",
@@ -72,8 +74,8 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         }
 
         await AddLessonsAsync(run, outcome, steps, summary, cancellationToken);
-        summary.Ratings += await RateAsync(run, Clean(outcome.Wrong), "wrong", summary.Notes, cancellationToken);
-        summary.Ratings += await RateAsync(run, Clean(outcome.Helped), "helpful", summary.Notes, cancellationToken);
+        summary.Ratings += await RateAsync(run, Clean(outcome.Wrong), WrongRating, summary.Notes, cancellationToken);
+        summary.Ratings += await RateAsync(run, Clean(outcome.Helped), HelpfulRating, summary.Notes, cancellationToken);
 
         // Without a score, the report comes in the middle of a task, whose calls are still to be recorded.
         if (outcome.Score is not null)
@@ -157,7 +159,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
             return false;
         }
 
-        var reward = rating == "wrong" ? -1 : 1;
+        var reward = rating == WrongRating ? -1 : 1;
         await run.Api.CallAsync(new MatrixFeedback(reward, id, run.Task ?? id.Split('/')[2]), cancellationToken);
         return true;
     }
@@ -178,7 +180,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
 
         await run.Api.CallAsync(new LessonsRate(lesson.Id, rating), cancellationToken);
         var isOwn = !lesson.Generated && Caller.Directory.GetRelation(lesson.Author) == PeerRelation.Self;
-        if (isOwn && rating == "wrong")
+        if (isOwn && rating == WrongRating)
         {
             notes.Add($"'{id}' is the user's own lesson. Correct or forget it with remember.");
         }

@@ -238,16 +238,25 @@ internal sealed class PayServer : IAsyncDisposable
         using var timeout = new TimedCancellation(PayLimits.RequestTimeout, RealTime.Clock, context.RequestAborted);
         try
         {
-            if (await ReadAsync(context, tool, timeout.Token) is { } request && await handlers.Tool(context, request, timeout.Token) is { } response)
+            var request = await ReadAsync(context, tool, timeout.Token);
+            if (request is null)
             {
-                using var inFlight = response.ResponseLease;
-                if (response.Stream is not null)
-                {
-                    timeout.Restart(PayLimits.StreamTimeout);
-                }
-
-                await WriteResponseAsync(context, response, timeout.Token);
+                return;
             }
+
+            var response = await handlers.Tool(context, request, timeout.Token);
+            if (response is null)
+            {
+                return;
+            }
+
+            using var inFlight = response.ResponseLease;
+            if (response.Stream is not null)
+            {
+                timeout.Restart(PayLimits.StreamTimeout);
+            }
+
+            await WriteResponseAsync(context, response, timeout.Token);
         }
         catch (OperationCanceledException) when (!context.RequestAborted.IsCancellationRequested && !context.Response.HasStarted)
         {
