@@ -263,7 +263,7 @@ internal sealed class GossipSubRouter
             Send(peer, message, effects);
         }
 
-        SendToFloodPeers(topic, message, null, effects);
+        SendToFloodPeers(topic, message, except: null, effects);
     }
 
     /// <summary>Handles an inbound RPC. Ignores RPCs from unknown peers and from peers whose score is below the graylist threshold.</summary>
@@ -421,7 +421,8 @@ internal sealed class GossipSubRouter
         if (!topic.Joined)
         {
             topic.LastPublish = now;
-            AddRandomSubscribers(topic, topic.Fanout ??= [], _parameters.D);
+            topic.Fanout ??= [];
+            AddRandomSubscribers(topic, topic.Fanout, _parameters.D);
             return topic.Fanout;
         }
 
@@ -449,9 +450,13 @@ internal sealed class GossipSubRouter
             return false;
         }
 
-        var isUnwanted = peer.HasDeclined(message.Key);
-        Suppressed += isUnwanted ? 1 : 0;
-        return !isUnwanted;
+        if (peer.HasDeclined(message.Key))
+        {
+            Suppressed++;
+            return false;
+        }
+
+        return true;
     }
 
     private void SendToFloodPeers(TopicState topic, SignedMessage message, PeerState? except, List<GossipEffect> effects)

@@ -35,10 +35,11 @@ internal sealed class InboundBatch(GossipSubOptions options)
         Add(frame);
         try
         {
-            var messages = 0;
-            while ((messages += Rpcs[^1].Messages?.Count ?? 0) < MaxMessages && Rpcs.Count < MaxRpcs && Bytes < MaxBytes && reader.TryRead(out frame))
+            var messages = Rpcs[0].Messages?.Count ?? 0;
+            while (messages < MaxMessages && Rpcs.Count < MaxRpcs && Bytes < MaxBytes && reader.TryRead(out frame))
             {
                 Add(frame);
+                messages += Rpcs[^1].Messages?.Count ?? 0;
             }
         }
         catch (InvalidDataException e)
@@ -74,7 +75,8 @@ internal sealed class InboundBatch(GossipSubOptions options)
         signatures.Verify(_unchecked);
         for (var i = 0; i < _positions.Count; i++)
         {
-            _positions[i].Rpc.Messages![_positions[i].Index] = _unchecked[i];
+            var (rpc, index) = _positions[i];
+            rpc.Messages![index] = _unchecked[i];
         }
     }
 

@@ -241,15 +241,11 @@ internal sealed class MeshManager(
     }
 
     private bool CanGraft(TopicState topic, PeerState peer, long now) =>
-        peer.SupportsMesh
-        && peer.Score >= 0
-        && !topic.Mesh.Contains(peer)
-        // Wait one extra heartbeat, because the remote peer's backoff started later and it could penalize the GRAFT as early.
-        && (
-            topic.Backoffs is null
-            || !topic.Backoffs.TryGetValue(peer.Peer, out var until)
-            || now >= until + (long)parameters.HeartbeatInterval.TotalMilliseconds
-        );
+        peer.SupportsMesh && peer.Score >= 0 && !topic.Mesh.Contains(peer) && !IsBackingOff(topic, peer, now);
+
+    // Wait one extra heartbeat, because the remote peer's backoff started later and it could penalize the GRAFT as early.
+    private bool IsBackingOff(TopicState topic, PeerState peer, long now) =>
+        topic.Backoffs is { } backoffs && backoffs.TryGetValue(peer.Peer, out var until) && now < until + (long)parameters.HeartbeatInterval.TotalMilliseconds;
 
     private void JoinMesh(TopicState topic, PeerState peer, long now)
     {
@@ -260,7 +256,9 @@ internal sealed class MeshManager(
     private void Graft(TopicState topic, PeerState peer, long now)
     {
         JoinMesh(topic, peer, now);
-        (control.GetPendingRpc(peer).Graft ??= []).Add(topic.Name);
+        var rpc = control.GetPendingRpc(peer);
+        rpc.Graft ??= [];
+        rpc.Graft.Add(topic.Name);
     }
 
     private void PruneAt(TopicState topic, int index, long now, bool doPx)
@@ -277,7 +275,7 @@ internal sealed class MeshManager(
         var prunes = control.GetPendingRpc(peer).Prune ??= [];
         if (peer.Version < GossipSubVersion.V11)
         {
-            prunes.Add(new Prune(topic.Name, null));
+            prunes.Add(new Prune(topic.Name, BackoffSeconds: null));
             return;
         }
 

@@ -123,9 +123,13 @@ internal sealed class OutboundQueue(long maxMessageBytes, long maxControlBytes)
     {
         lock (_gate)
         {
-            return IsCongested
-                ? (_capacityAvailable ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task
-                : Task.CompletedTask;
+            if (!IsCongested)
+            {
+                return Task.CompletedTask;
+            }
+
+            _capacityAvailable ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            return _capacityAvailable.Task;
         }
     }
 }
