@@ -80,10 +80,16 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
         var circuit = new Circuit(upgraded);
         lock (_gate)
         {
-            _circuits.SkipLast(kind == ChainFrameKind.Replace ? 0 : SwitchLimits.MaxCircuitsPerConnection - 1).ToList().ForEach(Remove);
+            var retained = kind == ChainFrameKind.Replace ? 0 : SwitchLimits.MaxCircuitsPerConnection - 1;
+            while (_circuits.Count > retained)
+            {
+                Remove(_circuits[0]);
+            }
+
             _circuits.Add(circuit);
             IsControlOnly = upgraded.Limit.IsControlOnly;
-            IsStalled = WasRejected = false;
+            IsStalled = false;
+            WasRejected = false;
             _end.Restart(_isClosed ? CloseTimeout : Timeout.InfiniteTimeSpan);
         }
 
@@ -109,16 +115,18 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     {
         lock (_gate)
         {
-            plaintext = _arrived.Remove(_received, out var data) ? data.Span : default;
-            if (data is not null)
+            if (!_arrived.Remove(_received, out var data))
             {
-                _received++;
-                _arrivedBytes -= SizeOf(data);
-                _bytesToAcknowledge += SizeOf(data);
-                Notify();
+                plaintext = default;
+                return false;
             }
 
-            return data is not null;
+            plaintext = data.Span;
+            _received++;
+            _arrivedBytes -= SizeOf(data);
+            _bytesToAcknowledge += SizeOf(data);
+            Notify();
+            return true;
         }
     }
 
@@ -126,7 +134,13 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     public async ValueTask<bool> FillAsync(CancellationToken cancellationToken)
     {
         await WaitAsync(() => _hasNewFrames || _isClosed, _end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return Interlocked.Exchange(ref _hasNewFrames, false) || (_isClosed ? false : throw new IOException(BrokenMessage));
+        var hasNewFrames = Interlocked.Exchange(ref _hasNewFrames, false);
+        if (!hasNewFrames && !_isClosed)
+        {
+            throw new IOException(BrokenMessage);
+        }
+
+        return hasNewFrames;
     }
 
     public async ValueTask SendAsync(NoiseFrameWriter frames, CancellationToken cancellationToken)
@@ -181,14 +195,24 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
 
     private async Task WriteAsync(Circuit circuit, ChainFrame? first, CancellationToken cancellationToken)
     {
-        for (var frame = first; ; frame = null)
+        var frame = first;
+        Func<bool> tryTakeFrame = TryTakeFrame;
+        while (true)
         {
-            await WaitAsync(() => (frame ??= TakeFrame(circuit)) is not null, cancellationToken).ConfigureAwait(false);
+            await WaitAsync(tryTakeFrame, cancellationToken).ConfigureAwait(false);
             await circuit.Upgraded.Channel.WriteAsync(frame!.ToByteArray(), cancellationToken).ConfigureAwait(false);
             if (frame!.Kind == ChainFrameKind.Close)
             {
                 return;
             }
+
+            frame = null;
+        }
+
+        bool TryTakeFrame()
+        {
+            frame ??= TakeFrame(circuit);
+            return frame is not null;
         }
     }
 
@@ -204,7 +228,8 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
                     return;
                 }
 
-                changed = (_changed ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+                _changed ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                changed = _changed.Task;
             }
 
             await changed.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -227,7 +252,9 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     private ChainFrame? TakeFrame(Circuit circuit)
     {
         // Only the oldest circuit with room sends, so that segments rarely overtake each other.
-        if (circuit != _circuits.Find(other => !other.IsFull) || (_unsent.Count == 0 && _bytesToAcknowledge < AckBytes && !_isClosed))
+        var isSender = circuit == _circuits.Find(other => !other.IsFull);
+        var isFrameDue = _unsent.Count > 0 || _bytesToAcknowledge >= AckBytes || _isClosed;
+        if (!isSender || !isFrameDue)
         {
             return null;
         }
@@ -239,7 +266,10 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
             frame.Data = segment.Data;
             segment.Circuit = circuit;
             segment.SentAt = time.GetTimestamp();
-            circuit.InFlight += segment.IsAcknowledged ? 0 : 1;
+            if (!segment.IsAcknowledged)
+            {
+                circuit.InFlight++;
+            }
         }
 
         circuit.Sent += SizeOf(frame.Data);
@@ -251,7 +281,8 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     private void Receive(Circuit circuit, ChainFrame frame)
     {
         // An honest peer acknowledges only what was sent, and stays within the window.
-        _isClosed |= frame.Kind != ChainFrameKind.Data || frame.Received > _nextSequence || _arrivedBytes > SwitchLimits.MaxCircuitWindow + (2 * SegmentBytes);
+        var violatesProtocol = frame.Received > _nextSequence || _arrivedBytes > SwitchLimits.MaxCircuitWindow + (2 * SegmentBytes);
+        _isClosed |= frame.Kind != ChainFrameKind.Data || violatesProtocol;
         if (_isClosed)
         {
             return;
@@ -260,7 +291,12 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
         _hasNewFrames = true;
         IsStalled = false;
         circuit.Received += SizeOf(frame.Data);
-        _arrivedBytes += !frame.Data.IsEmpty && frame.Sequence >= _received && _arrived.TryAdd(frame.Sequence, frame.Data) ? SizeOf(frame.Data) : 0;
+        var hasUnreadData = !frame.Data.IsEmpty && frame.Sequence >= _received;
+        if (hasUnreadData && _arrived.TryAdd(frame.Sequence, frame.Data))
+        {
+            _arrivedBytes += SizeOf(frame.Data);
+        }
+
         while (_unacknowledged.TryPeek(out var oldest) && oldest.Sequence < frame.Received)
         {
             Acknowledge(_unacknowledged.Dequeue());
@@ -284,7 +320,9 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
         {
             var roundTrip = time.GetElapsedTime(segment.SentAt);
             _minRoundTrip = roundTrip < _minRoundTrip ? roundTrip : _minRoundTrip;
-            _window = Math.Clamp(_window + (roundTrip < _minRoundTrip + QueueDelay ? size : -size / 2), MinWindow, SwitchLimits.MaxCircuitWindow);
+            var isQueuing = roundTrip >= _minRoundTrip + QueueDelay;
+            var change = isQueuing ? -size / 2 : size;
+            _window = Math.Clamp(_window + change, MinWindow, SwitchLimits.MaxCircuitWindow);
         }
     }
 

@@ -61,19 +61,12 @@ internal sealed record RelayReservation(PeerId Relay, DateTimeOffset Expires, IR
             );
         }
 
-        return new RelayReservation(
-            relay,
-            expires,
-            [
-                .. RelayMessages
-                    .ParseAddresses(reservation.Addrs)
-                    .Where(a => a is { IsRelayed: false, IsOversized: false } && (a.PeerId is null || a.PeerId == relay))
-                    .Select(a => a.WithPeer(relay))
-                    .Distinct(),
-            ],
-            RelayLimit.FromWire(response.Limit),
-            ReadVoucher(reservation, relay, local)
-        );
+        var addresses = RelayMessages
+            .ParseAddresses(reservation.Addrs)
+            .Where(a => a is { IsRelayed: false, IsOversized: false } && (a.PeerId is null || a.PeerId == relay))
+            .Select(a => a.WithPeer(relay))
+            .Distinct();
+        return new RelayReservation(relay, expires, [.. addresses], RelayLimit.FromWire(response.Limit), ReadVoucher(reservation, relay, local));
     }
 
     private static ReservationVoucher? ReadVoucher(Reservation reservation, PeerId relay, PeerId local)

@@ -13,6 +13,7 @@ namespace Hyperspace.Libp2p.Relay;
 public sealed class RelayReservationManager : IAsyncDisposable
 {
     private const string ProtectionTag = "relay-reservation";
+    private const int ReservationsIfPublicOverIPv6 = 1;
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
 
@@ -56,7 +57,7 @@ public sealed class RelayReservationManager : IAsyncDisposable
         foreach (var address in options.Relays)
         {
             var relay = address.PeerId ?? throw new ArgumentException($"Relay address '{address}' has no peer id. Append /p2p/<peer id>.", nameof(options));
-            _entries[relay] = new Entry(relay, 0) { Configured = [.. options.Relays.Where(a => a.PeerId == relay)] };
+            _entries[relay] = new Entry(relay, order: 0) { Configured = [.. options.Relays.Where(a => a.PeerId == relay)] };
         }
     }
 
@@ -75,7 +76,7 @@ public sealed class RelayReservationManager : IAsyncDisposable
         var wanted = (ipv4, ipv6) switch
         {
             (true, _) => 0,
-            (false, true) => 1,
+            (false, true) => ReservationsIfPublicOverIPv6,
             (false, false) => RelayReservationLimits.Reservations,
         };
         Volatile.Write(ref _wanted, wanted);
@@ -126,15 +127,23 @@ public sealed class RelayReservationManager : IAsyncDisposable
     }
 
     // Events report everything except the end of a backoff, a request or a handover.
-    private TimeSpan? GetCheckDelay(Entry entry) =>
-        entry.Attempt switch
+    private TimeSpan? GetCheckDelay(Entry entry)
+    {
+        if (entry.Attempt is { } attempt)
         {
-            null when entry.RetryAt + CheckInterval - _time.GetUtcNow() is var wait && wait > TimeSpan.Zero => wait > 2 * CheckInterval
-                ? wait - CheckInterval
-                : CheckInterval,
-            null or { Listener: not null, ReplacedAt: null } => null,
-            _ => CheckInterval,
-        };
+            var isSettled = attempt is { Listener: not null, ReplacedAt: null };
+            return isSettled ? null : CheckInterval;
+        }
+
+        // A backoff that ended a moment ago gets one more check.
+        var untilRetry = entry.RetryAt - _time.GetUtcNow();
+        if (untilRetry <= -CheckInterval)
+        {
+            return null;
+        }
+
+        return untilRetry > CheckInterval ? untilRetry : CheckInterval;
+    }
 
     private async Task UpdateEntriesAsync()
     {
@@ -199,7 +208,15 @@ public sealed class RelayReservationManager : IAsyncDisposable
                 continue;
             }
 
-            attempt.ReplacedAt = attempt.Listener is null || retained.Contains(entry.Relay) ? null : attempt.ReplacedAt ?? now;
+            if (attempt.Listener is null || retained.Contains(entry.Relay))
+            {
+                attempt.ReplacedAt = null;
+            }
+            else
+            {
+                attempt.ReplacedAt ??= now;
+            }
+
             if (wanted == 0 || !candidates.ContainsKey(entry.Relay) || now - attempt.ReplacedAt >= RelayReservationLimits.HandoverPeriod)
             {
                 attempt.Release.Cancel();
@@ -219,19 +236,23 @@ public sealed class RelayReservationManager : IAsyncDisposable
             return null;
         }
 
-        if (entry.Configured.Length == 0 && (connection is null ? entry.LastReservedAt == default : offer is null))
+        var isAutomatic = entry.Configured.Length == 0;
+        var isKnownToRelay = connection is null ? entry.LastReservedAt != default : offer is not null;
+        if (isAutomatic && !isKnownToRelay)
         {
             return null;
         }
 
         var addresses = GetAddresses(offer, connection).Concat(entry.Configured).Where(a => _options.PrivateNetwork || RelayAddresses.IsGlobal(a)).ToArray();
         var hasIPv4 = entry.Configured.Concat(addresses).Any(a => !RelayAddresses.IsIPv6(a));
-        if (entry.Configured.Length == 0 && ((connection is not null && addresses.Length == 0) || (wanted == 1 && !hasIPv4)))
+        var lacksAddress = connection is not null && addresses.Length == 0;
+        var lacksRequiredIPv4 = wanted == ReservationsIfPublicOverIPv6 && !hasIPv4;
+        if (isAutomatic && (lacksAddress || lacksRequiredIPv4))
         {
             return null;
         }
 
-        if (entry.Configured.Length > 0)
+        if (!isAutomatic)
         {
             entry.Rank = RelayRank.Configured;
         }
@@ -266,15 +287,20 @@ public sealed class RelayReservationManager : IAsyncDisposable
     {
         // Without an address, an existing connection is used, or all known addresses are dialed one after the other.
         var connection = _switch.FindDirectConnection(entry.Relay);
-        entry.Dialed = connection is { Inbound: false } && RelayAddresses.IsGlobal(connection.RemoteAddress) ? connection.RemoteAddress : entry.Dialed;
+        if (connection is { Inbound: false } && RelayAddresses.IsGlobal(connection.RemoteAddress))
+        {
+            entry.Dialed = connection.RemoteAddress;
+        }
+
         var address = entry switch
         {
             { Configured.Length: > 0 } => entry.Configured[entry.Failures % entry.Configured.Length],
             { Dialed: { } dialed } when connection is null && entry.Failures % 2 == 0 => dialed.WithPeer(entry.Relay),
             _ => Multiaddr.Parse($"/p2p/{entry.Relay}"),
         };
-        var attempt = entry.Attempt = new Attempt(now, CancellationTokenSource.CreateLinkedTokenSource(_stop.Token));
-        _switch.Protect(entry.Relay, ProtectionTag, true);
+        var attempt = new Attempt(now, CancellationTokenSource.CreateLinkedTokenSource(_stop.Token));
+        entry.Attempt = attempt;
+        _switch.Protect(entry.Relay, ProtectionTag, needed: true);
         attempt.Result = Task.Run(() => HoldAsync(entry.Relay, Multiaddr.Parse($"{address}/p2p-circuit"), attempt));
         attempt.Result.ConfigureAwait(false).GetAwaiter().OnCompleted(Wake);
     }
@@ -319,8 +345,12 @@ public sealed class RelayReservationManager : IAsyncDisposable
         var now = _time.GetUtcNow();
         attempt.Release.Dispose();
         entry.Attempt = null;
-        entry.LastReservedAt = attempt.Listener is null ? entry.LastReservedAt : now;
-        _switch.Protect(entry.Relay, ProtectionTag, false);
+        if (attempt.Listener is not null)
+        {
+            entry.LastReservedAt = now;
+        }
+
+        _switch.Protect(entry.Relay, ProtectionTag, needed: false);
         if (failure is null)
         {
             return;
@@ -342,17 +372,17 @@ public sealed class RelayReservationManager : IAsyncDisposable
     {
         if (wanted == 0)
         {
-            _switch.Connectivity.Record(ConnectivityStep.Reservation, true, "not needed, because this peer is publicly reachable");
+            _switch.Connectivity.Record(ConnectivityStep.Reservation, succeeded: true, "not needed, because this peer is publicly reachable");
         }
         else if (reserved > 0)
         {
             _lastFailure = null;
-            _switch.Connectivity.Record(ConnectivityStep.Reservation, true, reserved == 1 ? "1 relay" : $"{reserved} relays");
+            _switch.Connectivity.Record(ConnectivityStep.Reservation, succeeded: true, reserved == 1 ? "1 relay" : $"{reserved} relays");
         }
         else if (!waiting)
         {
             var cause = _lastFailure ?? (_entries.Values.Any(e => e.Attempt is not null) ? "no relay has responded" : "no connected peer offers a relay");
-            _switch.Connectivity.Record(ConnectivityStep.Reservation, false, cause);
+            _switch.Connectivity.Record(ConnectivityStep.Reservation, succeeded: false, cause);
         }
     }
 

@@ -65,7 +65,7 @@ internal static class RelaySelection
         foreach (var candidate in ordered.OrderBy(surplus.Contains))
         {
             var needed = counted.Count < wanted || (candidate.HasIPv4 && !counted.Exists(c => c.HasIPv4));
-            if (candidate.Rank == RelayRank.Configured || (needed && (candidate.Host is null || !counted.Exists(c => candidate.Host.Equals(c.Host)))))
+            if (candidate.Rank == RelayRank.Configured || (needed && !SharesHost(candidate, counted)))
             {
                 selected.Add(candidate.Relay);
                 if (candidate.State != RelayState.Doubtful)
@@ -77,4 +77,7 @@ internal static class RelaySelection
 
         return selected;
     }
+
+    private static bool SharesHost(RelayCandidate candidate, List<RelayCandidate> others) =>
+        candidate.Host is { } host && others.Exists(other => host.Equals(other.Host));
 }
