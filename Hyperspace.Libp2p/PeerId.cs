@@ -14,6 +14,7 @@ namespace Hyperspace.Libp2p;
 /// </summary>
 public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
 {
+    private const int MultihashHeaderLength = 2;
     private const int EncodedKeyLength = 36;
     private const int MinTextLength = 40;
     private const int MaxTextLength = 128;
@@ -45,7 +46,7 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
     public ReadOnlyMemory<byte> Bytes => _bytes;
 
     /// <summary>The public key embedded in the id, or null for a <c>Qm…</c> id, which is only a hash of its key.</summary>
-    public PublicKey? PublicKey => IsHashed(_bytes) ? null : _key ??= PublicKey.FromProtobuf(_bytes.AsSpan(2));
+    public PublicKey? PublicKey => IsHashed(_bytes) ? null : _key ??= PublicKey.FromProtobuf(_bytes.AsSpan(MultihashHeaderLength));
 
     /// <summary>The peer's position in the Kademlia key space: the SHA-256 of its multihash.</summary>
     internal DhtKey DhtPoint => (_point ??= new StrongBox<DhtKey>(DhtKey.From(_bytes))).Value;
@@ -65,12 +66,12 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
             return new PeerId(multihash.ToArray());
         }
 
-        if (multihash.Length != EncodedKeyLength + 2 || multihash[0] != IdentityCode || multihash[1] != EncodedKeyLength)
+        if (multihash.Length != EncodedKeyLength + MultihashHeaderLength || multihash[0] != IdentityCode || multihash[1] != EncodedKeyLength)
         {
             throw new FormatException("Unsupported peer id: expected the identity multihash of an Ed25519 key (38 bytes) or a SHA-256 multihash (34 bytes).");
         }
 
-        PublicKey.ThrowIfInvalid(multihash[2..]);
+        PublicKey.ThrowIfInvalid(multihash[MultihashHeaderLength..]);
         return new PeerId(multihash.ToArray());
     }
 
@@ -161,7 +162,7 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
     internal static PeerId FromHashedKey(ReadOnlySpan<byte> key) => new([Sha256Code, SHA256.HashSizeInBytes, .. SHA256.HashData(key)]);
 
     /// <summary>Returns whether this is the id of a protobuf-encoded public key.</summary>
-    internal bool MatchesKey(ReadOnlySpan<byte> key) => _bytes.AsSpan(2).SequenceEqual(IsHashed(_bytes) ? SHA256.HashData(key) : key);
+    internal bool MatchesKey(ReadOnlySpan<byte> key) => _bytes.AsSpan(MultihashHeaderLength).SequenceEqual(IsHashed(_bytes) ? SHA256.HashData(key) : key);
 
     private static bool IsHashed(ReadOnlySpan<byte> multihash) => multihash is [Sha256Code, SHA256.HashSizeInBytes, .. { Length: SHA256.HashSizeInBytes }];
 }

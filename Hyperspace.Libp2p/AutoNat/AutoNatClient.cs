@@ -18,6 +18,7 @@ namespace Hyperspace.Libp2p.AutoNat;
 public sealed class AutoNatClient : IAsyncDisposable
 {
     private const int MaxContacts = 4096;
+    private const int ChecksPerRefresh = 4;
     private const string ProtectionTag = "autonat";
     private static readonly string[] Protocols = [AutoNatMessages.Protocol];
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(15);
@@ -150,7 +151,8 @@ public sealed class AutoNatClient : IAsyncDisposable
                 }
 
                 Publish();
-                ticks.Change(_ipv4.IsThrottled || _ipv6.IsThrottled ? CheckInterval : _options.RefreshInterval / 4, Timeout.InfiniteTimeSpan);
+                var isThrottled = _ipv4.IsThrottled || _ipv6.IsThrottled;
+                ticks.Change(isThrottled ? CheckInterval : _options.RefreshInterval / ChecksPerRefresh, Timeout.InfiniteTimeSpan);
                 await _wake.Reader.ReadAsync(_stop.Token).ConfigureAwait(false);
             }
         }
@@ -212,7 +214,7 @@ public sealed class AutoNatClient : IAsyncDisposable
     private async Task ProbeAsync(Request request)
     {
         var server = request.Server.RemotePeer;
-        _switch.Protect(server, ProtectionTag, true);
+        _switch.Protect(server, ProtectionTag, needed: true);
         try
         {
             var sending = SendAsync(request, _stop.Token);
@@ -234,7 +236,7 @@ public sealed class AutoNatClient : IAsyncDisposable
         }
         finally
         {
-            _switch.Protect(server, ProtectionTag, false);
+            _switch.Protect(server, ProtectionTag, needed: false);
             lock (_gate)
             {
                 request.Tracker.EndRequest(request.Round, request.Voter);

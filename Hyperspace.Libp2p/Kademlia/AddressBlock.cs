@@ -45,6 +45,5 @@ internal readonly record struct AddressBlock(uint Prefix, int Family)
     }
 
     // RFC 1918 and RFC 3927.
-    private static bool IsPrivate(byte[] ip) =>
-        ip[0] == 10 || (ip[0] == 172 && (ip[1] & 0xf0) == 16) || (ip[0] == 192 && ip[1] == 168) || (ip[0] == 169 && ip[1] == 254);
+    private static bool IsPrivate(byte[] ip) => ip is [10, ..] or [172, >= 16 and <= 31, ..] or [192, 168, ..] or [169, 254, ..];
 }

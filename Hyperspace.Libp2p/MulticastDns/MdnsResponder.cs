@@ -35,7 +35,7 @@ internal sealed class MdnsResponder(PeerId local, string serviceName, string ins
     public MdnsInterface Interface => link;
 
     /// <summary>Creates the query packet for the service.</summary>
-    public byte[] CreateQuery() => DnsWriter.Write(new DnsMessage(false, [new DnsQuestion(serviceName, DnsType.Pointer)], [], []));
+    public byte[] CreateQuery() => DnsWriter.Write(new DnsMessage(IsResponse: false, [new DnsQuestion(serviceName, DnsType.Pointer)], [], []));
 
     /// <summary>
     /// Parses a packet and returns the peers that it advertises. If the packet is a query for the configured service name, a response is scheduled.
@@ -53,22 +53,18 @@ internal sealed class MdnsResponder(PeerId local, string serviceName, string ins
         }
 
         string[] instances = [.. message.Answers.Where(r => r.Target is not null && NamesEqual(r.Name, serviceName)).Select(r => r.Target!)];
-        return
-        [
-            .. message
-                .Answers.Concat(message.Additionals)
-                .Where(r => instances.Any(i => NamesEqual(i, r.Name)))
-                .SelectMany(r => r.Texts)
-                .Where(t => t.StartsWith(Prefix, StringComparison.Ordinal))
-                .Take(MaxParsedAddresses)
-                .Select(t => Multiaddr.TryParse(t[Prefix.Length..], out var address) ? address : null)
-                .OfType<Multiaddr>()
-                .Where(a => a.PeerId is { } peer && peer != local && GetTcpHost(a) is { } ip && link.Accepts(ip, source))
-                .OrderByDescending(a => link.IsOnLink(GetTcpHost(a)!))
-                .Take(MaxAddresses)
-                .GroupBy(a => a.PeerId!, a => a.WithoutPeer())
-                .Select(g => new MdnsDiscoveredPeer(g.Key, instances[0], [.. g.Distinct()])),
-        ];
+        var records = message.Answers.Concat(message.Additionals).Where(r => instances.Any(i => NamesEqual(i, r.Name)));
+        var advertised = records
+            .SelectMany(r => r.Texts)
+            .Where(t => t.StartsWith(Prefix, StringComparison.Ordinal))
+            .Take(MaxParsedAddresses)
+            .Select(t => Multiaddr.TryParse(t[Prefix.Length..], out var address) ? address : null)
+            .OfType<Multiaddr>();
+        var dialable = advertised
+            .Where(a => a.PeerId is { } peer && peer != local && GetTcpHost(a) is { } ip && link.Accepts(ip, source))
+            .OrderByDescending(a => link.IsOnLink(GetTcpHost(a)!))
+            .Take(MaxAddresses);
+        return [.. dialable.GroupBy(a => a.PeerId!, a => a.WithoutPeer()).Select(g => new MdnsDiscoveredPeer(g.Key, instances[0], [.. g.Distinct()]))];
     }
 
     /// <summary>The earliest time to send the pending response, or null if no query is pending.</summary>
@@ -100,7 +96,7 @@ internal sealed class MdnsResponder(PeerId local, string serviceName, string ins
 
         _nextResponseAt = now + MinResponseInterval;
         var name = $"{instance}.{serviceName}";
-        return DnsWriter.Write(new DnsMessage(true, [], [DnsRecord.Pointer(serviceName, Ttl, name)], [DnsRecord.Text(name, Ttl, texts)]));
+        return DnsWriter.Write(new DnsMessage(IsResponse: true, [], [DnsRecord.Pointer(serviceName, Ttl, name)], [DnsRecord.Text(name, Ttl, texts)]));
     }
 
     private static IPAddress? GetTcpHost(Multiaddr address) =>

@@ -94,7 +94,10 @@ public sealed class PortMappingService : IAsyncDisposable
         using var timeout = new TimedCancellation(PortMappingLimits.DeleteTimeout, _time);
         try
         {
-            await (_mapper?.DeleteAsync(timeout.Token) ?? Task.CompletedTask).ConfigureAwait(false);
+            if (_mapper is not null)
+            {
+                await _mapper.DeleteAsync(timeout.Token).ConfigureAwait(false);
+            }
         }
         catch (Exception e) when (e is PortMappingException or OperationCanceledException)
         {
@@ -122,7 +125,7 @@ public sealed class PortMappingService : IAsyncDisposable
             }
             else
             {
-                Record(false, $"the peer has no TCP listener on {gateway.Route.Local}, the address of the default route");
+                Record(succeeded: false, $"the peer has no TCP listener on {gateway.Route.Local}, the address of the default route");
             }
 
             return PortMappingLimits.MaxRenewalInterval;

@@ -16,6 +16,7 @@ namespace Hyperspace.Libp2p.Rendezvous;
 internal sealed class PublicDhtClient : IAsyncDisposable
 {
     private const int MaxServersPerDial = 6;
+    private const int PublicKeyLength = 32;
 
     // The last requests of a walk wait for dead servers until they time out. A walk without a response for this long has probably found its result.
     private static readonly TimeSpan QuietPeriod = TimeSpan.FromMilliseconds(500);
@@ -94,7 +95,7 @@ internal sealed class PublicDhtClient : IAsyncDisposable
         var key = _switch.LocalPeer.Bytes.ToArray();
         lock (_gate)
         {
-            _random.NextBytes(key.AsSpan(^32));
+            _random.NextBytes(key.AsSpan(^PublicKeyLength));
         }
 
         return (await _node.GetClosestPeersAsync(key, _stopping).ConfigureAwait(false)).Count;

@@ -99,7 +99,7 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
         await WaitUntilAsync(() => _switch.Connectivity.Find(ConnectivityStep.Bootstrap) is not null, cancellationToken).ConfigureAwait(false);
         var replies = new ConcurrentQueue<IReadOnlyList<PeerAddresses>>();
         var keys = IsOffline ? [] : new RendezvousTopic(secret, IsAnnounced: false, new HashSet<PeerId>()).GetLookupKeys(_time.GetUtcNow());
-        await Task.WhenAll(keys.Select(key => _dht.FindProvidersAsync(key, null, replies.Enqueue))).WaitAsync(cancellationToken).ConfigureAwait(false);
+        await Task.WhenAll(keys.Select(key => _dht.FindProvidersAsync(key, wanted: null, replies.Enqueue))).WaitAsync(cancellationToken).ConfigureAwait(false);
         return [.. replies.SelectMany(providers => providers).DistinctBy(provider => provider.Peer)];
     }
 
@@ -165,7 +165,8 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
         using var timer = _time.CreateTimer(_ => Wake(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         do
         {
-            timer.Change(Step(), Timeout.InfiniteTimeSpan);
+            var wait = Step();
+            timer.Change(wait, Timeout.InfiniteTimeSpan);
             await SaveIfDueAsync().ConfigureAwait(false);
         } while (await _wake.Reader.ReadAsync(_stopped).ConfigureAwait(false));
     }
@@ -180,7 +181,7 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
 
         if (view.Servers > 0)
         {
-            _switch.Connectivity.Record(ConnectivityStep.Bootstrap, true, $"connected to {Count(view.Servers, "DHT server")}");
+            _switch.Connectivity.Record(ConnectivityStep.Bootstrap, succeeded: true, $"connected to {Count(view.Servers, "DHT server")}");
         }
 
         lock (_gate)
@@ -191,7 +192,7 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
             }
             else if (view.Addresses.Count == 0)
             {
-                _switch.Connectivity.Record(ConnectivityStep.Rendezvous, false, "this peer has no public address and no relay address to announce");
+                _switch.Connectivity.Record(ConnectivityStep.Rendezvous, succeeded: false, "this peer has no public address and no relay address to announce");
             }
 
             var (jobs, wait) = _planner.Plan(view, _time.GetUtcNow());
@@ -280,7 +281,7 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
             var firstError = errors.Length > 0 ? $": {errors[0]}" : "";
             var detail = $"no DHT server responded ({errors.Length} tried){firstError}";
             LogOffline(IsOffline ? LogLevel.Debug : LogLevel.Information, detail);
-            _switch.Connectivity.Record(ConnectivityStep.Bootstrap, false, detail);
+            _switch.Connectivity.Record(ConnectivityStep.Bootstrap, succeeded: false, detail);
         }
 
         return responded;

@@ -80,7 +80,8 @@ internal sealed class ObservedAddressTable
         var mapped = reports.Where(r => r.Local.Port == listenPort).CountBy(r => r.Observed.Port).OrderByDescending(port => port.Value).Select(p => p.Key);
 
         // The listen port is always a candidate: a router that keeps ports changes them only toward destinations that another host uses with the same port.
-        return (Classify(reports) == NatType.Symmetric ? [] : mapped.Take(1)).Append(listenPort).Select(port => new IPEndPoint(ip, port));
+        var ports = Classify(reports) == NatType.Symmetric ? [listenPort] : mapped.Take(1).Append(listenPort);
+        return ports.Select(port => new IPEndPoint(ip, port));
     }
 
     private AddressObservation[] ReportsOf(IPAddress ip) => [.. _reports.Where(r => r.Observed.Address.Equals(ip))];

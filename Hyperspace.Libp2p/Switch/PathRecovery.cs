@@ -217,18 +217,20 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
     /// <summary>Handles a connection that ended without a GoAway from either side.</summary>
     public void OnConnectionLost(PeerConnection lost)
     {
-        if (
-            options.NeighborProtocol is null
-            || lost is { IsIdentified: false } or { IsLoopback: true, IsRelayed: false }
-            || (!lost.IsLoopback && options.TimeProvider.GetElapsedTime(lost.StartedAt) < MinLifetimeForRedial)
-        )
+        if (options.NeighborProtocol is null || lost is { IsIdentified: false } or { IsLoopback: true, IsRelayed: false })
+        {
+            return;
+        }
+
+        if (!lost.IsLoopback && options.TimeProvider.GetElapsedTime(lost.StartedAt) < MinLifetimeForRedial)
         {
             return;
         }
 
         if (CrossesRouter(lost))
         {
-            if (!host.Table.All.Any(c => CrossesRouter(c) && c.IsUsable && !c.Liveness.IsSilent && c.StartedAt < lost.Liveness.LastReceivedAt))
+            var anySurvived = host.Table.All.Any(c => CrossesRouter(c) && c.IsUsable && !c.Liveness.IsSilent && c.StartedAt < lost.Liveness.LastReceivedAt);
+            if (!anySurvived)
             {
                 host.Logger.LogDebug("Assuming a network change, because no connection to the internet has survived");
                 OnAddressChanged(this, EventArgs.Empty);
@@ -244,7 +246,7 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
 
     private void RedialIfNeeded(PeerId peer)
     {
-        if (!host.IsNeighbor(peer) || host.Table.SelectBest(peer, allowLimited: true) is { Liveness.IsSilent: false })
+        if (!host.IsNeighbor(peer) || IsReachable(peer))
         {
             return;
         }
@@ -271,14 +273,14 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
         foreach (var delay in RedialDelays)
         {
             await Task.Delay(delay, options.TimeProvider, host.Stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!host.Stopped.IsCancellationRequested && !IsReachable())
+            if (!host.Stopped.IsCancellationRequested && !IsReachable(peer))
             {
                 // This schedule replaces the backoff, which would grow while the network is down and delay the first dial that can succeed.
                 host.Dialer.Backoff.RecordSuccess(peer);
                 await host.Dials.RedialAsync(peer).ConfigureAwait(false);
             }
 
-            if (IsReachable())
+            if (IsReachable(peer))
             {
                 break;
             }
@@ -288,9 +290,9 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
         {
             _recovering.Remove(peer);
         }
-
-        bool IsReachable() => host.Table.SelectBest(peer, allowLimited: true) is { Liveness.IsSilent: false };
     }
+
+    private bool IsReachable(PeerId peer) => host.Table.SelectBest(peer, allowLimited: true) is { Liveness.IsSilent: false };
 
     public bool IsRecovering(PeerId peer)
     {

@@ -13,6 +13,8 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
     private readonly Dictionary<string, Task<PeerConnection>> _dials = [];
     private SystemDns? _dns;
 
+    private SystemDns Dns => _dns ??= new SystemDns();
+
     public async Task<PeerId> DialLearnedAsync(Multiaddr address, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(address);
@@ -158,6 +160,8 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
     public async Task<PeerConnection> DialOrRecoverAsync(PeerId peer, CancellationToken cancellationToken)
     {
         var dial = DialPeerAsync(peer, cancellationToken);
+
+        // Observe the failure of a dial that this method stops waiting for.
         _ = dial.ContinueWith(static failed => failed.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
         var timeout = host.Responsiveness.GetRoundTrip(peer) is { } roundTrip ? PeerResponsiveness.GetLostTimeout(roundTrip) : TimeSpan.MaxValue;
         for (var waited = TimeSpan.Zero; MayRecover(peer, dial); waited += PollInterval)
@@ -209,12 +213,12 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
         IReadOnlyList<Multiaddr> found;
         try
         {
-            var lookUp = options.LookUpTxt ?? (_dns ??= new SystemDns()).LookUpTxtAsync;
+            var lookUp = options.LookUpTxt ?? Dns.LookUpTxtAsync;
             found = await DnsAddr.ResolveAsync(address, lookUp, a => host.FindDialTransport(a) is not null, cancellationToken).ConfigureAwait(false);
         }
         catch (IOException e)
         {
-            host.Connectivity.Record(ConnectivityStep.Dns, false, $"cannot resolve {name}: {e.Message}");
+            host.Connectivity.Record(ConnectivityStep.Dns, succeeded: false, $"cannot resolve {name}: {e.Message}");
             throw new HostNotFoundException($"Cannot resolve {address}: {e.Message}. Check this machine's DNS settings.", e);
         }
 
@@ -246,8 +250,13 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
         try
         {
             var addresses = await ResolveAsync(expected is null ? name : name.WithPeer(expected), host.Stopped).ConfigureAwait(false);
-            var connection = addresses.Select(a => host.Table.SelectBest(a.PeerId!)).FirstOrDefault(c => c is { Liveness.HasPendingProbe: false })
-                ?? AddDialedConnection(await host.Dialer.DialFirstAsync(addresses).ConfigureAwait(false));
+            var connection = addresses.Select(a => host.Table.SelectBest(a.PeerId!)).FirstOrDefault(c => c is { Liveness.HasPendingProbe: false });
+            if (connection is null)
+            {
+                var dialed = await host.Dialer.DialFirstAsync(addresses).ConfigureAwait(false);
+                connection = AddDialedConnection(dialed);
+            }
+
             host.Dialer.Failures.RecordSuccess(name);
             return connection;
         }

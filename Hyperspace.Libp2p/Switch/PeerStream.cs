@@ -109,7 +109,12 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
 
         if (await negotiation.ConfigureAwait(false) is { } failure)
         {
-            return _connection.IsUsable || _connection.WasRefused ? throw failure : false;
+            if (_connection.IsUsable || _connection.WasRefused)
+            {
+                throw failure;
+            }
+
+            return false;
         }
 
         _proposal = null;
@@ -138,9 +143,13 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     public void ApplyRelayCap(RelayUse use, int requestBytes, int readBytes = 0)
     {
         _relayUse = use;
-        if (IsUnderRelayCap && !(requestBytes + TrafficLimits.RelayCapHeadroom <= Cap.GetRoom(Party) && SpendRelayCap(readBytes)))
+        if (IsUnderRelayCap)
         {
-            throw FailAtRelayCap(isInsideWrite: false);
+            var requestFits = requestBytes + TrafficLimits.RelayCapHeadroom <= Cap.GetRoom(Party);
+            if (!requestFits || !SpendRelayCap(readBytes))
+            {
+                throw FailAtRelayCap(isInsideWrite: false);
+            }
         }
 
         if (IsCappedCall && _connection.GetCappedCalls().Count > TrafficLimits.MaxCappedCalls)
@@ -204,7 +213,13 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     {
         if (!await WaitForAcceptanceAsync(cancellationToken).ConfigureAwait(false))
         {
-            _proposal = await _negotiation!.WaitAsync(cancellationToken).ConfigureAwait(false) is { } failure ? throw failure : null;
+            var failure = await _negotiation!.WaitAsync(cancellationToken).ConfigureAwait(false);
+            if (failure is not null)
+            {
+                throw failure;
+            }
+
+            _proposal = null;
         }
 
         return await ReadNextAsync(buffer, cancellationToken).ConfigureAwait(false);
@@ -230,14 +245,15 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
             if (available.IsEmpty)
             {
                 _pipe.Reader.AdvanceTo(available.End);
-                return _fault is null ? 0 : throw CreateClosedException();
+                ThrowIfFaulted();
+                return 0;
             }
 
             var taken = available.Length > buffer.Length ? available.Slice(0, buffer.Length) : available;
             var count = (int)taken.Length;
             taken.CopyTo(buffer.Span);
             _pipe.Reader.AdvanceTo(taken.End);
-            Lease?.TryAdd(0, -count);
+            Lease?.TryAdd(streams: 0, bytes: -count);
 
             // A failure during the negotiation would be taken as proof that the request has not run.
             if (_proposal is null && IsUnderRelayCap && !SpendRelayCap(count))

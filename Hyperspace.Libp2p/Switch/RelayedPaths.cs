@@ -8,6 +8,13 @@ namespace Hyperspace.Libp2p.Switch;
 /// <summary>Keeps relayed connections supplied with circuits, looks for relays without limits, and retires replaced connections.</summary>
 internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, SwitchObservers observers)
 {
+    // A circuit is replaced after this fraction of its time limit.
+    private const double RenewalFraction = 0.75;
+
+    // Each failed dial lengthens the delay by RetryDelay, up to this many times.
+    private const int MaxBusyBackoffSteps = 2;
+    private const int MaxIdleBackoffSteps = 20;
+
     // A relay's limits depend on its budget and its circles, so a relay that was limited is tried again later.
     private static readonly TimeSpan LimitedRelayRetryInterval = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
@@ -51,15 +58,15 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
     /// <summary>Retires a connection if another one has replaced it.</summary>
     public void MaintainPath(PeerConnection connection)
     {
-        // A new connection starts a ping on the older ones, so a dead connection does not replace its own successor.
         if (!connection.IsUsable)
         {
             host.Tasks.Run(connection.CloseIfDrainedAsync);
+            return;
         }
-        else if (
-            host.GetConnections(connection.RemotePeer)
-                .Any(c => c is { IsIdentified: true, IsUsable: true, Liveness.HasPendingProbe: false } && c.Replaces(connection))
-        )
+
+        // A new connection starts a ping on the older ones, so a dead connection does not replace its own successor.
+        var connections = host.GetConnections(connection.RemotePeer);
+        if (connections.Any(c => c is { IsIdentified: true, IsUsable: true, Liveness.HasPendingProbe: false } && c.Replaces(connection)))
         {
             connection.Retire();
         }
@@ -88,7 +95,8 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
         var closed = connection.ClosedToken;
         while (!closed.IsCancellationRequested)
         {
-            using var age = new TimedCancellation(limit.Duration.TotalDays is > 0 and < 1 ? limit.Duration * 0.75 : Timeout.InfiniteTimeSpan, time, closed);
+            var maxAge = limit.Duration.TotalDays is > 0 and < 1 ? limit.Duration * RenewalFraction : Timeout.InfiniteTimeSpan;
+            using var age = new TimedCancellation(maxAge, time, closed);
             await chain.WaitForDemandAsync(age.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (age.TimedOut && !IsNeeded(connection))
             {
@@ -105,8 +113,8 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
         // A relay that ends every circuit immediately must not cause a flood of dials.
         for (var failures = chain.WasRejected ? 1 : 0; !closed.IsCancellationRequested; failures++)
         {
-            await Task.Delay(RetryDelay * Math.Min(failures, connection.CarriesRequests ? 2 : 20), options.TimeProvider, closed)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var steps = Math.Min(failures, connection.CarriesRequests ? MaxBusyBackoffSteps : MaxIdleBackoffSteps);
+            await Task.Delay(RetryDelay * steps, options.TimeProvider, closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var isWanted = !closed.IsCancellationRequested && (connection.IsUsable || connection.StreamCount > 0);
             if (isWanted && await TryDialAsync(connection.RemotePeer, SelectRelays(connection, chain, failures)).ConfigureAwait(false) is { } next)
             {

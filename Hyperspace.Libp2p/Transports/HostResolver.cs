@@ -27,7 +27,12 @@ internal sealed class HostResolver(Func<string, AddressFamily, CancellationToken
 
         lock (_gate)
         {
-            var entry = _trusted.Remove(name, out var known) ? known : (Allowed: source, Resolved: address.GetScope());
+            // Removing the name and adding it again makes it the last to be evicted.
+            if (!_trusted.Remove(name, out var entry))
+            {
+                entry = (source, address.GetScope());
+            }
+
             _trusted.Add(name, (source < entry.Allowed ? source : entry.Allowed, entry.Resolved));
             if (_trusted.Count > SwitchLimits.MaxTrustedHostNames)
             {
@@ -83,7 +88,8 @@ internal sealed class HostResolver(Func<string, AddressFamily, CancellationToken
                 _trusted[name] = (allowed, found.Max(ip => ip.GetScope()));
             }
 
-            if (Array.FindAll(found, ip => ip.GetScope() >= allowed) is not { Length: > 0 } usable)
+            var usable = Array.FindAll(found, ip => ip.GetScope() >= allowed);
+            if (usable.Length == 0)
             {
                 throw new HostNotFoundException($"The name {name} came from a distant peer and has no public address, so it was not dialed.");
             }

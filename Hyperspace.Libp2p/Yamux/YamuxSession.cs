@@ -145,7 +145,8 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     public void GrowWindow(YamuxStream stream, uint size, bool isSpeculative)
     {
         var growth = (long)Math.Min(size, options.MaxWindow) - stream.TargetWindow;
-        if (growth <= 0 || stream.ReadClosed || stream.Discarding || _windowGrowth + growth > options.WindowBudget / (isSpeculative ? 2 : 1))
+        var budget = isSpeculative ? options.WindowBudget / 2 : options.WindowBudget;
+        if (growth <= 0 || stream.ReadClosed || stream.Discarding || _windowGrowth + growth > budget)
         {
             return;
         }
@@ -238,7 +239,8 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
             host.StreamReset(stream);
         }
 
-        return lingering.Select(stream => stream.DiscardUntil).Append(_pingInFlight is null ? GetPingTime() : _pingSentAt + options.PingTimeout).Min();
+        var pingDueAt = _pingInFlight is null ? GetPingTime() : _pingSentAt + options.PingTimeout;
+        return lingering.Select(stream => stream.DiscardUntil).Append(pingDueAt).Min();
     }
 
     // Queues and busy processes only ever add to a sample, so the average follows shorter samples faster than longer ones.
@@ -263,7 +265,9 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
             return;
         }
 
-        stream.IsRemoved = stream.WriteClosed = stream.ReadClosed = true;
+        stream.ReadClosed = true;
+        stream.WriteClosed = true;
+        stream.IsRemoved = true;
         _windowGrowth -= stream.TargetWindow - YamuxOptions.InitialWindow;
         if (stream.Inbound)
         {
