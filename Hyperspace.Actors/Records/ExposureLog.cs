@@ -69,6 +69,7 @@ public sealed class ExposureLog
             _sessions.Remove(known);
             _sessions.Add(known with { Hour = Hour, IsCalling = isCalling });
             _sessions.RemoveRange(0, Math.Max(0, _sessions.Count - MaxEntries));
+            MarkActive(session);
             if (hasReadWeb)
             {
                 Add([CreateEntry(session.Id, TextOrigin.Web, known.Reader.Folder)]);
@@ -80,6 +81,19 @@ public sealed class ExposureLog
                 Add([.. checkouts.Append(known.Checkout).OfType<string>().Select(checkout => CreateEntry(session.Id, CheckoutMarker, checkout))]);
             }
         }
+    }
+
+    /// <summary>Makes a reader's entries the last to be evicted. The new order is saved with the next entry.</summary>
+    public void MarkActive(LocalReader reader)
+    {
+        lock (_gate)
+        {
+            var own = Entries.FindAll(BelongsToReader);
+            Entries.RemoveAll(BelongsToReader);
+            Entries.AddRange(own);
+        }
+
+        bool BelongsToReader(Exposure entry) => entry.Reader == reader.Id && (reader.Id != LocalReader.ShellId || entry.Folder == reader.Folder);
     }
 
     /// <summary>Records that a reader receives outside text.</summary>

@@ -69,7 +69,13 @@ internal static class ApiServer
     private static async Task ServeInScopeAsync(HttpContext context, RequestDelegate next, Lazy<ExposureLog> exposures)
     {
         var caller = RequestScope.Caller.Identify(context.Request);
-        RequestScope.Begin(caller.IsCodingAgent ? caller with { Checkouts = exposures.Value.GetCheckouts(caller.Reader) } : caller);
+        if (caller.IsCodingAgent)
+        {
+            exposures.Value.MarkActive(caller.Reader);
+            caller = caller with { Checkouts = exposures.Value.GetCheckouts(caller.Reader) };
+        }
+
+        RequestScope.Begin(caller);
         try
         {
             await next(context);

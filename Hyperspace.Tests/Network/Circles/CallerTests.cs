@@ -214,6 +214,32 @@ public sealed class CallerTests : VirtualTimeTest, IDisposable
         Assert.Equal("private", await WriteAsync(agent));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Reading_of_an_active_session_or_run_is_evicted_last(bool isSession)
+    {
+        var agent = CreateAgent();
+        var log = _ada.Get<ExposureLog>();
+        var reader = LocalReader.ForCodingAgent(isSession ? null : agent.Run, agent.Folder);
+        if (isSession)
+        {
+            await agent.HookAsync("PreToolUse", "hyperspace");
+        }
+
+        log.Record(reader, Contracts.Wire.TextOrigin.Stranger);
+        for (var i = 0; i < ExposureLog.MaxEntries; i++)
+        {
+            log.Record(LocalReader.ForCodingAgent($"run{i}", _git["blog"]), Contracts.Wire.TextOrigin.Stranger);
+            if (i == ExposureLog.MaxEntries / 2)
+            {
+                await (isSession ? agent.HookAsync("PreToolUse", "ls") : RememberAsync(agent));
+            }
+        }
+
+        Assert.Equal(Contracts.Wire.TextOrigin.Stranger, log.GetOrigin(reader));
+    }
+
     [Fact]
     public async Task Exposure_outlives_a_restart_between_a_hook_and_its_call()
     {
