@@ -34,6 +34,8 @@ public sealed class ExposureLog
     // An agent's own text is never outside text, so the stored format uses this origin for a working tree.
     private const TextOrigin CheckoutMarker = TextOrigin.Agent;
 
+    private static readonly TimeSpan MaxSaveWait = TimeSpan.FromSeconds(2);
+
     private readonly Lock _gate = new();
     private readonly RecordExchange _records;
     private readonly string _dataDirectory;
@@ -72,13 +74,13 @@ public sealed class ExposureLog
             MarkActive(session);
             if (hasReadWeb)
             {
-                Add([CreateEntry(session.Id, TextOrigin.Web, known.Reader.Folder)]);
+                _ = AddAsync([CreateEntry(session.Id, TextOrigin.Web, known.Reader.Folder)]);
             }
 
             // Most sessions never leave their repository, and their hooks must not wait for the disk.
             if (checkouts.Any(checkout => checkout is not null && checkout != known.Checkout))
             {
-                Add([.. checkouts.Append(known.Checkout).OfType<string>().Select(checkout => CreateEntry(session.Id, CheckoutMarker, checkout))]);
+                _ = AddAsync([.. checkouts.Append(known.Checkout).OfType<string>().Select(checkout => CreateEntry(session.Id, CheckoutMarker, checkout))]);
             }
         }
     }
@@ -97,14 +99,15 @@ public sealed class ExposureLog
     }
 
     /// <summary>Records that a reader receives outside text.</summary>
-    public void Record(LocalReader reader, TextOrigin origin)
+    /// <returns>A task that completes when a new entry is saved, or after <see cref="MaxSaveWait"/>. A failed save does not fail it.</returns>
+    public Task RecordAsync(LocalReader reader, TextOrigin origin)
     {
         lock (_gate)
         {
             var sessions = FindCalling(reader);
             var own = CreateEntry(reader.Id, origin, reader.Folder);
             own.HasSession = reader.Folder.Length > 0 && sessions.Exists(session => reader.IsNear(session.Reader.Folder));
-            Add([own, .. sessions.Select(session => CreateEntry(session.Reader.Id, origin, session.Reader.Folder))]);
+            return AddAsync([own, .. sessions.Select(session => CreateEntry(session.Reader.Id, origin, session.Reader.Folder))]);
         }
     }
 
@@ -274,11 +277,11 @@ public sealed class ExposureLog
             Hour = Hour,
         };
 
-    private void Add(List<Exposure> added)
+    private Task AddAsync(List<Exposure> added)
     {
         if (added.TrueForAll(entry => Entries.Contains(entry)))
         {
-            return;
+            return Task.CompletedTask;
         }
 
         // Each group has its own limit, so that many short-lived clients, scripts or checkouts cannot erase an agent's reading.
@@ -287,10 +290,14 @@ public sealed class ExposureLog
         var kept = groups.SelectMany(group => group.Take(MaxEntries)).Reverse().ToList();
         Entries.Clear();
         Entries.AddRange(kept);
-        SaveAsync(Entries, added.Exists(MayAffectAgents)).LogFailure(_log, "save that an agent has read outside text");
+        var saving = SaveAsync(Entries, added.Exists(MayAffectAgents));
+        saving.LogFailure(_log, "save that an agent has read outside text");
+        return WaitForSaveAsync(saving);
     }
 
-    // The text may have been paid for, so a full disk must not withhold it.
+    // The text may have been paid for, so a full disk or a slow database must not withhold it.
+    private async Task WaitForSaveAsync(Task saving) => await saving.WaitAsync(MaxSaveWait, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
     private async Task SaveAsync(List<Exposure> entries, bool affectsAgents)
     {
         var all = new Exposures { Items = { entries } };

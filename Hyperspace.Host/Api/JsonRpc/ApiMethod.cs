@@ -84,8 +84,8 @@ internal sealed class ApiMethod
     public ApiMethod WatchedBy(OutsideText outside) => new(_request, Result, async (request, client, cancellationToken) =>
         {
             var watch = outside.Watch(Declaration.Text, request);
-            var result = await _handler(request, client is null ? null : new WatchedSink(client, watch), cancellationToken);
-            watch(result.Value);
+            var result = await _handler(request, client is null ? null : new WatchedSink(client, notification => _ = watch(notification)), cancellationToken);
+            await watch(result.Value);
             return result;
         });
 

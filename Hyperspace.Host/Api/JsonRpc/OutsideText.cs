@@ -52,29 +52,40 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
         };
 
     /// <summary>Returns the function to call with each result and notification of the current caller. It can be called from any thread.</summary>
-    public Action<object?> Watch(ResultText text = ResultText.HasOrigin, object? request = null)
+    /// <remarks>Await its task before returning the text, so that a cluster's next leader has the reading.</remarks>
+    public Func<object?, Task> Watch(ResultText text = ResultText.HasOrigin, object? request = null)
     {
         if (text == ResultText.Trusted || RequestScope.Caller is { IsPerson: true } or { ReadsResults: false })
         {
-            return _ => { };
+            return _ => Task.CompletedTask;
         }
 
         var reader = RequestScope.Caller.Reader;
         var getScope = directory.CaptureScope();
+        var saved = Task.CompletedTask;
         if (text == ResultText.HasOrigin)
         {
-            return Inspect;
+            return value =>
+            {
+                Inspect(value);
+                return saved;
+            };
         }
 
         // A call counts before its result, because an error or a progress report is the provider's text too.
         Inspect(text == ResultText.Web ? TextOrigin.Web : request);
-        return _ => { };
+        return _ => saved;
 
         void Inspect(object? value)
         {
             if (Classify(value, request, peer => !directory.In(getScope()).IsTrusted(peer)) is { } origin)
             {
-                log.Record(reader, origin);
+                // A result also waits for the entry that an earlier notification added.
+                var saving = log.RecordAsync(reader, origin);
+                if (!saving.IsCompleted)
+                {
+                    saved = saving;
+                }
             }
         }
     }

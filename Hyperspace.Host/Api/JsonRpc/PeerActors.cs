@@ -60,7 +60,7 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
         // A2A and the Agent Protocol return tasks without an API method.
         if (reply is TaskView)
         {
-            outside.Watch()(reply);
+            await outside.Watch()(reply);
         }
 
         return reply switch

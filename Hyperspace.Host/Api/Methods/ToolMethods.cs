@@ -283,7 +283,7 @@ internal static class ToolMethods
 
         // The ID names only the seller. The step names the tool, which may have read a web page.
         var trackOutsideText = actors.Outside.Watch();
-        trackOutsideText(ApiResults.From(session).Trace.Where(step => $"{step.Output}".Contains(request.ResultId, StringComparison.Ordinal)));
+        await trackOutsideText(ApiResults.From(session).Trace.Where(step => $"{step.Output}".Contains(request.ResultId, StringComparison.Ordinal)));
         return ApiResults.From(result, "{}");
     }
 }

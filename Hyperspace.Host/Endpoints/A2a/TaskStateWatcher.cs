@@ -30,7 +30,7 @@ internal sealed class TaskStateWatcher(PeerActors actors, ActorSystem system)
         {
             await foreach (var view in views.Reader.ReadAllAsync(cancellationToken))
             {
-                watch(view);
+                await watch(view);
                 yield return view;
             }
         }

@@ -12,7 +12,7 @@ namespace Hyperspace.Host.Endpoints.Inference;
 /// <param name="encoder">The response's format.</param>
 /// <param name="time">The clock for keep-alives.</param>
 /// <param name="onStarted">Receives the event that names the seller.</param>
-internal sealed class ChatResponder(HttpContext context, ChatEncoder encoder, TimeProvider time, Action<ChatEvent.Started>? onStarted = null)
+internal sealed class ChatResponder(HttpContext context, ChatEncoder encoder, TimeProvider time, Func<ChatEvent.Started, Task>? onStarted = null)
 {
     /// <summary>The header that pins a request to a seller, and that names the seller of a response.</summary>
     public const string SellerHeader = "Hyperspace-Seller";
@@ -103,7 +103,7 @@ internal sealed class ChatResponder(HttpContext context, ChatEncoder encoder, Ti
                     unflushed = 0;
                 }
 
-                if ((await next ? Handle(reader.Current, stream) : new ChatEvent.Failed(Unfinished)) is { } end)
+                if ((await next ? await HandleAsync(reader.Current, stream) : new ChatEvent.Failed(Unfinished)) is { } end)
                 {
                     return end;
                 }
@@ -123,12 +123,12 @@ internal sealed class ChatResponder(HttpContext context, ChatEncoder encoder, Ti
     }
 
     /// <summary>Handles one event. Returns the event that ends the response, or null if the response continues.</summary>
-    private ChatEvent? Handle(ChatEvent chatEvent, EventStreamWriter? stream)
+    private async ValueTask<ChatEvent?> HandleAsync(ChatEvent chatEvent, EventStreamWriter? stream)
     {
         switch (chatEvent)
         {
             case ChatEvent.Started started:
-                onStarted?.Invoke(started);
+                await (onStarted?.Invoke(started) ?? Task.CompletedTask);
                 encoder.Model = started.Model;
                 if (!_isCommitted)
                 {

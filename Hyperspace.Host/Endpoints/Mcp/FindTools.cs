@@ -53,7 +53,7 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
             omitted += skills.RemoveAll(skill => skill.Trust == "stranger");
         }
 
-        Caller.Outside.Watch()(tools.Concat<object>(skills));
+        await Caller.Outside.Watch()(tools.Concat<object>(skills));
         run.OnSearch(discover, tools);
         if (tools.Count + skills.Count == 0)
         {

@@ -30,7 +30,7 @@ internal sealed class PinnedToolResolver(IHyperspaceApi api, OutsideText outside
                 {
                     var (id, approved) = pin.Split('#', 2) is [var name, var fingerprint] ? (name, fingerprint) : (pin, null);
                     var tool = await ResolveAsync(id, caller.Scope.Partition, cancellationToken);
-                    outside.Watch()(tool);
+                    await outside.Watch()(tool);
                     return tool is null ? null : new PinnedTool(tool, approved, caller);
                 })
         );

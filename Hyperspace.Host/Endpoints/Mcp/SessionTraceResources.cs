@@ -96,7 +96,7 @@ internal sealed class SessionTraceResources(AgentCaller caller, IHyperspaceApi a
         var sessionId = await GetSessionIdAsync(uri[UriPrefix.Length..], cancellationToken);
         var session = await api.CallAsync(new StateGet(sessionId), cancellationToken);
         var trackOutsideText = outside.Watch();
-        trackOutsideText(session.Trace);
+        await trackOutsideText(session.Trace);
         var marked = session.Trace.Select(step => caller.Directory.IsStrangerCall(step) ? StrangerTools.Mark(step) : step).ToList();
         return ReadableJson.Unescape(JsonSerializer.Serialize(session with { Trace = marked }, ApiJson.Options));
     }

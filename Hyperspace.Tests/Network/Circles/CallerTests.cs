@@ -191,12 +191,12 @@ public sealed class CallerTests : VirtualTimeTest, IDisposable
     }
 
     [Fact]
-    public void Version_file_follows_the_commit_so_that_a_crash_between_them_is_not_a_loss()
+    public async Task Version_file_follows_the_commit_so_that_a_crash_between_them_is_not_a_loss()
     {
         var path = Path.Combine(_ada.DataDirectory, ExposureLog.VersionFileName);
         bool? existedAtCommit = null;
         _ada.Get<RecordStore>().Committed += _ => existedAtCommit ??= File.Exists(path);
-        _ada.Get<ExposureLog>().Record(LocalReader.ForCodingAgent("run", _git["shop"]), Contracts.Wire.TextOrigin.Stranger);
+        await _ada.Get<ExposureLog>().RecordAsync(LocalReader.ForCodingAgent("run", _git["shop"]), Contracts.Wire.TextOrigin.Stranger);
         Assert.False(existedAtCommit);
         Assert.True(File.Exists(path));
     }
@@ -208,7 +208,7 @@ public sealed class CallerTests : VirtualTimeTest, IDisposable
         await agent.CallAsync(_read);
         for (var i = 0; i < ExposureLog.MaxEntries; i++)
         {
-            _ada.Get<ExposureLog>().Record(LocalReader.ForScript(_git[$"job{i}"]), Contracts.Wire.TextOrigin.Stranger);
+            await _ada.Get<ExposureLog>().RecordAsync(LocalReader.ForScript(_git[$"job{i}"]), Contracts.Wire.TextOrigin.Stranger);
         }
 
         Assert.Equal("private", await WriteAsync(agent));
@@ -227,10 +227,10 @@ public sealed class CallerTests : VirtualTimeTest, IDisposable
             await agent.HookAsync("PreToolUse", "hyperspace");
         }
 
-        log.Record(reader, Contracts.Wire.TextOrigin.Stranger);
+        await log.RecordAsync(reader, Contracts.Wire.TextOrigin.Stranger);
         for (var i = 0; i < ExposureLog.MaxEntries; i++)
         {
-            log.Record(LocalReader.ForCodingAgent($"run{i}", _git["blog"]), Contracts.Wire.TextOrigin.Stranger);
+            await log.RecordAsync(LocalReader.ForCodingAgent($"run{i}", _git["blog"]), Contracts.Wire.TextOrigin.Stranger);
             if (i == ExposureLog.MaxEntries / 2)
             {
                 await (isSession ? agent.HookAsync("PreToolUse", "ls") : RememberAsync(agent));

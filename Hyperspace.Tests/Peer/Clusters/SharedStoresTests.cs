@@ -15,6 +15,9 @@ using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Process;
 using Hyperspace.Tests.Identity;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Clusters;
 
@@ -151,6 +154,28 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
             await recording;
             return true;
         });
+    }
+
+    [ThoroughFact]
+    public async Task Only_a_new_reading_waits_for_a_blocked_database_and_the_wait_ends()
+    {
+        var options = await OptionsAsync();
+        await using var peer = await PeerProcess.StartAsync(options, 0, default);
+        var time = new FakeTimeProvider();
+        var log = new ExposureLog(peer.Services.GetRequiredService<RecordExchange>(), options.DataDirectory, time, NullLogger<ExposureLog>.Instance);
+        var reader = LocalReader.ForCodingAgent("run", null);
+        await log.RecordAsync(reader, Contracts.Wire.TextOrigin.Web);
+        await using var blocker = PostgresConnection.Open(options.Database!.Url);
+        await using var transaction = await blocker.BeginTransactionAsync();
+        await using var block = blocker.Command("SELECT FROM hyperspace.store_writers WHERE store = $1 FOR UPDATE", RecordStore.FileName);
+        await block.ExecuteNonQueryAsync();
+
+        var saving = log.RecordAsync(reader, Contracts.Wire.TextOrigin.Stranger);
+        Assert.False(saving.IsCompleted);
+        Assert.True(log.RecordAsync(reader, Contracts.Wire.TextOrigin.Web).IsCompletedSuccessfully);
+
+        time.Advance(TimeSpan.FromSeconds(2));
+        await saving.WaitAsync(TimeSpan.FromSeconds(5));
     }
 
     [ThoroughFact]
