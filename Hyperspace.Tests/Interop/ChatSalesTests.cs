@@ -82,7 +82,8 @@ public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFi
         )!;
         Assert.Equal($"{PromptCost + (5 * PerToken)}", (string?)receipt["amount"]);
 
-        Assert.Equal(HttpStatusCode.PaymentRequired, (await shop.PostAsync(body, permit)).StatusCode);
+        Assert.Equal(HttpStatusCode.Conflict, (await shop.PostAsync(body, permit)).StatusCode);
+        Assert.Equal(3, responses.Count(response => response.StatusCode == HttpStatusCode.Conflict));
         Assert.Equal(HttpStatusCode.PaymentRequired, (await shop.PostAsync(CreateBody("6 stop"), permit)).StatusCode);
         Assert.Equal((PromptCost + (5 * PerToken), started + 1), (await shop.SettleAsync(payer), shop.Models.Started));
 

@@ -42,8 +42,8 @@ public sealed class ModelSales
 {
     private const int SuggestedRequests = 10;
     private static readonly Refusal Reused = new(
-        ErrorCodes.Conflict,
-        "This payment was already used. Nothing more was charged. Answer a challenge in this response."
+        ErrorCodes.AlreadyServed,
+        "This payment was already used. Nothing more was charged. Completions are not stored. To run the request again, send it with a new payment."
     );
     private static readonly ModelError TimedOut = new(
         504,
@@ -164,11 +164,16 @@ public sealed class ModelSales
 
     private async Task<SaleResponse?> SellForPermitAsync(HttpShop shop, Checkout checkout, Quote? quote, string product, string? fingerprint)
     {
-        // The journal accepts a permit again while its request is running, but a retry cannot join a completion.
         var (permit, problem) = checkout.Authorize(product, fingerprint!, key: null);
-        if (permit is null || !_permitsInUse.TryAdd((permit.Account, permit.RequestId), true))
+        if (permit is null)
         {
-            return await checkout.ChallengeAsync(problem ?? permit!.ToProblem(Reused)!).ConfigureAwait(false);
+            return await checkout.ChallengeAsync(problem!).ConfigureAwait(false);
+        }
+
+        // The journal accepts a permit again while its request is running, but a retry cannot join a completion.
+        if (!_permitsInUse.TryAdd((permit.Account, permit.RequestId), true))
+        {
+            return SaleResponses.Refused(Reused);
         }
 
         try
