@@ -27,15 +27,27 @@ internal sealed partial class ChargeActor
             }
 
             var id = payment.Authorization.PaymentId;
-            if (_settling.Add(id))
+            if (!_settling.Add(id))
             {
-                _state = _state with { Submitted = _state.Submitted.Add(id) };
-                _settler
-                    .SettleAsync(payment)
-                    .PipeTo(Self, success: view => new SettlementProgress(id, view, null), failure: e => new SettlementProgress(id, null, e.Message));
+                continue;
+            }
+
+            if (_state.Submitted.Contains(id))
+            {
+                Submit(id);
+            }
+            else
+            {
+                // The submission follows the write, so that the authorization still counts as public after a restart.
+                ApplyAndPersist(new ChargeEvents.Submitted(id));
             }
         }
     }
+
+    private void Submit(string id) =>
+        _settler
+            .SettleAsync(_state.Payments[id])
+            .PipeTo(Self, success: view => new SettlementProgress(id, view, null), failure: e => new SettlementProgress(id, null, e.Message));
 
     private void OnSettlement(SettlementProgress progress)
     {

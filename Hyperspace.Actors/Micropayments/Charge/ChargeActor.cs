@@ -241,6 +241,10 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         {
             _unpersistedServedIds.Remove(served.PaymentId);
         }
+        else if (evt is ChargeEvents.Submitted submitted)
+        {
+            Submit(submitted.PaymentId);
+        }
 
         RecordTelemetry(evt);
         ChargeFaults.HitAfter(evt);

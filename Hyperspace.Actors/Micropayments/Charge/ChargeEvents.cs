@@ -25,6 +25,9 @@ internal static class ChargeEvents
     /// </summary>
     public sealed record Refunded(string PaymentId, string Reason, DateTimeOffset At);
 
+    /// <summary>A payment is about to be submitted to the chain, where anyone can read its authorization.</summary>
+    public sealed record Submitted(string PaymentId);
+
     /// <summary>A payment was settled on chain.</summary>
     /// <param name="PaymentId">The payment ID.</param>
     /// <param name="TransactionHash">The transaction hash, in the form <c>0x…</c>.</param>

@@ -29,6 +29,7 @@ internal static class ChargeJournal
             .Map<ChargeEvents.Accepted, Journal.ChargeAccepted>("charge-accepted:1")
             .Map<ChargeEvents.Served, Journal.ChargeServed>("charge-served:1")
             .Map<ChargeEvents.Refunded, Journal.ChargeGivenBack>("charge-given-back:1")
+            .Map<ChargeEvents.Submitted, Journal.ChargeSubmitted>("charge-submitted:1")
             .Map<ChargeEvents.Settled, Journal.ChargeSettled>("charge-settled:1")
             .Map<ChargeEvents.Failed, Journal.ChargeFailed>("charge-failed:1")
             .Map<ChargeEvents.Retried, Journal.ChargeRetried>("charge-retried:1")
@@ -58,6 +59,7 @@ internal static class ChargeJournal
         {
             PayerKey = snapshot.State.PayerKey.Value,
             SettledMicro = snapshot.State.SettledMicro,
+            Submitted = { snapshot.State.Submitted.Order(StringComparer.Ordinal) },
             Payments = { snapshot.State.Payments.Values.Select(ToMessage) },
             Keys = { snapshot.State.Keys.OldestFirst.Select(k => new Journal.ChargeKey { IdempotencyKey = k.Key, PaymentId = k.Value }) },
         };
@@ -73,6 +75,7 @@ internal static class ChargeJournal
                 Payments = payments.ToImmutableDictionary(p => p.Authorization.PaymentId, StringComparer.Ordinal),
                 Keys = m.Keys.Aggregate(new RecentRequests<string>(), (keys, k) => keys.With(k.IdempotencyKey, k.PaymentId)),
                 Open = open.Select(p => p.Authorization.PaymentId).ToImmutableHashSet(StringComparer.Ordinal),
+                Submitted = m.Submitted.ToImmutableHashSet(StringComparer.Ordinal),
                 UnsettledMicro = Sum(open),
                 UnsettledByToken = open.GroupBy(p => (p.Authorization.ChainId, p.Authorization.Token)).ToImmutableDictionary(g => g.Key, Sum),
                 SettledMicro = m.SettledMicro,

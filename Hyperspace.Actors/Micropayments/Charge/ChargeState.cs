@@ -61,7 +61,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
     /// </summary>
     public ImmutableHashSet<string> InService { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
-    /// <summary>The payments that this process has submitted to the chain. Once a payment is submitted, anyone can read its signed authorization.</summary>
+    /// <summary>The unsettled payments that were submitted to the chain. Once a payment is submitted, anyone can read its signed authorization.</summary>
     public ImmutableHashSet<string> Submitted { get; init; } = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
     private Currency Currency => Currency.Parse(PayerKey.Value[(PayerKey.Value.IndexOf(':', StringComparison.Ordinal) + 1)..]);
@@ -255,7 +255,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
     /// </summary>
     public IReadOnlyList<ChargePayment> GetDueAfter(IReadOnlyList<object> events, PayOptions options, DateTimeOffset now)
     {
-        if (UnsettledMicro >= options.SettleAtMicro || events.Any(e => e is not (ChargeEvents.Accepted or ChargeEvents.Served)))
+        if (UnsettledMicro >= options.SettleAtMicro || events.Any(e => e is not (ChargeEvents.Accepted or ChargeEvents.Served or ChargeEvents.Submitted)))
         {
             return GetDue(options, now);
         }
@@ -285,6 +285,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
             ChargeEvents.Accepted e => Prune(e.At).ApplyAccepted(e),
             ChargeEvents.Served e => ApplyServed(e),
             ChargeEvents.Refunded e => ApplyRefunded(e.PaymentId),
+            ChargeEvents.Submitted e => this with { Submitted = Submitted.Add(e.PaymentId) },
             ChargeEvents.Settled e => ApplySettled(e.PaymentId),
             ChargeEvents.Failed e => ApplyFailed(e.PaymentId),
             ChargeEvents.Retried e => ApplyRetried(e.PaymentId),

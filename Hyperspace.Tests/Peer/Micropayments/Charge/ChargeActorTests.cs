@@ -85,6 +85,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
     {
         _chain.Outcome = ChainIntentStatus.Pending;
         await BuyAsync(1, 300_000);
+        await Eventually.TrueAsync(() => !_chain.Submitted.IsEmpty);
         _engine.SetDiskFull("payments.db", true);
         Assert.IsType<Refusal>(await AskAsync(Accept(2, "b")));
         _engine.SetDiskFull("payments.db", false);
@@ -149,6 +150,17 @@ public sealed class ChargeActorTests : IAsyncLifetime
         _chain.Submitted.Clear();
         await _engine.RestartAsync();
         await Eventually.TrueAsync(() => !_chain.Submitted.IsEmpty);
+    }
+
+    [Fact]
+    public async Task Submitted_authorization_does_not_identify_its_payer_after_a_restart()
+    {
+        _chain.Outcome = ChainIntentStatus.Pending;
+        await BuyAsync(1, 1000);
+        await AskAsync(new ChargeCommands.Settle(_payer.Key));
+        await Eventually.TrueAsync(() => !_chain.Submitted.IsEmpty);
+        await _engine.RestartAsync();
+        Assert.Equal(ErrorCodes.AlreadyServed, Assert.IsType<Refusal>(await AskAsync(Accept(1, "1"))).Code);
     }
 
     [Fact]

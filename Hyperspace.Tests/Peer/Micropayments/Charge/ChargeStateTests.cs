@@ -45,7 +45,9 @@ public class ChargeStateTests
     public void Credential_published_on_chain_no_longer_acts_as_an_idempotency_key()
     {
         var served = Served(Accepted(new ChargeState(Payer.Key), 1, "a", "k"), 1);
-        foreach (var state in (ChargeState[])[served with { Submitted = [Id(1)] }, served.Apply(new ChargeEvents.Settled(Id(1), "0x1", "0"))])
+        var submitted = served.Apply(new ChargeEvents.Submitted(Id(1)));
+        var snapshot = (ChargeSnapshot)ChargeJournal.Format.FromBytes("charge-snapshot:1", ChargeJournal.Format.ToBytes(new ChargeSnapshot(submitted)));
+        foreach (var state in (ChargeState[])[submitted, snapshot.State, served.Apply(new ChargeEvents.Settled(Id(1), "0x1", "0"))])
         {
             Assert.Equal(ErrorCodes.AlreadyServed, Refused(state, Accept(1, "a")));
             Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), true, true), state.Decide(Accept(1, "a", "k"), Options, Now).Reply);

@@ -188,6 +188,7 @@ public class PostingsTests
         var permit = payer.Authorization(1, 100, DateTimeOffset.UnixEpoch, chainId: 5) with { Settler = payer.Address, IsPayout = true };
         books.Post("charge-0xaaaa:USDC", new ChargeEvents.Accepted(permit, "f", null, DateTimeOffset.UnixEpoch));
         books.Post("charge-0xaaaa:USDC", new ChargeEvents.Served(permit.PaymentId) { UnusedMicro = 70 });
+        books.Post("charge-0xaaaa:USDC", new ChargeEvents.Submitted(permit.PaymentId));
         books.Post("charge-0xaaaa:USDC", new ChargeEvents.Settled(permit.PaymentId, "0xabc", "0"));
         Account[] accounts = [Account.Address(5, Hex.Parse(permit.To)), Account.Peer("eip155:5:" + payer.Address), Account.Income];
         Assert.Equal([30, 0, -30], accounts.Select(account => (int)books.Balance(account)));
