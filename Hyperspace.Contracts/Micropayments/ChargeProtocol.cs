@@ -131,6 +131,9 @@ public sealed record ChargeAccepted(PayerKey PayerKey, string PaymentId, bool Is
 
     /// <summary>Whether the payment was accepted before a restart and has no outcome. The request may have run, so it must not start again.</summary>
     public bool WasInterrupted { get; init; }
+
+    /// <summary>The expiry of the original payment in Unix seconds, if it differs from that of the retry's authorization. Otherwise null.</summary>
+    public ulong? OriginalValidBefore { get; init; }
 }
 
 /// <summary>Reports whether a failed request was charged.</summary>

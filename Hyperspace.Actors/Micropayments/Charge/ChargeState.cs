@@ -83,7 +83,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
             // A refunded request can be paid again with the same idempotency key.
             if (original.Settlement != SettlementStatus.Refunded || paidBy == authorization.PaymentId)
             {
-                return new ChargeDecision(null, CreateRepeatedReply(original));
+                return new ChargeDecision(null, CreateRepeatedReply(original, authorization));
             }
         }
 
@@ -108,7 +108,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
                 );
             }
 
-            return new ChargeDecision(null, CreateRepeatedReply(known));
+            return new ChargeDecision(null, CreateRepeatedReply(known, authorization));
         }
 
         return null;
@@ -170,11 +170,12 @@ internal sealed record ChargeState(PayerKey PayerKey)
         return new ChargeDecision(accepted, new ChargeAccepted(PayerKey, authorization.PaymentId, IsDuplicate: false, WasServed: false));
     }
 
-    private ChargeAccepted CreateRepeatedReply(ChargePayment payment) =>
+    private ChargeAccepted CreateRepeatedReply(ChargePayment payment, ChargeAuthorization retry) =>
         new(PayerKey, payment.Authorization.PaymentId, IsDuplicate: true, payment.IsServed)
         {
             WasRefunded = payment.Settlement == SettlementStatus.Refunded,
             WasInterrupted = IsInterrupted(payment),
+            OriginalValidBefore = payment.Authorization.ValidBefore == retry.ValidBefore ? null : payment.Authorization.ValidBefore,
         };
 
     public ChargeDecision Decide(ChargeCommands.GetUsage query) =>

@@ -42,10 +42,13 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
 
     private readonly ChargeAuthorization _authorization = charge.Authorization;
     private readonly PayerKey _payer = charge.Authorization.PayerKey;
+    private ulong _validBefore = charge.Authorization.ValidBefore;
     private PaymentProblem? _invalid;
     private bool _wasInterrupted;
 
     public override string Account => _payer.Value;
+
+    private double SecondsLeft => (long)_validBefore - shop.Time.GetUtcNow().ToUnixTimeSeconds() - SettlementMargin.TotalSeconds;
 
     /// <summary>Whether an earlier request with this payment failed or was interrupted, and was refunded.</summary>
     public bool WasRefunded { get; private set; }
@@ -78,10 +81,7 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
             : (X402Headers.Response, settled.ToHeader());
     }
 
-    public override TimeSpan GetTimeLeft(TimeSpan max) =>
-        TimeSpan.FromSeconds(
-            Math.Clamp((long)_authorization.ValidBefore - shop.Time.GetUtcNow().ToUnixTimeSeconds() - SettlementMargin.TotalSeconds, 1, max.TotalSeconds)
-        );
+    public override TimeSpan GetTimeLeft(TimeSpan max) => TimeSpan.FromSeconds(Math.Clamp(SecondsLeft, 1, max.TotalSeconds));
 
     public override async ValueTask<Refusal?> ValidateAsync()
     {
@@ -130,9 +130,13 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
         {
             RequestId = accepted.PaymentId;
             IsRetry = accepted.IsDuplicate;
-            IsUsed = accepted.WasServed || accepted.WasRefunded || accepted.WasInterrupted;
             WasRefunded = accepted.WasRefunded;
-            _wasInterrupted = accepted.WasInterrupted;
+
+            // The original authorization pays for a re-signed retry, so the run must end while the original can still be settled.
+            _validBefore = accepted.OriginalValidBefore ?? _validBefore;
+            var isTooLate = accepted is { OriginalValidBefore: not null, WasServed: false } && SecondsLeft <= 0;
+            _wasInterrupted = accepted.WasInterrupted || isTooLate;
+            IsUsed = accepted.WasServed || accepted.WasRefunded || _wasInterrupted;
         }
 
         return reply.Refusal;

@@ -178,6 +178,16 @@ public class ChargeStateTests
     }
 
     [Fact]
+    public void Retry_with_a_later_authorization_gets_the_original_expiry()
+    {
+        var state = Accepted(new ChargeState(Payer.Key), 1, "a", "k");
+        var later = Now.AddMinutes(20);
+        var retry = Accept(2, "a", "k") with { Authorization = Payer.Authorization(2, 1000, later) };
+        var reply = Assert.IsType<ChargeAccepted>(state.Decide(retry, Options, later).Reply);
+        Assert.Equal(state.Payments[Id(1)].Authorization.ValidBefore, reply.OriginalValidBefore);
+    }
+
+    [Fact]
     public void Unsettled_total_is_limited_by_the_cap_and_the_payers_funds()
     {
         var state = Enumerable.Range(1, 5).Aggregate(new ChargeState(Payer.Key), (s, n) => Accepted(s, n, $"{n}"));
