@@ -109,8 +109,25 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     /// <summary>Records that the agent has seen all warnings about a tool.</summary>
     public void SetCheckedVersion(string toolId, long version) => Put(_checkedVersions, toolId, version);
 
-    /// <summary>Records that the agent rates a lesson. Returns false if it has already rated the lesson for this task.</summary>
-    public bool TryMarkRated(string lessonId) => _ratedIds.Count < MaxCachedEntries && _ratedIds.TryAdd(lessonId, true);
+    /// <summary>Sends a rating of a lesson or skill. Returns false if it is already rated for this task. A failed rating can be retried.</summary>
+    public async Task<bool> TryRateAsync<TResult>(string ratedId, IRequest<TResult> rating, CancellationToken cancellationToken)
+    {
+        if (_ratedIds.Count >= MaxCachedEntries || !_ratedIds.TryAdd(ratedId, true))
+        {
+            return false;
+        }
+
+        try
+        {
+            await api.CallAsync(rating, cancellationToken);
+            return true;
+        }
+        catch (HyperspaceException)
+        {
+            _ratedIds.TryRemove(ratedId, out _);
+            throw;
+        }
+    }
 
     /// <summary>Returns the session ID of the current task, beginning a session if necessary.</summary>
     public async Task<string> GetSessionIdAsync(CancellationToken cancellationToken)

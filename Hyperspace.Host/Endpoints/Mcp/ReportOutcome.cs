@@ -152,16 +152,10 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         return count;
     }
 
-    private static async Task<bool> TryRateSkillAsync(AgentRun run, string id, string rating, CancellationToken cancellationToken)
+    private static Task<bool> TryRateSkillAsync(AgentRun run, string id, string rating, CancellationToken cancellationToken)
     {
-        if (!run.TryMarkRated(id))
-        {
-            return false;
-        }
-
         var reward = rating == WrongRating ? -1 : 1;
-        await run.Api.CallAsync(new MatrixFeedback(reward, id, run.Task ?? id.Split('/')[2]), cancellationToken);
-        return true;
+        return run.TryRateAsync(id, new MatrixFeedback(reward, id, run.Task ?? id.Split('/')[2]), cancellationToken);
     }
 
     private async Task<bool> TryRateLessonAsync(AgentRun run, string id, string rating, List<string> notes, CancellationToken cancellationToken)
@@ -172,13 +166,12 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
             return false;
         }
 
-        if (!run.TryMarkRated(lesson.Id))
+        if (!await run.TryRateAsync(lesson.Id, new LessonsRate(lesson.Id, rating), cancellationToken))
         {
             notes.Add($"'{id}' was already rated for this task.");
             return false;
         }
 
-        await run.Api.CallAsync(new LessonsRate(lesson.Id, rating), cancellationToken);
         var isOwn = !lesson.Generated && Caller.Directory.GetRelation(lesson.Author) == PeerRelation.Self;
         if (isOwn && rating == WrongRating)
         {

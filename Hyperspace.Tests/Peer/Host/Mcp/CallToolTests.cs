@@ -80,6 +80,15 @@ public class CallToolTests
         Assert.Equal("""{"code":7}""", Assert.IsType<TextContentBlock>(result.Content[1]).Text);
     }
 
+    [Fact]
+    public async Task Refused_rating_is_sent_again_on_retry()
+    {
+        var run = new ScriptedApi().Run;
+        var rating = new LessonsRate("lesson", "helpful");
+        await Assert.ThrowsAsync<HyperspaceException>(() => run.TryRateAsync("lesson", rating, CancellationToken.None));
+        await Assert.ThrowsAsync<HyperspaceException>(() => run.TryRateAsync("lesson", rating, CancellationToken.None));
+    }
+
     private static async Task<CallToolResult> CallAsync(ScriptedApi api)
     {
         using var runs = new AgentRunCache(api, TimeProvider.System);
@@ -111,6 +120,8 @@ public class CallToolTests
             {
                 case StateGet:
                     throw new HyperspaceException("There is none.", ErrorCodes.SessionNotFound);
+                case LessonsRate:
+                    throw new HyperspaceException("No.", ErrorCodes.NotFound);
                 case StateBegin:
                     return Task.FromResult(
                         (TResult)(object)new Session("ses_1", null, "active", new Budget(1, 0, 0, 1, "USDC"), default, null, null, null, [])
