@@ -10,6 +10,8 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal static class McpSchemaSimplifier
 {
     private static readonly string[] CompositionKeywords = ["anyOf", "oneOf", "allOf"];
+    private static readonly string[] LiteralKeywords = ["default", "const", "enum", "examples"];
+    private static readonly string[] SchemaMapKeywords = ["properties", "patternProperties", "dependentSchemas", "$defs", "definitions"];
 
     /// <summary>Returns an object schema without the constructs that clients reject.</summary>
     public static JsonObject ToCompatibleSchema(JsonElement? schema)
@@ -71,9 +73,20 @@ internal static class McpSchemaSimplifier
                 schema["type"] = types.Select(t => t?.ToString()).FirstOrDefault(t => t != "null") ?? "string";
             }
 
-            foreach (var (_, member) in schema.ToList())
+            foreach (var (keyword, member) in schema.ToList())
             {
-                RemoveUnionTypes(member);
+                // The keys of a map are names, so a property named "default" is still a schema.
+                if (SchemaMapKeywords.Contains(keyword) && member is JsonObject map)
+                {
+                    foreach (var (_, named) in map)
+                    {
+                        RemoveUnionTypes(named);
+                    }
+                }
+                else if (!LiteralKeywords.Contains(keyword))
+                {
+                    RemoveUnionTypes(member);
+                }
             }
         }
     }

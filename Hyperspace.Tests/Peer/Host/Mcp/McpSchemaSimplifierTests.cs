@@ -17,6 +17,10 @@ public class McpSchemaSimplifierTests
     )]
     [InlineData("""{"type":"object","properties":{"type":{"type":"string"}}}""", """{"type":"object","properties":{"type":{"type":"string"}}}""")]
     [InlineData("""{"type":"object","properties":{"any":true,"b":{"type":"string"}}}""", """{"type":"object","properties":{"any":{},"b":{"type":"string"}}}""")]
+    [InlineData(
+        """{"type":"object","properties":{"default":{"type":["object","null"],"default":{"type":[1]},"const":{"type":[1]},"enum":[{"type":[1]}]}}}""",
+        """{"type":"object","properties":{"default":{"type":"object","default":{"type":[1]},"const":{"type":[1]},"enum":[{"type":[1]}]}}}"""
+    )]
     public void Union_types_and_top_level_alternatives_are_removed(string? schema, string plain) =>
         Assert.Equal(plain, McpSchemaSimplifier.ToCompatibleSchema(schema is null ? null : JsonElement.Parse(schema)).ToJsonString());
 }
