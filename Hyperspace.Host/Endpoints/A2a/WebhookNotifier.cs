@@ -137,7 +137,10 @@ internal sealed partial class WebhookNotifier : IDisposable
     {
         var stop = CancellationTokenSource.CreateLinkedTokenSource(_stopping);
         _hooks[(hook.TaskId, hook.Id)] = (hook, stop);
-        Task.Run(() => DeliverUpdatesAsync(hook, stop.Token), CancellationToken.None).LogFailure(_log, "deliver task updates to a webhook");
+
+        // The source may be disposed before the task starts.
+        var token = stop.Token;
+        Task.Run(() => DeliverUpdatesAsync(hook, token), CancellationToken.None).LogFailure(_log, "deliver task updates to a webhook");
     }
 
     private void Stop(string taskId, string id)
@@ -145,6 +148,7 @@ internal sealed partial class WebhookNotifier : IDisposable
         if (_hooks.Remove((taskId, id), out var known))
         {
             known.Stop.Cancel();
+            known.Stop.Dispose();
         }
     }
 
@@ -181,7 +185,14 @@ internal sealed partial class WebhookNotifier : IDisposable
             LogDeliveryFailed(new Uri(hook.Url).Authority, hook.TaskId, e.Message);
         }
 
-        Remove(hook.TaskId, hook.Id);
+        lock (_gate)
+        {
+            // A replacement with the same ID has its own delivery.
+            if (_hooks.TryGetValue((hook.TaskId, hook.Id), out var current) && ReferenceEquals(current.Hook, hook))
+            {
+                Remove(hook.TaskId, hook.Id);
+            }
+        }
     }
 
     /// <summary>Creates the notifications for a task change. An A2A 0.3 receiver gets the whole task each time.</summary>
