@@ -94,7 +94,8 @@ public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, 
             options?.Network == NetworkMode.Off
                 ? "The network mode 'off' disables port mapping and automatic relays. Run 'hyperspace network public' and restart the peer"
                 : "Enable UPnP or NAT-PMP on the router";
-        var forward = $"{enable}, or forward TCP port {port} to this machine.";
+        var portName = port is null ? "this peer's listening port" : $"TCP port {port}";
+        var forward = $"{enable}, or forward {portName} to this machine.";
         var ticketOption = suggestTicket ? "join a circle with a ticket, or " : "";
         return step switch
         {
@@ -104,8 +105,7 @@ public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, 
             ConnectivityStep.Dns => "Check this machine's internet connection and DNS settings, or set HYPERSPACE_PUBLIC_BOOTSTRAP to nodes with IP addresses.",
             ConnectivityStep.Bootstrap => "Check the internet connection, and set HTTPS_PROXY if this network requires a proxy. If the bootstrap nodes are "
                 + $"down, {ticketOption}set HYPERSPACE_PUBLIC_BOOTSTRAP to other nodes.",
-            ConnectivityStep.Rendezvous => "The peer retries automatically. "
-                + $"To connect now, {ticketOption}run 'hyperspace connect'.",
+            ConnectivityStep.Rendezvous => "The peer retries automatically. " + $"To connect now, {ticketOption}run 'hyperspace connect'.",
             ConnectivityStep.Mdns => "Allow multicast on UDP port 5353 in this machine's firewall.",
             ConnectivityStep.Reservation => $"{forward} Alternatively, start the peer with --relay and the address of a publicly reachable peer.",
             _ => $"{forward} Alternatively, add a publicly reachable peer to your circle, which then relays without limits.",

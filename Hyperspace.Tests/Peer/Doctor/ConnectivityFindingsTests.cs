@@ -23,6 +23,13 @@ public sealed class ConnectivityFindingsTests
         Listen = [Multiaddr.Parse(Lan)],
     };
 
+    [Fact]
+    public void Remedy_without_a_direct_TCP_address_names_the_listening_port()
+    {
+        var remedy = new ConnectivityAdvice([], []).GetRemedy(ConnectivityStep.Reservation);
+        Assert.Contains("forward this peer's listening port to", remedy, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("-Dns -Bootstrap -ExternalAddress -PortMapping -Reservation", 0, 0, "broken DNS")]
     [InlineData("Dns -Bootstrap -Rendezvous -Reservation", 0, 0, "broken bootstrap")]
