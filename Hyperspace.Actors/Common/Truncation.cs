@@ -17,9 +17,20 @@ public static class Truncation
         }
 
         const int NoticeLength = 40;
-        var prefixLength = Math.Max(0, maxLength - NoticeLength);
-        prefixLength -= prefixLength > 0 && char.IsHighSurrogate(text[prefixLength - 1]) ? 1 : 0;
+        var prefixLength = GetPrefix(text, Math.Max(0, maxLength - NoticeLength)).Length;
         return $"{text.AsSpan(0, prefixLength)}\n[truncated: {text.Length - prefixLength} more characters]";
+    }
+
+    /// <summary>Returns the longest prefix of a string that fits in the given number of UTF-16 code units.</summary>
+    public static ReadOnlySpan<char> GetPrefix(ReadOnlySpan<char> text, int maxLength)
+    {
+        if (text.Length <= maxLength)
+        {
+            return text;
+        }
+
+        var splitsPair = maxLength > 0 && char.IsHighSurrogate(text[maxLength - 1]);
+        return text[..(splitsPair ? maxLength - 1 : maxLength)];
     }
 
     /// <summary>Returns the longest prefix of a string that fits in the given number of UTF-8 bytes.</summary>

@@ -71,7 +71,8 @@ internal sealed class ChatTranscript(IReadOnlyList<ChatMessage> messages)
         }
 
         warn("A long text was shortened in the recorded run. The model received all of it.");
-        return $"{text[..maxLength]}\n[truncated: {text.Length - maxLength} more characters]";
+        var length = maxLength > 0 && char.IsHighSurrogate(text[maxLength - 1]) ? maxLength - 1 : maxLength;
+        return $"{text[..length]}\n[truncated: {text.Length - length} more characters]";
     }
 
     private static bool IsFromUser(ChatMessage message) => message.Role == ChatRole.User;

@@ -1,4 +1,5 @@
 using System.Text;
+using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
@@ -42,7 +43,7 @@ internal static class DocumentText
         foreach (var raw in text.AsSpan().EnumerateLines())
         {
             number++;
-            var line = raw.Length > MaxPassageLength ? raw[..MaxPassageLength] : raw;
+            var line = Truncation.GetPrefix(raw, MaxPassageLength);
             if (line.TrimStart().StartsWith("```", StringComparison.Ordinal))
             {
                 fenced = !fenced;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Tools.Schemas;
 
@@ -74,7 +75,7 @@ internal static class SchemaKeywordValidator
         Require(names.Count > 0 && areStrings, path, "a type name or an array of type names");
         if (names.ConvertAll(name => name.GetString()!).Find(name => !Types.Contains(name)) is { } unknown)
         {
-            var shown = unknown.Length <= MaxEchoedTypeLength ? unknown : unknown[..MaxEchoedTypeLength] + "…";
+            var shown = unknown.Length <= MaxEchoedTypeLength ? unknown : $"{Truncation.GetPrefix(unknown, MaxEchoedTypeLength)}…";
             throw new FormatException($"Invalid type '{shown}' at '{path}': expected one of {string.Join(", ", Types)}.");
         }
     }

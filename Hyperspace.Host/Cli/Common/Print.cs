@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Reflection;
 using System.Text;
 using System.Text.Json;
+using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Common;
@@ -149,7 +150,7 @@ internal static class Print
                 or UnicodeCategory.ParagraphSeparator;
 
     /// <summary>Shortens text to an excerpt.</summary>
-    internal static string Shorten(string text) => text.Length <= MaxExcerptLength ? text : text[..(MaxExcerptLength - 1)] + "…";
+    internal static string Shorten(string text) => text.Length <= MaxExcerptLength ? text : $"{Truncation.GetPrefix(text, MaxExcerptLength - 1)}…";
 
     private static int GetWidth(TextWriter writer)
     {

@@ -13,6 +13,13 @@ public class PrintedTextTests
     private const string Hostile = "ok\u001b[2J\ncontextId ctx_forged\u202e\u009b1m\u2028\U000E0041";
     private const string Shown = @"ok\u001b[2J\ncontextId ctx_forged\u202e\u009b1m\u2028\U000e0041";
 
+    [Fact]
+    public void Excerpt_does_not_split_a_surrogate_pair()
+    {
+        var prefix = new string('a', 118);
+        Assert.Equal(prefix + "…", Print.Shorten(prefix + "\U0001f468 and more"));
+    }
+
     [Theory]
     [InlineData("Gr\u00fc\u00dfe, \u4f60\u597d \U0001f468\u200d\U0001f469", "Gr\u00fc\u00dfe, \u4f60\u597d \U0001f468\u200d\U0001f469")]
     [InlineData("a\r\n\tb\u007f", @"a\r\n\tb\u007f")]
