@@ -147,7 +147,12 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
             lines.Add($"Warning: read {LessonText.FormatIds(above)} above before you call this tool.");
         }
 
-        Write(string.Join("\n  ", lines), items);
+        if (!Write(string.Join("\n  ", lines), items))
+        {
+            // The price is already approved. The size limit leaves a margin for these short lines.
+            AppendPrice(tool);
+        }
+
         _pricedIds.Add(tool.Id);
     }
 
@@ -164,7 +169,7 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
             var tool = Quote(toolId);
             if (tool is not null)
             {
-                _text.Append($"Price of {tool.Id} [{tool.Trust}]: {PinnedTool.FormatPrice(tool)}\n");
+                AppendPrice(tool);
             }
         }
 
@@ -172,15 +177,20 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
         return $"{_text}{notice}".TrimEnd();
     }
 
-    private void Write(string text, List<RecalledItem> items)
+    private void AppendPrice(Tool tool) => _text.Append($"Price of {tool.Id} [{tool.Trust}]: {PinnedTool.FormatPrice(tool)}\n");
+
+    private bool Write(string text, List<RecalledItem> items)
     {
-        if (Write(text))
+        var isWritten = Write(text);
+        if (isWritten)
         {
             _writtenIds.UnionWith(items.Select(item => item.Id));
             run.MarkShown(items.Select(item => item.Id));
             var task = new ObservedSession(caller.Scope, run.TaskId.ToString(), IsTask: true);
             items.ForEach(item => caller.Lessons.Outcomes.RecordDelivery(item.Id, task, Occasion, TokenCounter.Count(LessonText.Format(item))));
         }
+
+        return isWritten;
     }
 
     private bool IsAffordable(string toolId) =>

@@ -26,6 +26,23 @@ public sealed partial class McpLessonTests : RealTimeTest
 
     private static readonly string[] Lessons = [Stale, Cents, Unrelated];
 
+    [Fact]
+    public async Task Tool_that_does_not_fit_the_response_still_shows_its_price()
+    {
+        await using var backend = await CountingTool.StartAsync();
+        var peer = await Network.StartAsync("ada");
+        await RegisterAsync(peer, backend, "refund_order", "Pays money back.");
+        var found = await SendAsync(peer, new ToolDiscover("refund_order", Explain: true));
+        var tool = found.Record!.Tools[0];
+        var caller = new AgentCaller(null!, peer.Get<IPeerDirectory>(), null!, null!, "run") { Outside = null! };
+        var writer = new AdviceWriter(caller, null!);
+        writer.Write(new string('.', McpResultSplitter.MaxTokens));
+
+        writer.WriteTool(tool);
+
+        Assert.Contains($"Price of {tool.Id}", writer.Complete(), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("{}", "no tool was called", 0)]
     [InlineData("""{"score":1,"lessons":[{"text":" "}]}""", "no tool was called", 0)]
