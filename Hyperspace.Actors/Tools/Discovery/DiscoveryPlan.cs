@@ -87,7 +87,7 @@ internal sealed class DiscoveryPlan
             return (null, new Refusal(ErrorCodes.InvalidParams, error));
         }
 
-        var tags = command.Capabilities.Select(tag => tag.Trim().ToLowerInvariant()).Where(ToolDefinitionValidation.IsValidCapability);
+        var tags = command.Capabilities.Select(tag => tag.Trim().ToLowerInvariant()).Where(tag => tag.Length > 0);
         return (new DiscoveryPlan(command with { Capabilities = [.. tags] }, reputationOf, hasNegativeEvidence), null);
     }
 

@@ -158,6 +158,15 @@ public class DiscoveryTests
     }
 
     [Fact]
+    public void Invalid_tag_matches_no_tool()
+    {
+        var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover(null, ["web search"], null, null, 2, TimeSpan.FromSeconds(1)) { MinScore = 0 }, _ => 1);
+        using var keys = KeyPair.Generate();
+        plan!.Add(DiscoveryTiers.Dht, keys.PeerId, [Tool("x")]);
+        Assert.Empty(plan.GetBestMatches());
+    }
+
+    [Fact]
     public void Unrated_peer_passes_any_reputation_filter_and_is_marked_unknown()
     {
         var (plan, _) = DiscoveryPlan.Create(new ToolCommands.Discover("x", [], 0.8, null, 2, TimeSpan.FromSeconds(1)), _ => MinReputationFilter.Unknown);
