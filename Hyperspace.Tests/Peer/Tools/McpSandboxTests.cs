@@ -41,6 +41,10 @@ public sealed class McpSandboxTests : IDisposable
     }
 
     [SkippableFact]
+    public async Task Password_files_and_their_backups_are_hidden() =>
+        Assert.Equal("", await RunAsync("for f in shadow shadow- gshadow gshadow-; do test -s /etc/$f && echo $f; done", SandboxSettings.Default));
+
+    [SkippableFact]
     public async Task Server_sees_no_other_process_and_no_runtime_sockets() =>
         Assert.Equal("/proc/1 /proc/2", await RunAsync("echo /proc/[0-9]*; ls -d /run/user /var/run", SandboxSettings.Default));
 

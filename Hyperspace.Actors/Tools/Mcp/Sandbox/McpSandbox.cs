@@ -55,7 +55,16 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
     ];
 
     // A peer that runs as root owns these secrets. /etc/default holds the settings of the peer's service.
-    private static readonly string[] SystemSecrets = ["/etc/shadow", "/etc/shadow-", "/etc/gshadow", "/etc/ssh", "/etc/ssl/private", "/etc/default"];
+    private static readonly string[] SystemSecrets =
+    [
+        "/etc/shadow",
+        "/etc/shadow-",
+        "/etc/gshadow",
+        "/etc/gshadow-",
+        "/etc/ssh",
+        "/etc/ssl/private",
+        "/etc/default",
+    ];
 
     // Only the owner's instance writes these download caches, because they hold code. A buyer starts with a copy, which saves another download.
     // Servers also store their users' data in installed packages, so those are copied from an installer that has served nobody.
