@@ -118,6 +118,13 @@ internal static class DocumentText
         }
 
         var text = line[level..].Trim();
-        return text.IsEmpty ? null : text.TrimEnd('#').TrimEnd().ToString();
+        if (text.IsEmpty)
+        {
+            return null;
+        }
+
+        // Trailing '#' characters close a heading only after whitespace (CommonMark 4.2).
+        var trimmed = text.TrimEnd('#');
+        return trimmed.IsEmpty || char.IsWhiteSpace(trimmed[^1]) ? trimmed.TrimEnd().ToString() : text.ToString();
     }
 }

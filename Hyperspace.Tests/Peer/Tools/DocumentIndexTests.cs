@@ -12,6 +12,12 @@ public sealed class DocumentIndexTests : IDisposable
 
     public void Dispose() => _folder.Delete(recursive: true);
 
+    [Theory]
+    [InlineData("# Using C#")]
+    [InlineData("## Using C# ##")]
+    public void Heading_keeps_a_hash_that_ends_a_word(string line) =>
+        Assert.Equal("Using C#", Assert.Single(DocumentText.Split("a.md", $"{line}\nText.")).Heading);
+
     [ThoroughFact]
     public async Task Canceled_indexing_resumes_where_it_stopped()
     {
