@@ -115,20 +115,20 @@ internal sealed partial record ToolRegistryState
             return new ToolDecision([], [], null);
         }
 
-        var (events, blocked) = ReconcileKnownTools(command);
+        var (events, restored, blocked) = ReconcileKnownTools(command);
         var (added, skipped) = server.AllToolsOffer is { } offer
             ? CreateToolEvents(server, offer, command.ListedTools.Where(t => IsNew(CreateMcpToolName(server.Prefix, t.Name))))
             : ([], []);
-        var restoredCount = events.OfType<ToolAdded>().Count(a => !Tools.ContainsKey(a.Tool.Definition.Name));
-        var remainingCapacity = ToolLimits.MaxTools - Tools.Count - restoredCount + events.OfType<ToolWithdrawn>().Count();
-        events.AddRange(added.Take(Math.Max(0, remainingCapacity)));
+        var remainingCapacity = ToolLimits.MaxTools - Tools.Count + events.OfType<ToolWithdrawn>().Count();
+        events.AddRange(restored.Concat(added).Take(Math.Max(0, remainingCapacity)));
         return new ToolDecision(events, [.. events.OfType<ToolAdded>().Select(a => a.Tool.Definition.Name)], null) { Skipped = [.. blocked, .. skipped] };
     }
 
-    private (List<IToolRegistryEvent> Events, List<Refusal> Blocked) ReconcileKnownTools(McpToolsListed command)
+    private (List<IToolRegistryEvent> Events, List<ToolAdded> Restored, List<Refusal> Blocked) ReconcileKnownTools(McpToolsListed command)
     {
         var listed = command.ListedTools.ToDictionary(t => t.Name);
         var events = new List<IToolRegistryEvent>();
+        var restored = new List<ToolAdded>();
         var blocked = new List<Refusal>();
         foreach (var (name, tool) in Tools.Concat(Withdrawn).Where(t => GetServerKey(t.Value) == command.Key))
         {
@@ -156,11 +156,19 @@ internal sealed partial record ToolRegistryState
             {
                 // The tool is listed again, or its annotations changed.
                 var provider = tool.Provider with { Configuration = (approved with { Pin = current.Pin }).ToString() };
-                events.Add(new ToolAdded(new RegisteredTool(tool.Definition with { Hints = current.Hints }, provider)));
+                var updated = new ToolAdded(new RegisteredTool(tool.Definition with { Hints = current.Hints }, provider));
+                if (isOffered)
+                {
+                    events.Add(updated);
+                }
+                else
+                {
+                    restored.Add(updated);
+                }
             }
         }
 
-        return (events, blocked);
+        return (events, restored, blocked);
 
         void WithdrawIfOffered(string name)
         {

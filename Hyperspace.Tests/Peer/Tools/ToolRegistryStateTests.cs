@@ -216,6 +216,16 @@ public class ToolRegistryStateTests
     }
 
     [Fact]
+    public void Withdrawn_tool_is_restored_only_if_the_registry_has_capacity()
+    {
+        var attach = Attach("x", "server", "read");
+        var others = Enumerable.Range(0, ToolLimits.MaxTools).Select(i => $"t{i}").ToArray();
+        var full = PersistAndReply(PersistAndReply(ToolRegistryState.Empty, attach), Follow(attach, others));
+        Assert.Empty(full.Decide(Follow(attach, ["read", .. others])).Events);
+        Assert.Contains("server.read", PersistAndReply(full, Follow(attach, ["read", .. others.Skip(1)])).Tools.Keys);
+    }
+
+    [Fact]
     public void Server_that_keeps_adding_tools_cannot_exceed_the_registry_limit()
     {
         var attach = Attach("x", "server", "read");
