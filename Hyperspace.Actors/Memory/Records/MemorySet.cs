@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Circles;
@@ -17,10 +18,14 @@ namespace Hyperspace.Actors.Memory.Records;
 /// <param name="index">The full-text index, which may be shared with other sets.</param>
 internal sealed class MemorySet(MemoryIndex index)
 {
+    private static readonly Comparer<Replacement> OldestFirst = Comparer<Replacement>.Create(
+        (a, b) => a.Time == b.Time ? string.CompareOrdinal(a.RecordId, b.RecordId) : a.Time.CompareTo(b.Time)
+    );
+
     private readonly Lock _gate = new();
     private readonly Dictionary<string, StoredRecord> _records = new(StringComparer.Ordinal);
     private readonly Dictionary<MemoryScope, ScopeTombstones> _tombstones = [];
-    private readonly Dictionary<(string Author, string Old), string> _replaced = [];
+    private readonly Dictionary<(string Author, string Old), SortedSet<Replacement>> _replaced = [];
     private readonly Dictionary<string, (ulong Published, ulong Unpublished)> _authors = new(StringComparer.Ordinal);
 
     /// <summary>The number of records.</summary>
@@ -92,7 +97,7 @@ internal sealed class MemorySet(MemoryIndex index)
     {
         lock (_gate)
         {
-            return _replaced.GetValueOrDefault((note.Scope.Author, note.Id));
+            return _replaced.GetValueOrDefault((note.Scope.Author, note.Id))?.Max?.NewId;
         }
     }
 
@@ -151,8 +156,7 @@ internal sealed class MemorySet(MemoryIndex index)
                 AddTombstone(forget);
                 return true;
             case ReplacementRecord replacement:
-                Store(replacement, null);
-                _replaced[(replacement.Scope.Author, replacement.ReplacedId)] = replacement.ReplacementId;
+                AddReplacement(replacement);
                 return true;
             default:
                 throw new ArgumentOutOfRangeException(nameof(record));
@@ -177,11 +181,21 @@ internal sealed class MemorySet(MemoryIndex index)
         return true;
     }
 
+    private void AddReplacement(ReplacementRecord record)
+    {
+        var replacement = new Replacement(record.Id, record.Envelope.Time, record.ReplacedId, record.ReplacementId);
+        var key = (record.Scope.Author, record.ReplacedId);
+        _replaced.TryAdd(key, new SortedSet<Replacement>(OldestFirst));
+        _replaced[key].Add(replacement);
+        Store(record, null, replacement);
+    }
+
     private void AddTombstone(ForgetRecord forget)
     {
         var tombstones = GetTombstones(forget.Scope);
         tombstones.Ids.UnionWith(forget.Ids);
         tombstones.ThroughSeq = Math.Max(tombstones.ThroughSeq, forget.ThroughSeq);
+        tombstones.RecordCount++;
         Store(forget, null);
         foreach (var note in FindDeleted(forget).ToList())
         {
@@ -196,15 +210,34 @@ internal sealed class MemorySet(MemoryIndex index)
             return false;
         }
 
+        if (removed.Replacement is { } replacement)
+        {
+            var key = (removed.Info.Author, replacement.OldId);
+            _replaced[key].Remove(replacement);
+            if (_replaced[key].Count == 0)
+            {
+                _replaced.Remove(key);
+            }
+        }
+
+        if (removed.TombstoneScope is { } scope)
+        {
+            _tombstones[scope].RecordCount--;
+            if (_tombstones[scope].RecordCount == 0)
+            {
+                _tombstones.Remove(scope);
+            }
+        }
+
         index.Remove(id);
         AddToFingerprints(removed.Info, 0 - removed.Info.FingerprintPart);
         return true;
     }
 
-    private void Store(MemoryRecord record, NoteInfo? note)
+    private void Store(MemoryRecord record, NoteInfo? note, Replacement? replacement = null)
     {
         var info = RecordInfo.From(record);
-        _records.Add(record.Id, new StoredRecord(note, info));
+        _records.Add(record.Id, new StoredRecord(note, info, replacement, (record as ForgetRecord)?.Scope));
         AddToFingerprints(info, info.FingerprintPart);
     }
 
@@ -239,11 +272,15 @@ internal sealed class MemorySet(MemoryIndex index)
         return known;
     }
 
-    private sealed record StoredRecord(NoteInfo? Note, RecordInfo Info);
+    private sealed record StoredRecord(NoteInfo? Note, RecordInfo Info, Replacement? Replacement, MemoryScope? TombstoneScope);
+
+    private sealed record Replacement(string RecordId, HybridTime Time, string OldId, string NewId);
 
     private sealed class ScopeTombstones
     {
         public HashSet<string> Ids { get; } = new(StringComparer.Ordinal);
+
+        public int RecordCount { get; set; }
 
         public ulong ThroughSeq { get; set; }
 

@@ -58,6 +58,29 @@ public class NoteViewTests
     }
 
     [Fact]
+    public void Replica_uses_the_newest_replacement_and_retains_nothing_of_removed_records()
+    {
+        var (notes, writer) = MemoryPeer.Notes();
+        var store = new MemoryCommands.Store("", "The shop opens at nine.", Audience.Public);
+        var old = (ItemRecord)writer.Decide(store, MemoryPeer.Now).Records[0];
+        notes.Add([old]);
+        var first = (ReplacementRecord)writer.Decide(store with { Replaces = old.NoteId }, MemoryPeer.Now).Records[1];
+        var second = (ReplacementRecord)writer.Decide(store with { Replaces = old.NoteId }, MemoryPeer.Now).Records[1];
+        var forget = writer.Decide(new MemoryCommands.Forget(old.NoteId)).Records[0];
+        var note = NoteInfo.From(old, null);
+        var set = MemoryPeer.Set();
+        set.Load([second, first, forget]);
+        Assert.Equal(second.ReplacementId, set.GetReplacementId(note));
+        Assert.True(set.HasForgotten(old));
+
+        set.Remove(first.Id);
+        set.Remove(second.Id);
+        set.Remove(forget.Id);
+        Assert.Null(set.GetReplacementId(note));
+        Assert.False(set.HasForgotten(old));
+    }
+
+    [Fact]
     public void Forgotten_note_is_not_found_and_cannot_be_added_again()
     {
         var (notes, writer) = MemoryPeer.Notes();
