@@ -121,9 +121,10 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         }
 
         // If the window is consumed within four round trips, it is limiting the sender, so grow it.
-        if (RoundTrip is { } rtt && now - stream.EpochStart < 4 * rtt && stream.TargetWindow < Math.Min(options.MaxWindow, stream.AutoTuneLimit))
+        var limit = Math.Min(options.MaxWindow, stream.AutoTuneLimit);
+        if (RoundTrip is { } rtt && now - stream.EpochStart < 4 * rtt && stream.TargetWindow < limit)
         {
-            var growth = Math.Min(stream.TargetWindow, options.MaxWindow - stream.TargetWindow);
+            var growth = Math.Min(stream.TargetWindow, limit - stream.TargetWindow);
             if (_windowGrowth + growth <= options.WindowBudget)
             {
                 _windowGrowth += growth;

@@ -145,6 +145,18 @@ public class YamuxSessionTests
     }
 
     [Fact]
+    public void Auto_tuning_stops_at_the_limit_of_the_stream()
+    {
+        _listener.Ping(Start);
+        Receive(YamuxType.Ping, YamuxFlags.Ack, 0, 0, now: TimeSpan.FromMilliseconds(100));
+        Receive(YamuxType.Data, YamuxFlags.Syn, 1, 200_000, new byte[200_000]);
+        var stream = _host.Opened[0];
+        stream.AutoTuneLimit = 300_000;
+        _listener.Consumed(stream, 200_000, Start);
+        Assert.Equal(stream.AutoTuneLimit, stream.TargetWindow);
+    }
+
+    [Fact]
     public void Speculative_windows_leave_half_of_the_budget_for_announced_messages()
     {
         const uint Large = 2 * YamuxOptions.InitialWindow;
