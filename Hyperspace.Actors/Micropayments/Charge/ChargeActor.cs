@@ -29,6 +29,9 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(10);
 
+    // Wallet addresses are free, so an address that never paid must not occupy memory or the payer list.
+    private static readonly TimeSpan NewPayerIdleTimeout = TimeSpan.FromSeconds(2);
+
     private readonly PayOptions _options;
     private readonly TimeProvider _time;
     private readonly IReadOnlyActorRegistry _registry;
@@ -72,7 +75,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         });
         Recover<RecoveryCompleted>(_ =>
         {
-            Context.SetReceiveTimeout(IdleTimeout);
+            Context.SetReceiveTimeout(IsNewPayer ? NewPayerIdleTimeout : IdleTimeout);
             UpdateSettlementTimer();
         });
 
@@ -101,6 +104,8 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
 
     protected override object WriteFailedReply => JournalRefusals.Payments;
 
+    private bool IsNewPayer => LastSequenceNr == 0 && !_isListed && _awaitingListing.Count == 0;
+
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
         base.OnPersistRejected(cause, @event, sequenceNr);
@@ -114,6 +119,12 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
             Sender.Tell(
                 new Refusal(ErrorCodes.RateLimited, "Too many payments from this wallet address are waiting to be persisted. Nothing was charged. Try again.")
             );
+            return;
+        }
+
+        if (IsNewPayer && _state.Decide(accept, _options, _time.GetUtcNow()).Reply is Refusal refusal)
+        {
+            Sender.Tell(refusal);
             return;
         }
 
@@ -138,6 +149,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     private void OnListed(Listed listed)
     {
         _isListed = listed.Ok;
+        Context.SetReceiveTimeout(IdleTimeout);
         while (_awaitingListing.TryDequeue(out var waiting))
         {
             if (listed.Ok)

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Actor.Dsl;
 using Akka.Hosting;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
@@ -184,6 +185,21 @@ public sealed class ChargeActorTests : IAsyncLifetime
         await BuyAsync(2, 300_000);
         await Eventually.PollAsync(ViewAsync, view => view.Settled.MicroUnits == 300_000);
         Assert.Single(_chain.Submitted);
+    }
+
+    [Fact]
+    public async Task Address_without_funds_causes_no_write_and_its_actor_stops()
+    {
+        _engine.SetDiskFull("payments.db", true);
+        var unfunded = new ChargeCommands.Accept(_payer.Key, _payer.Authorization(1, 1000, Start), "a", null, Amount.MicroUsdc(0));
+        var received = new TaskCompletionSource<(Refusal, IActorRef)>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var caller = _engine.System.ActorOf(actor => actor.Receive<Refusal>((reply, context) => received.SetResult((reply, context.Sender))));
+
+        _engine.Get<ActorKeys.Charges>().Tell(unfunded, caller);
+
+        var (refusal, payerActor) = await received.Task.WaitAsync(HangGuard.Timeout);
+        Assert.Equal(ErrorCodes.PaymentInsufficient, refusal.Code);
+        await payerActor.WatchAsync().WaitAsync(HangGuard.Timeout);
     }
 
     private async Task BuyAsync(int nonce, ulong micro)
