@@ -95,7 +95,7 @@ class LessonTrigger(Record):
     contains: Optional[str]
     """Text that the edit adds, or that the arguments contain. A tool's arguments read as name=value, such as "notify=false"."""
     unless: Optional[List[str]]
-    """Texts, any of which makes the action fine, such as "--atomic"."""
+    """Exceptions, such as "--atomic". An action that matches any exception is not stopped."""
 
 
 class RunStep(TypedDict, total=False):
@@ -1195,7 +1195,7 @@ class Lesson(Record):
     evidence: Optional[EvidenceCounts]
     """The observations of about the last 90 days, on this peer and in the lesson's circle."""
     trend: Optional[ErrorTrend]
-    """The frequency of the error that the lesson quotes. Absent if no session has met it."""
+    """The frequency of the error that the lesson quotes. Absent if the error has not occurred in any session."""
     sources: Optional[List[str]]
     """The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get."""
     withheld_reason: Optional[str]
@@ -2681,7 +2681,7 @@ class LessonTriggerInput(TypedDict, total=False):
     contains: str
     """Text that the edit adds, or that the arguments contain. A tool's arguments read as name=value, such as "notify=false"."""
     unless: Sequence[str]
-    """Texts, any of which makes the action fine, such as "--atomic"."""
+    """Exceptions, such as "--atomic". An action that matches any exception is not stopped."""
 
 
 class _TaskPlanInputRequired(TypedDict):

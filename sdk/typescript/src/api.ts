@@ -1067,7 +1067,7 @@ export interface LessonsAddParams {
   appliesWhen?: string[] | null | undefined
   /** The file from which a new lesson is imported. The public never receives it. */
   source?: string | null | undefined
-  /** The actions before which the lesson applies. A coding agent's hook stops such an action once per context. Without triggers, "Never run `X`" in the text is one, and "without `Y`" can follow it. By default, a correction keeps the triggers of the replaced lesson. */
+  /** The actions before which the lesson applies. A coding agent's hook stops such an action once per context. If there are no triggers, a sentence of the form "Never run `X`" or "Never run `X` without `Y`" in the text acts as a trigger. By default, a correction keeps the triggers of the replaced lesson. */
   before?: LessonTrigger[] | null | undefined
 }
 
@@ -2047,7 +2047,7 @@ export interface LessonTrigger {
   tool?: string | null | undefined
   /** Text that the edit adds, or that the arguments contain. A tool's arguments read as name=value, such as "notify=false". */
   contains?: string | null | undefined
-  /** Texts, any of which makes the action fine, such as "--atomic". */
+  /** Exceptions, such as "--atomic". An action that matches any exception is not stopped. */
   unless?: string[] | null | undefined
 }
 
@@ -3065,7 +3065,7 @@ export interface Lesson {
   appliesWhen?: string[]
   /** The observations of about the last 90 days, on this peer and in the lesson's circle. */
   evidence?: EvidenceCounts | null
-  /** The frequency of the error that the lesson quotes. Absent if no session has met it. */
+  /** The frequency of the error that the lesson quotes. Absent if the error has not occurred in any session. */
   trend?: ErrorTrend | null
   /** The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get. */
   sources?: string[] | null

@@ -849,9 +849,9 @@ class LessonsMethods(Methods):
             responses through nginx". They are shared with the lesson and searched, but not shown to agents. Each is truncated to 256
             bytes.
         source: The file from which a new lesson is imported. The public never receives it.
-        before: The actions before which the lesson applies. A coding agent's hook stops such an action once per context. Without
-            triggers, "Never run `X`" in the text is one, and "without `Y`" can follow it. By default, a correction keeps the triggers
-            of the replaced lesson.
+        before: The actions before which the lesson applies. A coding agent's hook stops such an action once per context. If there are
+            no triggers, a sentence of the form "Never run `X`" or "Never run `X` without `Y`" in the text acts as a trigger. By
+            default, a correction keeps the triggers of the replaced lesson.
         """
         params = {
             "text": text,
