@@ -1,6 +1,5 @@
 using System.Text;
 using Google.Protobuf.Collections;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Reflection;
@@ -26,21 +25,27 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     /// <summary>The tracked paths that the command's texts name.</summary>
     public IReadOnlyList<string> Files { get; init; } = [];
 
+    private LessonAudiencePolicy Policy => new(state, access, scope);
+
+    private LessonVoting Voting => new(taskType, state, scope, Policy);
+
+    private LessonDeletion Deletion => new(taskType, state, scope, Voting);
+
     /// <summary>Returns the effects of a command, or a refusal.</summary>
     public Reply<LessonEdit> Decide(ILessonCommand command) =>
         command switch
         {
             LessonCommands.Add { Replaces: { } id } add => WithLesson(id, old => Replace(add, old)),
             LessonCommands.Add add => Add(add),
-            LessonCommands.Rate rate => WithLesson(rate.Id, lesson => Rate(lesson, rate.IsHelpful)),
-            LessonCommands.Confirm confirm => WithLesson(confirm.Id, lesson => Confirm(lesson)),
-            LessonCommands.Approve approve => WithLesson(approve.Id, lesson => WithOwnTest(Approve(lesson))),
+            LessonCommands.Rate rate => WithLesson(rate.Id, lesson => Voting.Rate(lesson, rate.IsHelpful)),
+            LessonCommands.Confirm confirm => WithLesson(confirm.Id, lesson => Voting.Confirm(lesson)),
+            LessonCommands.Approve approve => WithLesson(approve.Id, lesson => Voting.WithOwnTest(Approve(lesson))),
             LessonCommands.RecordTest test => WithLesson(test.Id, lesson => RecordTest(lesson, test)),
-            LessonCommands.Delete delete => WithLesson(delete.Id, lesson => Delete(lesson)),
-            LessonCommands.Publish publish => WithLesson(publish.Id, lesson => WithOwnTest(Publish(lesson, publish.Audience))),
+            LessonCommands.Delete delete => WithLesson(delete.Id, lesson => Deletion.Delete(lesson)),
+            LessonCommands.Publish publish => WithLesson(publish.Id, lesson => Voting.WithOwnTest(Publish(lesson, publish.Audience))),
             PlaybookMessages.Derive derive => Derive(derive),
             TrajectoryCommands.Reflect reflect => AddInsights(reflect),
-            TrajectoryCommands.Retract retract when GetOwn(retract.Id).Count > 0 => Retract([retract.Id]),
+            TrajectoryCommands.Retract retract when GetOwn(retract.Id).Count > 0 => Deletion.Retract([retract.Id]),
             TrajectoryCommands.Retract => new Refusal(
                 ErrorCodes.NotFound,
                 $"This peer has written no lesson with this id for task type {taskType}. Only its author can retract a lesson."
@@ -172,19 +177,19 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             return lesson.Refusal;
         }
 
-        var current = GetAudiences(old);
+        var current = Policy.GetAudiences(old);
         var circles = current.FindAll(audience => audience.CircleId is not null);
         var isPublic = current.Contains(Audience.Public);
         if (add.Audience is { IsPrivate: false } requested && !isPublic && !circles.Contains(requested))
         {
             return new Refusal(
                 ErrorCodes.InvalidParams,
-                $"The old lesson's audience is '{GetName(old.Audience)}', so its replacement cannot go to '{GetName(requested)}'. "
+                $"The old lesson's audience is '{Policy.GetName(old.Audience)}', so its replacement cannot go to '{Policy.GetName(requested)}'. "
                     + "Nothing was shared. Omit the audience, then call lessons.publish."
             );
         }
 
-        var audiences = GetReplacementAudiences(add.Audience, old, circles, isPublic);
+        var audiences = Policy.GetReplacementAudiences(add.Audience, old, circles, isPublic);
         if (add.AppliesWhen.Count == 0 && audiences is [var onlyAudience])
         {
             var earlier = state.GetReports(old.Id).Where(report => report.Audience == onlyAudience);
@@ -206,21 +211,6 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         return Report(lesson.Value, old.HeldFor is { } held && inheritsHold ? [held] : audiences, add.TrajectoryId);
     }
 
-    // Only an explicit audience publishes the correction of a public lesson, because a model may have written it.
-    private List<Audience> GetReplacementAudiences(Audience? requested, BulletView old, List<Audience> circles, bool isPublic)
-    {
-        var fallback = access.GetDefaultAudience(scope);
-        return requested switch
-        {
-            _ when scope.IsUnrestricted && old.Audience.IsPrivate => [old.Audience],
-            { IsPublic: false } => [requested],
-            { IsPublic: true } => [.. circles, requested],
-            null when isPublic && (fallback.IsPublic || circles.Count == 0) => [.. circles, fallback],
-            null when circles.Count > 0 => circles,
-            null => [scope.Private],
-        };
-    }
-
     private bool MayBeShared(string id)
     {
         var reports = state.GetReports(id);
@@ -239,9 +229,18 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         return hasTriggers ? old.In(scope)!.Before : [];
     }
 
-    private Reply<LessonEdit> Report(LessonRecord lesson, List<Audience> audiences, string? runId = null)
+    /// <summary>Validates and redacts a copy of a lesson, and returns its reports for the audiences.</summary>
+    /// <param name="draft">The lesson, which is not modified.</param>
+    /// <param name="audiences">
+    /// At least one audience. The first selects the redaction rules, unless any is public. An audience that the caller requested explicitly must be last,
+    /// because the scope can refuse only the last audience. The others are narrowed to fit the scope.
+    /// </param>
+    /// <param name="runId">The run in which the lesson was learned, or null.</param>
+    private Reply<LessonEdit> Report(LessonRecord draft, List<Audience> audiences, string? runId = null)
     {
-        if (scope.Validate(audiences[^1], lesson.Origin) is { } denied)
+        var lesson = draft.Clone();
+        var requested = audiences[^1];
+        if (scope.Validate(requested, lesson.Origin) is { } denied)
         {
             return denied;
         }
@@ -267,31 +266,31 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         }
 
         var writes = audiences.SelectMany(to => Write(lesson, to, runId)).DistinctBy(write => write.Audience);
-        return new LessonEdit([PlaybookRules.GetBulletId(lesson)], audiences.ConvertAll(to => Limit(to, lesson)), [.. writes], redactor.Report);
+        return new LessonEdit([PlaybookRules.GetBulletId(lesson)], audiences.ConvertAll(to => Policy.Limit(to, lesson)), [.. writes], redactor.Report);
     }
 
+    /// <summary>Returns whether an agent wrote the text after reading a web page or a stranger's text.</summary>
+    private static bool IsOutside(TextOrigin origin) => origin >= TextOrigin.Web;
+
     // Only a person can clear an outside origin. An agent's edit or copy keeps it.
-    private TextOrigin GetOrigin(TextOrigin source) =>
-        scope.Origin != TextOrigin.Person && source >= TextOrigin.Web && source > scope.Origin ? source : scope.Origin;
+    private TextOrigin GetOrigin(TextOrigin source) => scope.Origin != TextOrigin.Person && IsOutside(source) && source > scope.Origin ? source : scope.Origin;
 
     // Only a person can override the curator's decision to hold a lesson.
     private string GetHeldReason(SignedLesson source) => scope.Origin == TextOrigin.Person ? "" : source.HeldReason ?? "";
 
-    // A held lesson is confined like a stranger's text.
-    private Audience Limit(Audience wanted, LessonRecord lesson) => scope.Limit(wanted, lesson.HeldReason.Length > 0 ? TextOrigin.Stranger : lesson.Origin);
-
-    // An approval covers one circle. That of another author's public lesson stays on this peer.
+    // Approving signs one report again, so the lesson's copies in other circles stay unapproved.
+    // Another author's public lesson is approved as a private copy, so that this peer does not publish it.
     private Reply<LessonEdit> Approve(BulletView lesson)
     {
         var reports = state.GetReports(lesson.Id).FindAll(report => scope.Includes(report.Audience, report.Lesson!.Project));
         var held = reports.Find(report => report.HeldFor is not null);
-        var source = held ?? reports.Find(report => report.Lesson!.Origin >= TextOrigin.Web);
+        var source = held ?? reports.Find(report => IsOutside(report.Lesson!.Origin));
         if (source is null)
         {
             return new Refusal(ErrorCodes.Conflict, "The lesson needs no approval. Call lessons.pending for the current list.");
         }
 
-        var current = source.Audience.IsPublic && !state.IsOwn(source) ? scope.Private : OrPrivate(source.Audience, lesson.Id);
+        var current = source.Audience.IsPublic && !state.IsOwn(source) ? scope.Private : Policy.OrPrivate(source.Audience, lesson.Id);
         var approved = source.HeldFor ?? current;
         return Report(CopyFor(approved, source), [approved, current]);
     }
@@ -302,7 +301,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         var id = PlaybookRules.GetBulletId(lesson);
         var reports = state.GetReports(id);
         wanted = scope.Confine(wanted);
-        var audience = Limit(wanted, lesson);
+        var audience = Policy.Limit(wanted, lesson);
         var heldFor = audience == wanted && lesson.HeldReason.Length == 0 ? null : wanted;
         var known = reports.Find(report => report.Author == state.Self && report.Audience == audience);
         var visible = RestrictTo(audience, lesson);
@@ -366,7 +365,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         }
 
         var isNewlyHeld = heldFor is not null && heldFor != known.HeldFor;
-        if (isNewlyHeld || (lesson.Origin == TextOrigin.Person && old.Origin >= TextOrigin.Web))
+        if (isNewlyHeld || (lesson.Origin == TextOrigin.Person && IsOutside(old.Origin)))
         {
             record.Origin = lesson.Origin;
         }
@@ -384,58 +383,9 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         return isNewlyHeld || !record.Equals(old) ? new(record) { CreatedMs = known.CreatedMs } : null;
     }
 
-    // Outside text cannot change what a trusted lesson stops.
+    // Triggers block tool calls, so a repetition with an outside origin may replace them only if the known lesson also has an outside origin.
     private static bool ChangesTriggers(LessonRecord old, LessonRecord lesson) =>
-        lesson.Before.Count > 0 && !lesson.Before.Equals(old.Before) && (lesson.Origin < TextOrigin.Web || old.Origin >= TextOrigin.Web);
-
-    private LessonEdit Rate(BulletView lesson, bool isHelpful)
-    {
-        var audience = GetRatingAudience(GetAudiences(lesson));
-        return new([lesson.Id], [], [.. Vote(lesson.Id, audience, isHelpful)]);
-    }
-
-    private Audience GetRatingAudience(List<Audience> audiences)
-    {
-        if (audiences.Find(audience => audience.CircleId is not null) is { } circle)
-        {
-            return circle;
-        }
-
-        var widest = audiences.Contains(Audience.Public) ? Audience.Public : audiences.Find(audience => scope.Includes(audience));
-        return access.GetFeedbackAudience(widest ?? scope.Private);
-    }
-
-    // An author's vote counts nowhere. It stays on this peer, where "wrong" ranks the lesson last.
-    private IEnumerable<LessonWrite> Vote(string id, Audience audience, bool isHelpful)
-    {
-        var target = GetOwn(id).Count > 0 ? Audience.Private : OrPrivate(audience, SignedLesson.GetVoteSlot(id));
-        var verdict = isHelpful ? LessonVerdict.Helpful : LessonVerdict.Wrong;
-        var latest = state
-            .GetVotes(id)
-            .Where(state.IsOwn)
-            .OrderByDescending(vote => vote.Vote!.Revision)
-            .ThenBy(vote => vote.Id, StringComparer.Ordinal)
-            .FirstOrDefault();
-        return latest?.Audience == target && latest.Vote!.Verdict == verdict ? [] : [ChangeVote(id, target, SetVerdict)];
-
-        void SetVerdict(LessonVote vote)
-        {
-            vote.Verdict = verdict;
-            vote.Revision = (latest?.Vote!.Revision ?? 0) + 1;
-        }
-    }
-
-    private LessonEdit Confirm(BulletView lesson)
-    {
-        var audience = OrPrivate(GetAudiences(lesson).Find(own => own.CircleId is not null) ?? scope.Private, SignedLesson.GetVoteSlot(lesson.Id));
-        return new([lesson.Id], [], [ChangeVote(lesson.Id, audience, SetConfirmed)]);
-
-        void SetConfirmed(LessonVote vote)
-        {
-            vote.IsCompatible = true;
-            vote.IsConfirmedByPerson |= scope.Origin == TextOrigin.Person;
-        }
-    }
+        lesson.Before.Count > 0 && !lesson.Before.Equals(old.Before) && (!IsOutside(lesson.Origin) || IsOutside(old.Origin));
 
     private Reply<LessonEdit> RecordTest(BulletView lesson, LessonCommands.RecordTest command)
     {
@@ -452,91 +402,38 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         }
 
         // A public result for another author's lesson would reveal that this peer uses the lesson.
-        var audiences = GetAudiences(lesson)
+        var audiences = Policy
+            .GetAudiences(lesson)
             .Where(audience => scope.Includes(audience, lesson.Project))
             .Select(audience => GetOwn(lesson.Id).Exists(report => report.Audience == audience) ? audience : access.GetFeedbackAudience(audience))
-            .Select(audience => OrPrivate(audience, SignedLesson.GetVoteSlot(lesson.Id)));
+            .Select(audience => Policy.OrPrivate(audience, SignedLesson.GetVoteSlot(lesson.Id)));
         var released = PlaybookRules.ShowsGain(test) ? ReleaseTestable(lesson.Id) : [];
-        var votes = audiences.Union(released.Select(write => write.Audience)).Select(audience => ChangeVote(lesson.Id, audience, vote => vote.Test = test));
+        var votes = audiences
+            .Union(released.Select(write => write.Audience))
+            .Select(audience => Voting.ChangeVote(lesson.Id, audience, vote => vote.Test = test));
         return new LessonEdit([lesson.Id], [], [.. released, .. votes]);
     }
 
-    private List<LessonWrite> ReleaseTestable(string id) =>
-        [
-            .. from report in GetOwn(id)
-            where report is { HeldReason: not null, Lesson.IsTestable: true, HeldFor.IsPublic: false } && scope.Includes(report.Audience, report.Lesson.Project)
-            from audience in new[] { report.HeldFor!, report.Audience }.Distinct()
-            from write in Write(new LessonRecord(report.Lesson) { HeldReason = "" }, audience)
-            select write,
-        ];
-
-    // This peer's test follows a lesson to a new audience, unless redaction has changed the text.
-    private Reply<LessonEdit> WithOwnTest(Reply<LessonEdit> published)
+    /// <summary>Releases the user's reports that are held until a test shows a gain. A test never releases a report to the public.</summary>
+    private List<LessonWrite> ReleaseTestable(string id)
     {
-        if (published.Value is not { Ids: [var id] } edit)
+        List<LessonWrite> writes = [];
+        foreach (var report in GetOwn(id).Where(own => scope.Includes(own.Audience, own.Lesson!.Project)))
         {
-            return published;
-        }
-
-        var tested = state.GetVotes(id).Find(vote => vote.Author == state.Self && vote.Vote!.Test is not null);
-        if (tested is null)
-        {
-            return published;
-        }
-
-        var audiences = edit.Written.Select(write => write.Audience).Distinct();
-        var votes = audiences.Select(audience => ChangeVote(id, audience, vote => vote.Test = tested.Vote!.Test));
-        return edit with { Written = [.. edit.Written, .. votes] };
-    }
-
-    private LessonWrite ChangeVote(string id, Audience audience, Action<LessonVote> change)
-    {
-        var known = state.GetVotes(id).Find(vote => vote.Author == state.Self && vote.Audience == audience);
-        var vote = known?.Vote!.Clone() ?? new LessonVote { LessonId = id, TaskType = audience.IsPublic ? taskType : "" };
-        change(vote);
-        return new(EnvelopeTypes.LessonVote, SignedLesson.GetVoteSlot(id), vote, audience);
-    }
-
-    private LessonEdit Delete(BulletView lesson)
-    {
-        var ids = GetVersionIds(lesson.Id);
-
-        // Hiding a derived lesson keeps the reflector from deriving it again.
-        var edit = Retract(ids);
-        var remaining = ids.Where(id => lesson.IsGenerated || state.GetReports(id).Exists(report => !state.IsOwn(report) && scope.Includes(report.Audience)));
-        var hidingVotes = remaining.Select(id => ChangeVote(id, Audience.Private, vote => vote.IsHidden = true));
-        return edit with { Written = [.. edit.Written, .. hidingVotes] };
-    }
-
-    // The user's earlier versions of a lesson are deleted with it, or they would become active again.
-    private List<string> GetVersionIds(string lessonId)
-    {
-        List<string> ids = [lessonId];
-        for (var i = 0; i < ids.Count; i++)
-        {
-            if (GetOwn(ids[i]) is not [var own, ..])
+            if (report is not { HeldReason: not null, Lesson.IsTestable: true, HeldFor: { IsPublic: false } heldFor })
             {
-                break;
+                continue;
             }
 
-            // Publishing gives a lesson a second ID if redaction changes its text.
-            var published = PlaybookRules.GetBulletId(new LessonRecord(own.Lesson) { Text = Redactor.Apply(own.Lesson!.Text, Audience.Public) });
-            ids.AddRange([.. own.Lesson.Replaces.Append(published).Where(id => GetOwn(id).Count > 0).Except(ids)]);
+            var released = new LessonRecord(report.Lesson) { HeldReason = "" };
+            writes.AddRange(Write(released, heldFor));
+            if (report.Audience != heldFor)
+            {
+                writes.AddRange(Write(released, report.Audience));
+            }
         }
 
-        return ids;
-    }
-
-    // Only its signer can delete a record. A linked device's report is hidden everywhere until that device deletes it.
-    private LessonEdit Retract(List<string> ids)
-    {
-        var reports = ids.SelectMany(GetOwn).Where(report => scope.CanChange(report.Audience, report.Lesson!.Project)).ToList();
-        var requests = reports
-            .Where(report => report.Author != state.Self)
-            .GroupBy(report => (report.LessonId, report.Audience), report => report.Id)
-            .Select(linked => ChangeVote(linked.Key.LessonId, linked.Key.Audience, vote => vote.Retracts.AddRange(linked)));
-        var audiences = reports.Select(report => report.Audience).Distinct();
-        return new LessonEdit([], [.. audiences], [.. requests]) { Retracted = reports.FindAll(report => report.Author == state.Self) };
+        return writes;
     }
 
     private Reply<LessonEdit> Publish(BulletView lesson, Audience audience)
@@ -632,15 +529,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             Location = Truncation.ToBytes(scope.Location, PlaybookRules.MaxToolIdBytes),
         };
 
-    /// <summary>Returns the audiences with which a lesson was shared, excluding the circles outside the scope.</summary>
-    private List<Audience> GetAudiences(BulletView lesson) =>
-        LessonState.GetAudiences(lesson).FindAll(audience => audience.CircleId is null || access.Directory.In(scope).FindCircle(audience) is not null);
-
-    private List<SignedLesson> GetOwn(string id) => state.GetReports(id).FindAll(report => report.TaskType == taskType && state.IsOwn(report));
+    private List<SignedLesson> GetOwn(string id) => state.GetOwnReports(id, taskType);
 
     private IEnumerable<string> GetReplaced(string id) => state.GetReports(id).Take(1).SelectMany(report => report.Lesson!.Replaces);
-
-    private Audience OrPrivate(Audience audience, string slot) => state.CanWrite(audience, slot) ? audience : Audience.PrivateTo(audience.Owner);
-
-    private string GetName(Audience audience) => access.Directory.GetAudienceName(audience);
 }

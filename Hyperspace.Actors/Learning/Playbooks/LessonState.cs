@@ -127,6 +127,9 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     /// <summary>Returns the reports of a lesson that count, earliest first.</summary>
     public List<SignedLesson> GetReports(string id) => SelectReports(Get(id));
 
+    /// <summary>Returns the user's own reports of a lesson for a task type.</summary>
+    public List<SignedLesson> GetOwnReports(string id, string taskType) => GetReports(id).FindAll(report => report.TaskType == taskType && IsOwn(report));
+
     /// <summary>Returns the votes about a lesson.</summary>
     public List<SignedLesson> GetVotes(string id) => Get(id).FindAll(record => record.Vote is not null && IsTrusted(record));
 
