@@ -49,7 +49,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             {
                 var self = services.Trajectories.Identity.PeerId.ToString();
                 var now = services.Trajectories.Time.GetUtcNow();
-                Sender.Tell((object?)TrajectoryMapper.Preview(preview.Run, _access, self, now, out var refusal) ?? refusal!);
+                Sender.Tell(TrajectoryMapper.Preview(preview.Run, _access, self, now).ToMessage());
             }
             else if (message is TrajectoryCommands.Reflect lessons && TrajectoryReference.FindId(lessons.Execution) is { } runId)
             {

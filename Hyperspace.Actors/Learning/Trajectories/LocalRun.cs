@@ -42,14 +42,14 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
     )
     {
         var redactor = new Redactor(audience);
-        var whole = TrajectoryMapper.FromRecord(command, redactor, now, out refusal, omitsResults);
-        refusal ??= TrajectoryRules.ValidateSize(whole!.CalculateSize());
-        if (refusal is not null)
+        var whole = TrajectoryMapper.FromRecord(command, redactor, now, omitsResults);
+        if (whole.IsRefused)
         {
+            refusal = whole.Refusal;
             return null;
         }
 
-        var (signed, body) = RunCompaction.Compact(whole!, audience);
+        var (signed, body) = RunCompaction.Compact(whole.Value, audience);
         (signed.Tries, signed.Successes) = CountAttempts(signed, attempts, storedRuns, AuthorIdCache.GetString(keys.PeerId));
         var envelope = SignedEnvelope.Seal(keys, EnvelopeTypes.Trajectory, signed.ToByteArray(), time, audience: audience);
         if (StoredTrajectory.Read(envelope, command.TaskType, out refusal) is not { } run)

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -17,29 +18,21 @@ internal static class TrajectoryMapper
     private const int MaxReplyBytes = 4 * 1024 * 1024;
 
     /// <summary>
-    /// Converts a run to the message that will be signed. The run is validated both before and after its secrets are redacted. Returns null and sets a refusal
-    /// if the run is invalid.
+    /// Converts a run to the message that will be signed. The run is validated both before and after its secrets are redacted. Returns a refusal
+    /// if the run is invalid or too large.
     /// </summary>
-    public static Trajectory? FromRecord(
-        TrajectoryCommands.Record record,
-        Redactor redactor,
-        DateTimeOffset now,
-        out Refusal? refusal,
-        bool omitsResults = false
-    )
+    public static Reply<Trajectory> FromRecord(TrajectoryCommands.Record record, Redactor redactor, DateTimeOffset now, bool omitsResults = false)
     {
-        refusal = Validate(record);
-        if (refusal is not null)
+        if (Validate(record) is { } malformed)
         {
-            return null;
+            return malformed;
         }
 
         // Validate sizes before the redaction patterns scan the text, and again afterward, because a placeholder can be longer than the secret.
         var run = ToMessage(record, now);
-        refusal = TrajectoryRules.Validate(run);
-        if (refusal is not null)
+        if (TrajectoryRules.Validate(run) is { } invalid)
         {
-            return null;
+            return invalid;
         }
 
         if (omitsResults)
@@ -48,8 +41,8 @@ internal static class TrajectoryMapper
         }
 
         TrajectoryRedaction.Apply(run, redactor);
-        refusal = TrajectoryRules.Validate(run);
-        return refusal is null ? run : null;
+        var refusal = TrajectoryRules.Validate(run) ?? TrajectoryRules.ValidateSize(run.CalculateSize());
+        return refusal is null ? run : refusal;
     }
 
     private static Refusal? Validate(TrajectoryCommands.Record record)
@@ -126,25 +119,25 @@ internal static class TrajectoryMapper
         };
 
     /// <summary>
-    /// Returns the data that would be shared with other peers if the run were recorded. Returns null and sets a refusal if the run would be rejected.
+    /// Returns the data that would be shared with other peers if the run were recorded. Returns a refusal if the run would be rejected.
     /// </summary>
-    public static TrajectoryPreview? Preview(TrajectoryCommands.Record record, LearningAccess access, string self, DateTimeOffset now, out Refusal? refusal)
+    public static Reply<TrajectoryPreview> Preview(TrajectoryCommands.Record record, LearningAccess access, string self, DateTimeOffset now)
     {
         var sharing = access.GetSharing(record);
         var redactor = new Redactor(sharing.Audience);
-        var run = FromRecord(record, redactor, now, out refusal, sharing.OmitsResults);
-        var bytes = run?.CalculateSize() ?? 0;
-        refusal ??= TrajectoryRules.ValidateSize(bytes);
-        if (refusal is not null)
+        var converted = FromRecord(record, redactor, now, sharing.OmitsResults);
+        if (converted.IsRefused)
         {
-            return null;
+            return converted.Refusal;
         }
 
-        var view = ToView("", self, sharing.Audience, run!);
-        var hasBody = RunCompaction.Compact(run!, sharing.Audience).Body is not null;
+        var run = converted.Value;
+        var bytes = run.CalculateSize();
+        var view = ToView("", self, sharing.Audience, run);
+        var hasBody = RunCompaction.Compact(run, sharing.Audience).Body is not null;
         return new TrajectoryPreview(view, redactor.Replacements, bytes, hasBody)
         {
-            Outline = RunOutline.Create(run!, sharing, access.Tools) is { } outline ? ToView("", self, Audience.Public, outline) : null,
+            Outline = RunOutline.Create(run, sharing, access.Tools) is { } outline ? ToView("", self, Audience.Public, outline) : null,
         };
     }
 

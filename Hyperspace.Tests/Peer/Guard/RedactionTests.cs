@@ -282,12 +282,9 @@ public class RedactionTests
     {
         const string Secret = "mallory@example.org";
         var step = new TrajectoryStepView(Secret, Secret, Secret, Secret, Secret, default, TimeSpan.Zero, true, Secret);
-        var wire = TrajectoryMapper.FromRecord(
-            new TrajectoryCommands.Record(Runs.TaskType, Secret, [step], Secret, 1, Secret),
-            new Redactor(Audience.Public),
-            Runs.Now,
-            out _
-        )!;
+        var wire = TrajectoryMapper
+            .FromRecord(new TrajectoryCommands.Record(Runs.TaskType, Secret, [step], Secret, 1, Secret), new Redactor(Audience.Public), Runs.Now)
+            .Value!;
         Assert.DoesNotContain("mallory", wire.ToString(), StringComparison.Ordinal);
     }
 

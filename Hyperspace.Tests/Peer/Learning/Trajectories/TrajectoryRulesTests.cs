@@ -149,8 +149,8 @@ public class TrajectoryRulesTests
             0.9,
             "s1"
         );
-        var wire = TrajectoryMapper.FromRecord(record, new Redactor(Audience.Public), Runs.Now, out var refusal)!;
-        Assert.Null(refusal);
+        var wire = TrajectoryMapper.FromRecord(record, new Redactor(Audience.Public), Runs.Now).Value;
+        Assert.NotNull(wire);
         var envelope = Runs.Seal(1, EnvelopeTypes.Trajectory, wire);
         var view = TrajectoryMapper.ToView(StoredTrajectory.Read(envelope, Runs.TaskType, out _)!);
 
@@ -168,13 +168,8 @@ public class TrajectoryRulesTests
 
     private static string? GetRefusalCode(TrajectoryStepView step)
     {
-        TrajectoryMapper.FromRecord(
-            new TrajectoryCommands.Record(Runs.TaskType, null, [step], null, 1, null),
-            new Redactor(Audience.Public),
-            Runs.Now,
-            out var refusal
-        );
-        return refusal?.Code;
+        var record = new TrajectoryCommands.Record(Runs.TaskType, null, [step], null, 1, null);
+        return TrajectoryMapper.FromRecord(record, new Redactor(Audience.Public), Runs.Now).Refusal?.Code;
     }
 
     private static Trajectory Run(Action<Trajectory> change)
