@@ -12,6 +12,8 @@ namespace Hyperspace.Host.Cli.Commands;
 /// <summary>The <c>hyperspace ledger export</c> command, which prints all ledger lines as CSV (RFC 4180).</summary>
 internal static partial class LedgerExportCommand
 {
+    private const int MicroUnitDigits = 6;
+    private const string GasCurrency = "WEI";
     private const string Header = "time,entry,kind,account,amount,balance,currency,chain_id,transaction_hash,memo";
     private const string Compacted = "Earlier entries were compacted into totals and are not listed. The balance column includes them.";
 
@@ -21,7 +23,8 @@ internal static partial class LedgerExportCommand
             try
             {
                 await using var output = new StreamWriter(Terminal.OpenStandardOutput());
-                if (await WriteAsync(after => cli.Api.CallAsync(new LedgerLines(after), cli.Token), output, cli.IsJson))
+                var summary = await WriteAsync(after => cli.Api.CallAsync(new LedgerLines(after), cli.Token), output, cli.IsJson);
+                if (summary.IsCompacted)
                 {
                     Print.Notices($"{Compacted} To keep entries longer, start the peer with a higher --ledger-retention.");
                 }
@@ -32,25 +35,37 @@ internal static partial class LedgerExportCommand
             }
         });
 
-    /// <summary>Writes all pages as CSV, or as one JSON object per line. Returns true if retention has replaced old entries with totals.</summary>
-    internal static async Task<bool> WriteAsync(Func<string?, Task<LedgerLinePage>> readPage, TextWriter output, bool json)
+    /// <summary>Writes all pages as CSV, or as one JSON object per line.</summary>
+    internal static async Task<Summary> WriteAsync(Func<string?, Task<LedgerLinePage>> readPage, TextWriter output, bool json)
     {
-        var first = await readPage(null);
+        var page = await readPage(null);
+        var summary = new Summary(page.Compacted);
         if (!json)
         {
             // The notice is part of the file, because its reader may never see this command's messages.
-            await output.WriteAsync(first.Compacted ? $"{Header}\r\n,,compacted,,,,,,,{Compacted}\r\n" : $"{Header}\r\n");
+            await output.WriteAsync(summary.IsCompacted ? $"{Header}\r\n{FormatCompactedRow()}\r\n" : $"{Header}\r\n");
         }
 
-        for (var page = first; page is not null; page = page.Next is null ? null : await readPage(page.Next))
+        while (true)
         {
             foreach (var line in page.Lines)
             {
                 await output.WriteAsync(json ? JsonSerializer.Serialize(line, ApiJson.Options) + "\n" : FormatRow(line) + "\r\n");
             }
-        }
 
-        return first.Compacted;
+            if (page.Next is null)
+            {
+                return summary;
+            }
+
+            page = await readPage(page.Next);
+        }
+    }
+
+    private static string FormatCompactedRow()
+    {
+        var cells = new Dictionary<string, string> { ["kind"] = "compacted", ["memo"] = Compacted };
+        return string.Join(',', Header.Split(',').Select(column => cells.GetValueOrDefault(column, "")));
     }
 
     private static string FormatRow(StatementLine line) =>
@@ -68,9 +83,9 @@ internal static partial class LedgerExportCommand
             FormatText(line.Memo)
         );
 
-    // The API returns an amount that exceeds a decimal in micro-units.
+    // The API returns an amount that is too large for a decimal as a string of micro-units. Gas amounts are whole wei, and need no decimal point.
     private static string FormatAmount(ExactNumber amount, string currency) =>
-        amount.IsText && currency != "WEI" ? $"{amount.Text[..^6]}.{amount.Text[^6..]}" : amount.Text;
+        amount.IsText && currency != GasCurrency ? $"{amount.Text[..^MicroUnitDigits]}.{amount.Text[^MicroUnitDigits..]}" : amount.Text;
 
     private static string FormatText(string untrusted)
     {
@@ -81,4 +96,8 @@ internal static partial class LedgerExportCommand
     // In many locales, a spreadsheet starts a new cell at a semicolon, even inside our quotes. Some also accept the full-width signs.
     [GeneratedRegex("""(?<=^|;)(?=[\s"]*[=+\-@\uFF1D\uFF0B\uFF0D\uFF20])""")]
     private static partial Regex FormulaStart();
+
+    /// <summary>The outcome of an export.</summary>
+    /// <param name="IsCompacted">Whether retention has replaced old entries with totals.</param>
+    internal readonly record struct Summary(bool IsCompacted);
 }
