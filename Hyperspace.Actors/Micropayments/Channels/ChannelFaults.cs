@@ -65,8 +65,8 @@ internal static class ChannelFaults
         [typeof(PayeeChannelEvents.Closed)] = "payee.closed",
     };
 
-    /// <summary>All channel fault points.</summary>
-    public static IReadOnlyList<string> All { get; } =
+    /// <summary>The fault points that a channel reaches without an escrow. Excludes on-chain withdrawals, claims, closes and payouts.</summary>
+    public static IReadOnlyList<string> OffChain { get; } =
     [PayerFunded, PayerOpenAnswered, PayerReporting, PayerTopUpAnswered, PayerCloseAnswered, PayeeAccepting, PayeeServed, .. PointsAfterEvent.Values];
 
     /// <summary>Crashes the process if a test has enabled the specified fault point.</summary>

@@ -13,7 +13,7 @@ namespace Hyperspace.Tests.Loop;
 public class ChannelFaultTests(ITestOutputHelper output)
 {
     /// <summary>The crash points: all of them in a thorough run, otherwise one for each side.</summary>
-    public static TheoryData<string> Points => [.. Thorough.Of(ChannelFaults.All, ["payer.resolved", "payee.voucher-taken"])];
+    public static TheoryData<string> Points => [.. Thorough.Of(ChannelFaults.OffChain, ["payer.resolved", "payee.voucher-taken"])];
 
     [Theory]
     [MemberData(nameof(Points))]
