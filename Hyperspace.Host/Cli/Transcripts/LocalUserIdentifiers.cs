@@ -28,11 +28,21 @@ internal static partial class LocalUserIdentifiers
     /// <summary>
     /// Returns whether a folder is an absolute path on this machine. Folder names come from untrusted transcripts, so a network path must never be opened.
     /// </summary>
-    public static bool IsLocal(string folder) =>
-        Path.IsPathFullyQualified(folder)
-        && !folder.StartsWith(@"\\", StringComparison.Ordinal)
-        && !folder.StartsWith("//", StringComparison.Ordinal)
-        && folder.IndexOfAny(Path.GetInvalidPathChars()) < 0;
+    public static bool IsLocal(string folder) => HasLocalRoot(folder, OperatingSystem.IsWindows()) && folder.IndexOfAny(Path.GetInvalidPathChars()) < 0;
+
+    /// <summary>
+    /// Returns whether a path starts at a drive's root on Windows, or with a single slash elsewhere. Windows has many spellings for network and device
+    /// paths, so all other forms are rejected. A share that the user has mounted or mapped to a drive counts as local.
+    /// </summary>
+    internal static bool HasLocalRoot(string path, bool isWindows)
+    {
+        if (isWindows)
+        {
+            return path is [var drive, ':', '\\' or '/', ..] && char.IsAsciiLetter(drive);
+        }
+
+        return path is ['/'] or ['/', not '/', ..];
+    }
 
     /// <summary>Returns a folder and its ancestors, any of which can be the repository root.</summary>
     private static IEnumerable<string> GetSelfAndAncestors(string folder)
