@@ -74,7 +74,7 @@ internal static class SessionJournal
             Open = open,
             Completed = [.. message.Completed],
             Trace = trace,
-            TraceTextBytes = trace.Sum(SessionLimits.GetTextBytes),
+            TraceTextBytes = trace.Sum(TraceText.GetTextBytes),
             Guard = Mapper.Read<SessionRateLimitState>(message.Guard),
             Refundable = message.Refundable.ToImmutableDictionary(
                 r => r.ReservationId,

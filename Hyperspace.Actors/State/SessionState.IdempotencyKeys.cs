@@ -53,10 +53,10 @@ internal sealed partial record SessionState
         var operations = IdempotentOperations.Values.Select(known =>
             known is { Answer: { } answer } && known.Step < first ? known with { Answer = ToReceiptOnly(answer) } : known
         );
-        var trimmed = this with { Trace = trace, TraceTextBytes = trace.Sum(SessionLimits.GetTextBytes) };
+        var trimmed = this with { Trace = trace, TraceTextBytes = trace.Sum(TraceText.GetTextBytes) };
         return trimmed.WithIdempotentOperations([.. operations]);
 
-        static string? Expire(string? text) => text is null ? null : SessionLimits.ExpiredPlaceholder;
+        static string? Expire(string? text) => text is null ? null : TraceText.ExpiredPlaceholder;
     }
 
     /// <summary>
@@ -127,8 +127,8 @@ internal sealed partial record SessionState
         }
 
         var lost = Trace[at];
-        var availableBytes = SessionLimits.MaxTraceTextBytes - TraceTextBytes + SessionLimits.GetTextBytes(lost);
-        var step = SessionLimits.TruncateStep(restore.Step, availableBytes) with { Cost = lost.Cost };
+        var availableBytes = SessionLimits.MaxTraceTextBytes - TraceTextBytes + TraceText.GetTextBytes(lost);
+        var step = TraceText.TruncateStep(restore.Step, availableBytes) with { Cost = lost.Cost };
         return SessionDecision.FromEvent(new SessionEvents.Restored(restore.IdempotencyKey, step, LimitResultSize(restore.Result)!));
     }
 
@@ -140,8 +140,8 @@ internal sealed partial record SessionState
 
     private SessionState ReplaceStep(int index, TraceStep step)
     {
-        var otherBytes = TraceTextBytes - SessionLimits.GetTextBytes(Trace[index]);
-        return this with { Trace = Trace.SetItem(index, step with { Index = index }), TraceTextBytes = otherBytes + SessionLimits.GetTextBytes(step) };
+        var otherBytes = TraceTextBytes - TraceText.GetTextBytes(Trace[index]);
+        return this with { Trace = Trace.SetItem(index, step with { Index = index }), TraceTextBytes = otherBytes + TraceText.GetTextBytes(step) };
     }
 
     /// <summary>

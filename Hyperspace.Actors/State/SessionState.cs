@@ -220,7 +220,7 @@ internal sealed partial record SessionState
             );
         if (begin.Max.MicroUnits > Amount.MaxMicroUnits)
             return new Refusal(ErrorCodes.InvalidAmount, $"The budget exceeds the maximum amount of {Amount.MaxMicroUnits} micro-units. Use a smaller budget.");
-        if (SessionLimits.GetByteCount(begin.Context) > SessionLimits.MaxContextBytes)
+        if (TraceText.GetByteCount(begin.Context) > SessionLimits.MaxContextBytes)
             return new Refusal(
                 ErrorCodes.TooLarge,
                 $"The context exceeds {SessionLimits.MaxContextBytes} bytes. Store large data elsewhere and reference it in the context."
@@ -359,7 +359,7 @@ internal sealed partial record SessionState
     {
         if (Ended is not null)
             return SessionDecision.NoChange;
-        return SessionLimits.GetByteCount(end.Result) > SessionLimits.MaxContextBytes
+        return TraceText.GetByteCount(end.Result) > SessionLimits.MaxContextBytes
             ? new Refusal(
                 ErrorCodes.TooLarge,
                 $"The result exceeds {SessionLimits.MaxContextBytes} bytes. Store large data elsewhere and reference it in the result."
@@ -422,7 +422,7 @@ internal sealed partial record SessionState
             Open = Open.Remove(reservationId),
             Completed = Completed.Add(reservationId),
             Trace = Trace.Add(step with { Index = Trace.Count }),
-            TraceTextBytes = TraceTextBytes + SessionLimits.GetTextBytes(step),
+            TraceTextBytes = TraceTextBytes + TraceText.GetTextBytes(step),
             Guard = Guard.RecordCompletion(reservation.Operation, reservation.InputHash, step),
         };
         return next.CompleteIdempotentOperation(reservation, keepKey, result);
@@ -434,7 +434,7 @@ internal sealed partial record SessionState
         var index = Refundable[refunded.ReservationId].Step;
         if (refunded.Output is { } output)
         {
-            var recovered = SessionLimits.TruncateStep(
+            var recovered = TraceText.TruncateStep(
                 Trace[index] with
                 {
                     Ok = true,
@@ -445,7 +445,7 @@ internal sealed partial record SessionState
             );
 
             // The first line names the stored result, so even a full trace keeps it.
-            if (recovered.Output == SessionLimits.OmittedPlaceholder)
+            if (recovered.Output == TraceText.OmittedPlaceholder)
                 recovered = recovered with { Output = output.Split('\n')[0] };
             return ReplaceStep(index, recovered) with { Refundable = rest };
         }
@@ -469,7 +469,7 @@ internal sealed partial record SessionState
     }
 
     private TraceStep ToTraceStep(TraceStep step, Amount cost) =>
-        SessionLimits.TruncateStep(step, SessionLimits.MaxTraceTextBytes - TraceTextBytes) with
+        TraceText.TruncateStep(step, SessionLimits.MaxTraceTextBytes - TraceTextBytes) with
         {
             Cost = cost,
         };

@@ -116,7 +116,7 @@ public class RetentionTests
         // The session that is in use has lost its old payload, but not its idempotency key.
         await RestartAsync();
         var trace = await GetTraceAsync(active);
-        Assert.Equal(SessionLimits.ExpiredPlaceholder, (string?)trace[0]!["output"]);
+        Assert.Equal(TraceText.ExpiredPlaceholder, (string?)trace[0]!["output"]);
         Assert.StartsWith("served", (string?)trace[1]!["output"], StringComparison.Ordinal);
         await Record.ExceptionAsync(() => active.InvokeAsync(-1, "once"));
         Assert.Equal(83, tool.Served);

@@ -220,7 +220,7 @@ public class SessionStateTests
             new SessionCommands.Commit(Id, "r", Micro(0), Work() with { Input = string.Concat(Enumerable.Repeat("🙂", 10_000)), Output = "short" })
         );
         var step = session.State!.Trace[0];
-        Assert.InRange(SessionLimits.GetByteCount(step.Input), 16_000, SessionLimits.MaxStepTextBytes);
+        Assert.InRange(TraceText.GetByteCount(step.Input), 16_000, SessionLimits.MaxStepTextBytes);
         Assert.StartsWith("🙂🙂", step.Input, StringComparison.Ordinal);
         Assert.EndsWith("of 40000 bytes]", step.Input, StringComparison.Ordinal);
         Assert.DoesNotContain('\uFFFD', step.Input!);
@@ -243,7 +243,7 @@ public class SessionStateTests
         }
 
         Assert.InRange(session.State!.TraceTextBytes, SessionLimits.MaxTraceTextBytes - SessionLimits.MaxStepTextBytes, SessionLimits.MaxTraceTextBytes);
-        Assert.Equal(SessionLimits.OmittedPlaceholder, session.State.Trace[^1].Output);
+        Assert.Equal(TraceText.OmittedPlaceholder, session.State.Trace[^1].Output);
         for (var i = 0; i < SessionLimits.MaxOpenReservations; i++)
             Assert.Null(session.Execute(Reserve($"open{i}", 0)).Refusal);
         Assert.Equal(ErrorCodes.TooLarge, session.Execute(Reserve("one more", 0)).Refusal?.Code);

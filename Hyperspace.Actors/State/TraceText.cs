@@ -1,0 +1,77 @@
+using System.Text;
+using Hyperspace.Contracts.State;
+
+namespace Hyperspace.Actors.State;
+
+/// <summary>Measures and truncates the text in a session's trace.</summary>
+internal static class TraceText
+{
+    /// <summary>The placeholder that replaces an input or output once the trace has reached <see cref="SessionLimits.MaxTraceTextBytes"/>.</summary>
+    public const string OmittedPlaceholder = "[left out: the session's trace is full]";
+
+    /// <summary>The placeholder that replaces an input or output after the retention period.</summary>
+    public const string ExpiredPlaceholder = "[deleted after the retention period]";
+
+    /// <summary>
+    /// Truncates the text of one step in the session's trace to the size limits. If the step's input and output still exceed
+    /// <paramref name="remainingTextBytes"/> bytes, both are replaced with a placeholder.
+    /// </summary>
+    public static TraceStep TruncateStep(TraceStep step, int remainingTextBytes)
+    {
+        var truncated = step with
+        {
+            // The journal does not store the index, so it is cleared to match a replayed event. Applying the event assigns the index.
+            Index = 0,
+            Kind = Truncate(step.Kind, SessionLimits.MaxStepNameBytes)!,
+            Name = Truncate(step.Name, SessionLimits.MaxStepNameBytes)!,
+            Error = Truncate(step.Error, SessionLimits.MaxErrorBytes),
+            Input = Truncate(step.Input, SessionLimits.MaxStepTextBytes),
+            Output = Truncate(step.Output, SessionLimits.MaxStepTextBytes),
+        };
+        if (GetTextBytes(truncated) <= remainingTextBytes)
+        {
+            return truncated;
+        }
+
+        return truncated with
+        {
+            Input = truncated.Input is null ? null : OmittedPlaceholder,
+            Output = truncated.Output is null ? null : OmittedPlaceholder,
+        };
+    }
+
+    /// <summary>Returns the size of a step's input and output in bytes, as counted against <see cref="SessionLimits.MaxTraceTextBytes"/>.</summary>
+    public static int GetTextBytes(TraceStep step) => GetByteCount(step.Input) + GetByteCount(step.Output);
+
+    /// <summary>Returns the UTF-8 size of a string, or 0 for null and for a placeholder.</summary>
+    public static int GetByteCount(string? text) => text is null or OmittedPlaceholder or ExpiredPlaceholder ? 0 : Encoding.UTF8.GetByteCount(text);
+
+    /// <summary>
+    /// Truncates <paramref name="text"/> to at most <paramref name="bytes"/> bytes at a character boundary and appends a marker with the number of bytes
+    /// removed.
+    /// </summary>
+    private static string? Truncate(string? text, int bytes)
+    {
+        var totalBytes = GetByteCount(text);
+        if (text is null || totalBytes <= bytes)
+        {
+            return text;
+        }
+
+        const int markerBytes = 48;
+        var keptChars = 0;
+        var used = 0;
+        foreach (var rune in text.EnumerateRunes())
+        {
+            if (used + rune.Utf8SequenceLength > bytes - markerBytes)
+            {
+                break;
+            }
+
+            used += rune.Utf8SequenceLength;
+            keptChars += rune.Utf16SequenceLength;
+        }
+
+        return $"{text.AsSpan(0, keptChars)}… [truncated: {totalBytes - used} of {totalBytes} bytes]";
+    }
+}
