@@ -22,6 +22,9 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
     /// <summary>The minimum length of an id that is treated as unique. Shorter ids are usually handwritten and reused.</summary>
     public const int MinUniqueIdLength = 16;
 
+    // A task id has two parts of this size, in hex: one for the context and one for the message.
+    private const int IdPartBytes = 8;
+    private const int GuidBytes = 16;
     private const int MaxContextBytes = 48 * 1024;
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromHours(1);
 
@@ -34,28 +37,14 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
         var message = parameters.FindMember("message") ?? default;
         var parts = A2aParts.Parse(message);
         var taskType = ParseTaskType(parameters, agent);
-        var messageId = message.FindString("messageId") is { Length: >= MinUniqueIdLength } clientId ? clientId : null;
+        var messageId = FindUniqueMessageId(message);
         var contextId = message.FindString("contextId") is { Length: > 0 } given ? given : CreateContextId(messageId, agent);
-        var input = agent is null ? parts.ToInput() : parts.ToParameters();
-        if (agent is not null && contextId.Length >= MinUniqueIdLength)
-        {
-            input["contextId"] = contextId;
-        }
-
-        var context = A2aTaskMapper.SerializeContext(contextId, message);
-        var request = new TaskRequest(
-            input.ToJsonString(JsonText.Plain),
-            taskType,
-            agent is null ? null : CreatePlan(agent.Value),
-            null,
-            ParseBudget(ReadMetadata(parameters, "budget")),
-            DefaultTimeout
-        )
-        {
-            Context = Encoding.UTF8.GetByteCount(context) <= MaxContextBytes ? context : A2aTaskMapper.SerializeContext(contextId, null),
-        };
-        var unique = messageId is not null ? ComputeHash($"{messageId}\n{request.Input}") : Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));
-        return new A2aTaskSubmission(new TaskId($"{GetTaskIdPrefix(contextId)}{unique}"), request);
+        var input = CreateInput(parts, contextId, agent).ToJsonString(JsonText.Plain);
+        var context = SerializeBoundedContext(contextId, message);
+        var plan = agent is null ? null : CreatePlan(agent.Value);
+        var budget = ParseBudget(ReadMetadata(parameters, "budget"));
+        var request = new TaskRequest(input, taskType, plan, SessionId: null, budget, DefaultTimeout) { Context = context };
+        return new A2aTaskSubmission(CreateTaskId(contextId, messageId, input), request);
     }
 
     /// <summary>Parses the parameters of a SendMessage call as the answer to the task's current question.</summary>
@@ -91,6 +80,39 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
     /// </summary>
     public static string GetTaskIdPrefix(string contextId) => $"task_{ComputeHash(contextId)}";
 
+    private static string? FindUniqueMessageId(JsonElement message) => message.FindString("messageId") is { Length: >= MinUniqueIdLength } id ? id : null;
+
+    private static JsonNode CreateInput(A2aParts parts, string contextId, ToolId? agent)
+    {
+        if (agent is null)
+        {
+            return parts.ToInput();
+        }
+
+        // The agent continues a conversation by its id. A short id is not forwarded, because the agent's other callers could guess it.
+        var input = parts.ToParameters();
+        if (contextId.Length >= MinUniqueIdLength)
+        {
+            input["contextId"] = contextId;
+        }
+
+        return input;
+    }
+
+    // A message that is too large to store with the task still runs, but only its context id is stored.
+    private static string SerializeBoundedContext(string contextId, JsonElement message)
+    {
+        var context = A2aTaskMapper.SerializeContext(contextId, message);
+        return Encoding.UTF8.GetByteCount(context) <= MaxContextBytes ? context : A2aTaskMapper.SerializeContext(contextId, message: null);
+    }
+
+    // Without a unique message id, a resent message cannot be recognized, so every message starts a new task.
+    private static TaskId CreateTaskId(string contextId, string? messageId, string input)
+    {
+        var suffix = messageId is null ? Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(IdPartBytes)) : ComputeHash($"{messageId}\n{input}");
+        return new TaskId($"{GetTaskIdPrefix(contextId)}{suffix}");
+    }
+
     private static string? ParseTaskType(JsonElement parameters, ToolId? agent)
     {
         if (ReadMetadata(parameters, "taskType") is not { } taskType)
@@ -123,7 +145,7 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
         }
 
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{messageId}\n{agent}"));
-        return new Guid(hash.AsSpan(0, 16)).ToString();
+        return new Guid(hash.AsSpan(0, GuidBytes)).ToString();
     }
 
     private static string CreatePlan(ToolId worker) =>
@@ -166,5 +188,5 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
     private static A2aException InvalidBudget(string error) =>
         new(A2aError.InvalidParams, $"Invalid 'metadata.budget' (the task's maximum cost in USDC): {error}");
 
-    private static string ComputeHash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 8));
+    private static string ComputeHash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, IdPartBytes));
 }
