@@ -27,6 +27,15 @@ public static class Tickets
     private const string Prefix = "hscircle1";
     private const int ChecksumBytes = 4;
 
+    // Protobuf adds a tag byte and a length byte to an address of typical size (under 128 bytes).
+    private const int AddressOverheadBytes = 2;
+
+    // A ticket's ID is a prefix of its public key, short enough to type.
+    private const int IdBytes = 6;
+
+    // A recovery key has 192 random bits.
+    private const int RecoveryKeyHexDigits = 48;
+
     /// <summary>Selects the addresses for a ticket. The selection covers every route to the inviter while keeping the ticket short.</summary>
     public static IEnumerable<ByteString> SelectAddresses(IEnumerable<Multiaddr> addresses)
     {
@@ -36,9 +45,15 @@ public static class Tickets
         all.RemoveAll(a => !a.IsRelayed && PublicAddress.IsLoopback(a) && sharedPorts.Contains(a.GetValue("tcp")));
 
         var remaining = CircleLimits.MaxTicketAddressBytes;
-        foreach (var address in AddressRanking.Diversify(all).Where(address => address.Bytes.Length + 2 <= remaining))
+        foreach (var address in AddressRanking.Diversify(all))
         {
-            remaining -= address.Bytes.Length + 2;
+            var size = address.Bytes.Length + AddressOverheadBytes;
+            if (size > remaining)
+            {
+                continue;
+            }
+
+            remaining -= size;
             yield return ByteString.CopyFrom(address.Bytes.Span);
         }
     }
@@ -76,13 +91,13 @@ public static class Tickets
     public static KeyPair GetKeys(ByteString secret) => KeyPair.FromSeed(SHA256.HashData(secret.Span));
 
     /// <summary>Returns the ID by which users refer to the ticket that has a public key.</summary>
-    public static string GetId(ByteString key) => Convert.ToHexStringLower(key.Span[..6]);
+    public static string GetId(ByteString key) => Convert.ToHexStringLower(key.Span[..IdBytes]);
 
     /// <summary>Returns the ID of a ticket's circle, or its first half if the ticket lacks the rest.</summary>
     public static string GetCircleId(CircleTicket ticket) => Convert.ToHexStringLower([.. ticket.Circle, .. ticket.CircleSuffix]);
 
     /// <summary>Returns the text of a new recovery key.</summary>
-    public static string CreateRecoveryKey() => RecoveryPrefix + RandomNumberGenerator.GetHexString(48, lowercase: true);
+    public static string CreateRecoveryKey() => RecoveryPrefix + RandomNumberGenerator.GetHexString(RecoveryKeyHexDigits, lowercase: true);
 
     /// <summary>Returns the key pair that the text of a recovery key stands for.</summary>
     public static KeyPair GetRecoveryKeys(string text) => GetKeys(ByteString.CopyFromUtf8(text.Trim()));
