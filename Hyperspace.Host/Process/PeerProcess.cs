@@ -212,13 +212,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         // Bind before starting anything else, so that a port conflict is reported immediately.
         var api = await port.AcquireSocketAsync();
         var warnings = DataNotices.Read(options.DataDirectory).ToList();
-        if (options.Database is { } shared)
-        {
-            shared.Status.Api = (IPEndPoint)api.LocalEndPoint!;
-            options = options with { Cluster = ClusterMember.GetGatewayEndpoint(shared, warnings.Add) };
-            shared.Status.JoinProblem = ClusterFindings.ValidateListen(shared) ?? warnings.FirstOrDefault();
-        }
-
+        options = ConfigureGateway(options, (IPEndPoint)api.LocalEndPoint!, warnings.Add);
         var unix = await port.AcquireUnixSocketAsync((IPEndPoint)api.LocalEndPoint!, warnings.Add);
         Socket? pay = null;
         WebApplication? app = null;
@@ -236,16 +230,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             await app.StartAsync(cancellationToken);
             if (pay is not null)
             {
-                payServer = await PayServer.StartAsync(
-                    pay,
-                    options.Pay!,
-                    app.Services.GetRequiredService<ToolSales>(),
-                    app.Services.GetRequiredService<ModelSales>(),
-                    app.Services.GetRequiredService<TimeProvider>(),
-                    app.Services.GetRequiredService<ILoggerFactory>(),
-                    cancellationToken,
-                    hasMembers: options.Cluster is not null
-                );
+                payServer = await StartPayServerAsync(pay, options, app.Services, cancellationToken);
                 options.Database?.Status.Pay = payServer.ForwardedEndpoint;
             }
 
@@ -253,15 +238,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             _ = app.Services.GetRequiredService<JsonRpcDispatcher>();
             app.Services.GetRequiredService<PeerHealth>().MarkStarted();
             var peer = new PeerProcess(app, port, payServer, directoryLock, database, options);
-            ClusterMember.PublishGateway(options, app.Services.GetRequiredService<ActorSystem>());
-            port.PublishUrl(peer.Api);
-            peer.LogStarted(peer.PeerId, peer.Api, string.Join(", ", peer.Listen));
-            if (options.Profile == PeerProfile.Light)
-            {
-                // Startup uses more memory than a light peer needs afterward. Return it to the operating system.
-                IdleGarbageCollector.Collect();
-            }
-
+            peer.CompleteStartup(options);
             return peer;
         }
         catch
@@ -272,6 +249,48 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             unix?.Dispose();
             api.Dispose();
             throw;
+        }
+    }
+
+    /// <summary>Records the API endpoint and any join problem in the cluster status. Returns the options with the endpoint that members can join.</summary>
+    private static PeerOptions ConfigureGateway(PeerOptions options, IPEndPoint api, Action<string> warn)
+    {
+        if (options.Database is not { } database)
+        {
+            return options;
+        }
+
+        database.Status.Api = api;
+        database.Status.JoinProblem = ClusterFindings.ValidateListen(database);
+        var endpoint = ClusterMember.GetGatewayEndpoint(database, problem =>
+        {
+            database.Status.JoinProblem = problem;
+            warn(problem);
+        });
+        return options with { Cluster = endpoint };
+    }
+
+    private static Task<PayServer> StartPayServerAsync(Socket socket, PeerOptions options, IServiceProvider services, CancellationToken cancellationToken) =>
+        PayServer.StartAsync(
+            socket,
+            options.Pay!,
+            services.GetRequiredService<ToolSales>(),
+            services.GetRequiredService<ModelSales>(),
+            services.GetRequiredService<TimeProvider>(),
+            services.GetRequiredService<ILoggerFactory>(),
+            cancellationToken,
+            hasMembers: options.Cluster is not null
+        );
+
+    private void CompleteStartup(PeerOptions options)
+    {
+        ClusterMember.PublishGateway(options, Services.GetRequiredService<ActorSystem>());
+        _port.PublishUrl(Api);
+        LogStarted(PeerId, Api, string.Join(", ", Listen));
+        if (options.Profile == PeerProfile.Light)
+        {
+            // Startup uses more memory than a light peer needs afterward. Return it to the operating system.
+            IdleGarbageCollector.Collect();
         }
     }
 
