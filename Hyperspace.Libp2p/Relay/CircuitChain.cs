@@ -26,6 +26,7 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan QueueDelay = TimeSpan.FromMilliseconds(250);
 
+    // Guards all mutable state. Only IsStalled, WasRejected and IsControlOnly may be read without it, because each is a single flag.
     private readonly Lock _gate = new();
     private readonly List<Circuit> _circuits = [];
     private readonly Queue<Segment> _unacknowledged = new();
@@ -46,7 +47,16 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     public long Id => id;
 
     /// <summary>Whether the connection has no circuit. It then ends after <see cref="SwitchLimits.SilenceTimeout"/>.</summary>
-    public bool IsBroken => _circuits.Count == 0;
+    public bool IsBroken
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _circuits.Count == 0;
+            }
+        }
+    }
 
     /// <summary>Whether nothing has arrived since <see cref="MarkStalled"/>.</summary>
     public bool IsStalled { get; private set; }
@@ -134,13 +144,17 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     public async ValueTask<bool> FillAsync(CancellationToken cancellationToken)
     {
         await WaitAsync(() => _hasNewFrames || _isClosed, _end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var hasNewFrames = Interlocked.Exchange(ref _hasNewFrames, false);
-        if (!hasNewFrames && !_isClosed)
+        lock (_gate)
         {
-            throw new IOException(BrokenMessage);
-        }
+            if (!_hasNewFrames && !_isClosed)
+            {
+                throw new IOException(BrokenMessage);
+            }
 
-        return hasNewFrames;
+            var hasNewFrames = _hasNewFrames;
+            _hasNewFrames = false;
+            return hasNewFrames;
+        }
     }
 
     public async ValueTask SendAsync(NoiseFrameWriter frames, CancellationToken cancellationToken)
@@ -195,24 +209,36 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
 
     private async Task WriteAsync(Circuit circuit, ChainFrame? first, CancellationToken cancellationToken)
     {
-        var frame = first;
-        Func<bool> tryTakeFrame = TryTakeFrame;
-        while (true)
+        if (first is not null)
         {
-            await WaitAsync(tryTakeFrame, cancellationToken).ConfigureAwait(false);
-            await circuit.Upgraded.Channel.WriteAsync(frame!.ToByteArray(), cancellationToken).ConfigureAwait(false);
-            if (frame!.Kind == ChainFrameKind.Close)
-            {
-                return;
-            }
-
-            frame = null;
+            await circuit.Upgraded.Channel.WriteAsync(first.ToByteArray(), cancellationToken).ConfigureAwait(false);
         }
 
-        bool TryTakeFrame()
+        var frame = first;
+        while (frame?.Kind != ChainFrameKind.Close)
         {
-            frame ??= TakeFrame(circuit);
-            return frame is not null;
+            frame = await TakeFrameAsync(circuit, cancellationToken).ConfigureAwait(false);
+            await circuit.Upgraded.Channel.WriteAsync(frame.ToByteArray(), cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private async ValueTask<ChainFrame> TakeFrameAsync(Circuit circuit, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            Task changed;
+            lock (_gate)
+            {
+                var frame = TakeFrame(circuit);
+                if (frame is not null)
+                {
+                    return frame;
+                }
+
+                changed = WhenChangedAsync();
+            }
+
+            await changed.WaitAsync(cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -228,8 +254,7 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
                     return;
                 }
 
-                _changed ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                changed = _changed.Task;
+                changed = WhenChangedAsync();
             }
 
             await changed.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -247,7 +272,17 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
 
     // The methods below are called under the lock.
 
-    private void Notify() => Interlocked.Exchange(ref _changed, null)?.SetResult();
+    private Task WhenChangedAsync()
+    {
+        _changed ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        return _changed.Task;
+    }
+
+    private void Notify()
+    {
+        _changed?.SetResult();
+        _changed = null;
+    }
 
     private ChainFrame? TakeFrame(Circuit circuit)
     {
@@ -343,7 +378,7 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
         _bytesToAcknowledge = AckBytes;
         WasRejected |= circuit.Received == HandshakeBytes && !circuit.IsFull;
         circuit.Removed.SetResult();
-        if (IsBroken && !_isClosed)
+        if (_circuits.Count == 0 && !_isClosed)
         {
             _end.Restart(SwitchLimits.SilenceTimeout);
         }
