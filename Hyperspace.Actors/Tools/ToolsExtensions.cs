@@ -247,7 +247,7 @@ public static class ToolsExtensions
         var shop = peer.Options.Pay is { } pay ? resolver.GetService<ToolSales>().Shop = HttpShop.Create(seller, pay, resolver, log) : null;
         if (cluster is not null)
         {
-            MemberToolSales.ServeInLeader(system, cluster, peer.Options.Pay, shop, resolver.GetService<IHttpTrafficLog>());
+            LeaderSalesHandlers.Register(system, cluster, peer.Options.Pay, shop, resolver.GetService<IHttpTrafficLog>());
         }
 
         CoordinatedShutdown

@@ -1,12 +1,10 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Forwarding;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.X402;
 using Hyperspace.Actors.Tools.Invocation;
@@ -15,6 +13,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Libp2p.Rpc;
+using static Hyperspace.Actors.Tools.Members.LeaderSalesHandlers;
 
 namespace Hyperspace.Actors.Tools.Members;
 
@@ -27,12 +26,14 @@ public sealed class MemberToolSales(ActorSystem system)
     private readonly PeerCluster _cluster = PeerCluster.For(system)!;
     private readonly ToolSales _sales = new();
     private readonly BorrowedLocks _locks = new(system);
+    private Dependencies? _dependencies;
 
-    /// <summary>The member's tools. Set when the actor system starts.</summary>
-    internal MemberToolServer Tools { private get; set; } = null!;
+    private Dependencies Member => _dependencies ?? throw new InvalidOperationException("The member's actor system has not started.");
 
-    /// <summary>Creates the member's payment methods. Set when the actor system starts.</summary>
-    internal Func<PayOptions, HttpShop> CreateShop { private get; set; } = null!;
+    private HttpShop Shop => _sales.Shop ?? throw new InvalidOperationException("The member has not started selling over HTTP.");
+
+    /// <summary>Supplies the member's tools and the factory of its payment methods, which exist only after the actor system has started.</summary>
+    internal void Initialize(MemberToolServer tools, Func<PayOptions, HttpShop> createShop) => _dependencies = new Dependencies(tools, createShop);
 
     /// <summary>Starts selling, after the member has joined. Returns false if the leader does not sell over HTTP.</summary>
     public async Task<bool> TryStartAsync(PayOptions options)
@@ -44,13 +45,13 @@ public sealed class MemberToolSales(ActorSystem system)
             return false;
         }
 
-        _sales.Shop = CreateShop(options with { PublicUrl = new Uri(leader.Url) });
-        _sales.Shop.Sold += (payer, micro) => system.Report(new VoucherCharged(payer, micro));
+        _sales.Shop = Member.CreateShop(options with { PublicUrl = new Uri(leader.Url) });
+        Shop.Sold += (payer, micro) => system.Report(new VoucherCharged(payer, micro));
         return true;
     }
 
     /// <summary>Stops charging for calls that are still running, because their buyers have been disconnected.</summary>
-    public void OnServerStopped() => _sales.Shop!.IsDisconnected = true;
+    public void OnServerStopped() => Shop.IsDisconnected = true;
 
     /// <summary>Opens a connection to the leader's HTTP 402 endpoint, through the cluster port.</summary>
     public async ValueTask<Stream> ConnectToLeaderAsync(CancellationToken cancellationToken)
@@ -65,7 +66,7 @@ public sealed class MemberToolSales(ActorSystem system)
     /// <summary>Serves a request, or returns null if the leader must serve it. Cancellation stops only the wait for a sale that has started.</summary>
     public async Task<SaleResponse?> TryServeAsync(SaleRequest request, CancellationToken cancellationToken)
     {
-        var ready = await Tools.FindReadyToolAsync(request.Tool, cancellationToken).ConfigureAwait(false);
+        var ready = await Member.Tools.FindReadyToolAsync(request.Tool, cancellationToken).ConfigureAwait(false);
         var tool = ready?.Definition;
         if (tool is null || tool.Streams || tool.Price.IsZero || !tool.Audience.IsPublic)
         {
@@ -108,20 +109,6 @@ public sealed class MemberToolSales(ActorSystem system)
         }
     }
 
-    /// <summary>Registers the leader's handlers for its members' sales. <paramref name="shop"/> is null if the leader does not sell.</summary>
-    internal static void ServeInLeader(ActorSystem system, PeerCluster cluster, PayOptions? pay, HttpShop? shop, IHttpTrafficLog? traffic)
-    {
-        var url = pay is null ? null : new PayUrl(pay.PublicUrl?.AbsoluteUri ?? $"http://{pay.Listen}");
-        cluster.Inbound.HandleUnary<GetPayUrl, PayUrl>((_, _) => Task.FromResult(url));
-        if (shop is not null)
-        {
-            BorrowedLocks.Lend(system, shop.Locks);
-            var recorder = system.StartChild(Primitive.Tools, ActorProps.Create(() => new RecorderActor(shop, traffic)), "member-sales");
-            system.EventStream.Subscribe(recorder, typeof(HttpResponseSent));
-            system.EventStream.Subscribe(recorder, typeof(VoucherCharged));
-        }
-    }
-
     private static BatchPayment? ReadVoucher(SaleRequest request)
     {
         var payment = request.FindBatchPayment() is { } json ? BatchPayment.Read(json) : null;
@@ -129,7 +116,7 @@ public sealed class MemberToolSales(ActorSystem system)
     }
 
     private bool MatchesOffer(BatchPayment payment, Amount price) =>
-        _sales.Shop!.GetBatchOffers(price).Any(offer => offer.Chain.ChainId == payment.Terms.ChainId && offer.Validate(payment) is null);
+        Shop.GetBatchOffers(price).Any(offer => offer.Chain.ChainId == payment.Terms.ChainId && offer.Validate(payment) is null);
 
     private async Task<SaleResponse?> SellAsync(SaleRequest request, BatchPayment payment, CancellationToken cancellationToken)
     {
@@ -149,24 +136,9 @@ public sealed class MemberToolSales(ActorSystem system)
 
         var response = await _sales.ServeAsync(request, CancellationToken.None).ConfigureAwait(false);
         system.Report(new HttpResponseSent());
-        Tools.CountServedCall();
+        Member.Tools.CountServedCall();
         return response;
     }
 
-    internal sealed record GetPayUrl : IInternalMessage;
-
-    internal sealed record PayUrl(string Url) : IInternalMessage;
-
-    internal sealed record HttpResponseSent : IInternalMessage;
-
-    internal sealed record VoucherCharged(string Payer, ulong PriceMicro) : IInternalMessage;
-
-    private sealed class RecorderActor : HandlerActor
-    {
-        public RecorderActor(HttpShop shop, IHttpTrafficLog? traffic)
-        {
-            Receive<HttpResponseSent>(_ => traffic?.RecordSale());
-            Receive<VoucherCharged>(charged => shop.RecordSale(charged.Payer, charged.PriceMicro));
-        }
-    }
+    private sealed record Dependencies(MemberToolServer Tools, Func<PayOptions, HttpShop> CreateShop);
 }

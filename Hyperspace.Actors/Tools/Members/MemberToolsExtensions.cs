@@ -56,9 +56,7 @@ internal static class MemberToolsExtensions
                 var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache());
                 var seller = Seller.Create(system, resolver, peer, catalog);
                 var server = new MemberToolServer(cluster, catalog, servers, seller, peer);
-                var httpSales = resolver.GetService<MemberToolSales>();
-                httpSales.Tools = server;
-                httpSales.CreateShop = pay => HttpShop.Create(seller, pay, resolver, log);
+                resolver.GetService<MemberToolSales>().Initialize(server, pay => HttpShop.Create(seller, pay, resolver, log));
                 cluster.Tools.Subscribe(system, values => server.Update(ReplicatedTools.From(values)));
                 cluster.Inbound.Handle<JoinInvocation>(server.JoinAsync);
                 cluster.Inbound.Handle<StopInvocation>((call, _) => server.StopAsync(call));

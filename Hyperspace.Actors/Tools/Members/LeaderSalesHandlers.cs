@@ -1,0 +1,45 @@
+using Akka.Actor;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tools.Sales;
+
+namespace Hyperspace.Actors.Tools.Members;
+
+/// <summary>The leader's side of <see cref="MemberToolSales"/>: provides the public URL, lends channel locks and records the members' sales.</summary>
+internal static class LeaderSalesHandlers
+{
+    /// <summary>Registers the leader's handlers for its members' sales. <paramref name="shop"/> is null if the leader does not sell.</summary>
+    public static void Register(ActorSystem system, PeerCluster cluster, PayOptions? pay, HttpShop? shop, IHttpTrafficLog? traffic)
+    {
+        var url = pay is null ? null : new PayUrl(pay.PublicUrl?.AbsoluteUri ?? $"http://{pay.Listen}");
+        cluster.Inbound.HandleUnary<GetPayUrl, PayUrl>((_, _) => Task.FromResult(url));
+        if (shop is not null)
+        {
+            BorrowedLocks.Lend(system, shop.Locks);
+            var recorder = system.StartChild(Primitive.Tools, ActorProps.Create(() => new RecorderActor(shop, traffic)), "member-sales");
+            system.EventStream.Subscribe(recorder, typeof(HttpResponseSent));
+            system.EventStream.Subscribe(recorder, typeof(VoucherCharged));
+        }
+    }
+
+    internal sealed record GetPayUrl : IInternalMessage;
+
+    internal sealed record PayUrl(string Url) : IInternalMessage;
+
+    internal sealed record HttpResponseSent : IInternalMessage;
+
+    internal sealed record VoucherCharged(string Payer, ulong PriceMicro) : IInternalMessage;
+
+    private sealed class RecorderActor : HandlerActor
+    {
+        public RecorderActor(HttpShop shop, IHttpTrafficLog? traffic)
+        {
+            Receive<HttpResponseSent>(_ => traffic?.RecordSale());
+            Receive<VoucherCharged>(charged => shop.RecordSale(charged.Payer, charged.PriceMicro));
+        }
+    }
+}
