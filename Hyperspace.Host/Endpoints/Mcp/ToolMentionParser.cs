@@ -57,9 +57,9 @@ internal sealed partial class ToolMentionParser(IReadOnlyList<string> trustedIds
     public ToolMentions Parse(string text, IReadOnlyList<string> usedIds)
     {
         var found = FindMentions(text, usedIds);
-        var avoided = new List<string>();
-        var recommended = new List<string>();
-        var preferred = new List<string>();
+        var toAvoid = new List<string>();
+        var toUse = new List<string>();
+        var toUseInstead = new List<string>();
         for (var i = 0; i < found.Count; i++)
         {
             var previousEnd = i == 0 ? 0 : found[i - 1].End;
@@ -70,36 +70,37 @@ internal sealed partial class ToolMentionParser(IReadOnlyList<string> trustedIds
             {
                 if (!Precondition().IsMatch(after))
                 {
-                    avoided.AddRange(found[i].Ids);
+                    toAvoid.AddRange(found[i].Ids);
                 }
             }
             else if (InsteadCue().IsMatch(after))
             {
-                preferred.AddRange(found[i].Ids);
+                toUseInstead.AddRange(found[i].Ids);
             }
             else if (UseCue().IsMatch(before))
             {
-                recommended.AddRange(found[i].Ids);
+                toUse.AddRange(found[i].Ids);
             }
             else if (DefectCue().IsMatch(after) && !Precondition().IsMatch(after))
             {
-                avoided.AddRange(found[i].Ids);
+                toAvoid.AddRange(found[i].Ids);
             }
         }
 
-        return Summarize(text, found, avoided, recommended, preferred);
+        return Summarize(text, found, toAvoid, toUse, toUseInstead);
     }
 
-    private static ToolMentions Summarize(string text, List<Mention> found, List<string> avoided, List<string> recommended, List<string> preferred)
+    // The lists hold the tools that follow the patterns "avoid A", "use B" and "B instead". The last is explicit, so it takes precedence over "use B".
+    private static ToolMentions Summarize(string text, List<Mention> found, List<string> toAvoid, List<string> toUse, List<string> toUseInstead)
     {
         List<string> tools = [.. found.SelectMany(mention => mention.Ids).Distinct()];
-        var advised = preferred.Count > 0 ? preferred : recommended;
+        var recommended = toUseInstead.Count > 0 ? toUseInstead : toUse;
 
         // "A needs an ID; use B first" recommends B in addition to A.
-        var isAlternative = preferred.Count > 0 || (recommended.Count > 0 && !Precondition().IsMatch(text) && !SequenceCue().IsMatch(text));
-        var preceding = found.TakeWhile(mention => !mention.Ids.Exists(advised.Contains)).LastOrDefault()?.Ids ?? [];
-        var discouraged = avoided.Distinct().ToList();
-        if (discouraged.Count == 0 && isAlternative)
+        var replacesPreceding = toUseInstead.Count > 0 || (toUse.Count > 0 && !Precondition().IsMatch(text) && !SequenceCue().IsMatch(text));
+        var preceding = found.TakeWhile(mention => !mention.Ids.Exists(recommended.Contains)).LastOrDefault()?.Ids ?? [];
+        var discouraged = toAvoid.Distinct().ToList();
+        if (discouraged.Count == 0 && replacesPreceding)
         {
             discouraged.AddRange(preceding);
         }
@@ -109,8 +110,8 @@ internal sealed partial class ToolMentionParser(IReadOnlyList<string> trustedIds
             return new ToolMentions(tools, discouraged, Substitutes: []);
         }
 
-        var alternatives = advised.Count > 0 ? advised : tools;
-        return new ToolMentions(tools, discouraged, [.. alternatives.Except(discouraged)]);
+        var candidates = recommended.Count > 0 ? recommended : tools;
+        return new ToolMentions(tools, discouraged, [.. candidates.Except(discouraged)]);
     }
 
     private List<Mention> FindMentions(string text, IReadOnlyList<string> usedIds)
@@ -221,42 +222,55 @@ internal sealed partial class ToolMentionParser(IReadOnlyList<string> trustedIds
         return [GetName(toolId), .. Enumerable.Range(0, parts.Length).Skip(1).Select(i => string.Join('.', parts[i..]))];
     }
 
+    // Removes each trailing "s", so that "the order tool" matches list_orders. Names and lessons are stemmed alike, so "status" may become "statu".
+    // Short words such as "aws" and "dns" are rarely plurals.
     private static List<string> GetWords(string text) =>
         [.. Word().Matches(text).Select(word => word.Value.ToLowerInvariant()).Select(word => word.Length > 3 ? word.TrimEnd('s') : word)];
 
+    // A word, a tool name or a tool ID with its peer ID: "search", "crm.get_user", "12D3KooW…/crm.get_user".
     [GeneratedRegex("(?:[A-Za-z0-9]{40,}/)?[A-Za-z0-9_]+(?:[.-][A-Za-z0-9_]+)*")]
     private static partial Regex Token();
 
+    // One word of an identifier: "getHTTPStatus" has "get", "HTTP" and "Status".
     [GeneratedRegex("[A-Z]?[a-z0-9]+|[A-Z]+(?![a-z])")]
     private static partial Regex Word();
 
+    // A token that could be ordinary prose: "search", "Search" or "SEARCH", but not "getUser" or "get_user".
     [GeneratedRegex(@"^(?:[A-Z]?[a-z]+|[A-Z]+)\z")]
     private static partial Regex PlainWord();
 
+    // Punctuation that ends a clause. The period in "crm.search" and the hyphen in "get-user" do not.
     [GeneratedRegex(@"[;,:!?\n—]|\.\s|\s-\s")]
     private static partial Regex ClauseEnd();
 
+    // Text after a plain word that marks it as a name: "search(", "search tool", "search returns".
     [GeneratedRegex("""^([`"(]|'(?!s)|\s+(tool|endpoint|is|only|returns|gives|fails|needs|requires|expects|takes|accepts|rejects|ignores)\b)""", Options)]
     private static partial Regex NameCue();
 
+    // A recommendation directly before a name: "use X", "switch to the new X".
     [GeneratedRegex("""\b(use|call|prefer|try|via|switch to|(replaced|superseded) by)(\s+the(\s+\w+)?)?[\s`'"]*\z""", Options | RegexOptions.RightToLeft)]
     private static partial Regex UseCue();
 
+    // A warning directly before a name: "never call X", "don't use X", "instead of X".
     [GeneratedRegex(
         """(\b(not|never|avoid|skip|stop|over|instead of|rather than|in place of)|n['’]t)(\s+(use|using|call|calling|trust|rely on|the))*[\s`'"]*\z""",
         Options | RegexOptions.RightToLeft
     )]
     private static partial Regex AvoidCue();
 
+    // Text after a name that marks it as the substitute: "X instead", but not "X instead of Y", which AvoidCue handles.
     [GeneratedRegex(@"\binstead\b(?!\s+of\b)", Options)]
     private static partial Regex InsteadCue();
 
+    // A defect after a name: "X is deprecated", but not "X is not deprecated".
     [GeneratedRegex(@"(?<!\b(not|never)\s)\b(stale|outdated|out of date|deprecated|obsolete|broken|unreliable)\b", Options)]
     private static partial Regex DefectCue();
 
+    // A condition that restricts the use of a tool without discouraging it: "never call X without an ID".
     [GeneratedRegex(@"\b(without|unless|until|before|after|twice|again)\b", Options)]
     private static partial Regex Precondition();
 
+    // A sign that tools are used together: "call Y first", "use Y to get the ID".
     [GeneratedRegex(@"\b(first|then|retry|prior|needs|requires|expects|takes|from|to (get|find|look|check|verify))\b", Options)]
     private static partial Regex SequenceCue();
 
