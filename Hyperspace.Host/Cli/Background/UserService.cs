@@ -79,6 +79,9 @@ internal sealed record UserService(
         return Systemd(command, variables, log);
     }
 
+    /// <summary>Runs an action, and returns whether it succeeded.</summary>
+    public static async Task<bool> TryRunAsync(string[] action, CancellationToken cancellationToken) => await RunAsync(action, cancellationToken) is null;
+
     /// <summary>Runs an action. Returns null if it succeeded, and otherwise its error output.</summary>
     public static async Task<string?> RunAsync(string[] action, CancellationToken cancellationToken)
     {
@@ -117,7 +120,7 @@ internal sealed record UserService(
         var error = await RunAsync(Disable, cancellationToken);
         if (error is not null)
         {
-            var isStillRegistered = await RunAsync(Query, cancellationToken) is null;
+            var isStillRegistered = await TryRunAsync(Query, cancellationToken);
             if (isStillRegistered)
             {
                 throw new CommandException($"Cannot remove the {Title} '{Name}' ({error}). Remove it manually, then try again.");

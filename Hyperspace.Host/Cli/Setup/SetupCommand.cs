@@ -96,7 +96,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         var options = ReadUnattended(Settings.For(parsed));
         var service = UserService.For(data);
         var clients = ClientPlan.ForDetected(data, allowsReading: !parsed.GetValue(NoAllow));
-        var hasManager = await UserService.RunAsync(service.Probe, cancellationToken) is null;
+        var hasManager = await UserService.TryRunAsync(service.Probe, cancellationToken);
         var managedService = hasManager ? service : null;
         PrintPlan(options, managedService, clients, isJoining: ticket is not null);
         await ConfirmAsync();
@@ -172,7 +172,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
 
         // A service that the user has disabled stays disabled. The installer's shell may lack the user's variables.
         var service = UserService.For(data);
-        var isOutdated = File.Exists(service.DefinitionFile) && !service.IsCurrent && await UserService.RunAsync(service.Query, cancellationToken) is null;
+        var isOutdated = File.Exists(service.DefinitionFile) && !service.IsCurrent && await UserService.TryRunAsync(service.Query, cancellationToken);
         await StopIfStaleAsync(isOutdated);
         if (isOutdated)
         {
@@ -314,7 +314,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             return false;
         }
 
-        return await UserService.RunAsync(service.Query, cancellationToken) is null;
+        return await UserService.TryRunAsync(service.Query, cancellationToken);
     }
 
     private async Task RegisterAsync(UserService service)
@@ -369,13 +369,12 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         Print.Notices(new NetworkNotice(data).Describe(options.JoinsNetwork ? options.Network : NetworkMode.Off));
         await ConfirmAsync();
 
-        var hasManager = await UserService.RunAsync(service.Probe, cancellationToken) is null;
+        var hasManager = await UserService.TryRunAsync(service.Probe, cancellationToken);
         await StartAsync(hasManager ? service : null);
         using var api = ApiClient.ForDataDirectory(data);
         await EnterCircleAsync(api, ticket, options);
         var startsAtBoot =
-            await UserService.RunAsync(service.Query, cancellationToken) is null
-            && await UserService.RunAsync(["loginctl", "enable-linger"], cancellationToken) is null;
+            await UserService.TryRunAsync(service.Query, cancellationToken) && await UserService.TryRunAsync(["loginctl", "enable-linger"], cancellationToken);
         Print.Lines(
             startsAtBoot
                 ? "Setup is complete. The peer starts with this machine."

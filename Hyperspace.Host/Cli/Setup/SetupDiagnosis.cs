@@ -50,7 +50,19 @@ internal static class SetupDiagnosis
         var checks = plans.Where(plan => isSetUp || plan.IsConnected).ToDictionary(plan => plan.Client.Name, plan => CheckClient(plan, isSetUp));
         if (isSetUp)
         {
-            await CheckSetupAsync(data, checks, cancellationToken);
+            if (checks.Count == 0)
+            {
+                checks["agents"] = Findings.Warning("agents", "No coding agent was found.", "Install one, then run 'hyperspace setup'.");
+            }
+
+            checks["variables"] = CheckVariables(data);
+
+            var service = UserService.For(data);
+            var hasManager = await UserService.TryRunAsync(service.Probe, cancellationToken);
+            if (hasManager)
+            {
+                checks["service"] = await CheckServiceAsync(service, cancellationToken);
+            }
         }
 
         if (isRunning && (isSetUp || plans.Exists(HasHooks)))
@@ -88,10 +100,9 @@ internal static class SetupDiagnosis
         {
             var session = HookResponder.ProbeSession + Guid.NewGuid();
             var output = "";
-            foreach (var input in events)
+            foreach (var fields in events)
             {
-                input["session_id"] = session;
-                input["cwd"] = data;
+                var input = new Dictionary<string, object>(fields) { ["session_id"] = session, ["cwd"] = data };
                 var start = new ProcessStartInfo(command[0], command.Skip(1));
                 var result = await ChildProgram.RunAsync(start, JsonSerializer.Serialize(input), cancellationToken);
                 output = result.Text;
@@ -111,23 +122,12 @@ internal static class SetupDiagnosis
     private static bool HasHooks(ClientPlan plan) =>
         plan.UsesPlugin || (plan is { IsConnected: true, Client: AgentAdapter agent } && !File.Exists(agent.NoHooksFile));
 
-    private static async Task CheckSetupAsync(string data, Dictionary<string, Finding?> checks, CancellationToken cancellationToken)
+    private static async Task<Finding?> CheckServiceAsync(UserService service, CancellationToken cancellationToken)
     {
-        if (checks.Count == 0)
-        {
-            checks["agents"] = Findings.Warning("agents", "No coding agent was found.", "Install one, then run 'hyperspace setup'.");
-        }
-
-        checks["variables"] = CheckVariables(data);
-
-        var service = UserService.For(data);
-        if (await UserService.RunAsync(service.Probe, cancellationToken) is null)
-        {
-            var isEnabled = service.IsCurrent && await UserService.RunAsync(service.Query, cancellationToken) is null;
-            checks["service"] = isEnabled
-                ? null
-                : Findings.Warning("service", $"The {service.Title} is missing, disabled or out of date, so the peer may not start at login.", Repair);
-        }
+        var isEnabled = service.IsCurrent && await UserService.TryRunAsync(service.Query, cancellationToken);
+        return isEnabled
+            ? null
+            : Findings.Warning("service", $"The {service.Title} is missing, disabled or out of date, so the peer may not start at login.", Repair);
     }
 
     private static Finding? CheckVariables(string data)
