@@ -33,31 +33,45 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
 
     public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create((Dto.RecursiveRun request, INotificationSink? client, CancellationToken ct) => RunAsync(request, client, ct)),
-            ApiMethod.Create((Dto.RecursivePlan request, CancellationToken ct) => PlanAsync(request, ct)),
-            ApiMethod.Create((Dto.RecursiveGet request, INotificationSink? client, CancellationToken ct) => GetAsync(request, client, ct)),
-            ApiMethod.Create((Dto.RecursiveAnswer request, INotificationSink? client, CancellationToken ct) => AnswerAsync(request, client, ct)),
-            ApiMethod.Create((Dto.RecursiveResume request, INotificationSink? client, CancellationToken ct) => ResumeAsync(request, client, ct)),
-            ApiMethod.Create((Dto.RecursiveList request, CancellationToken ct) => ListAsync(request, ct)),
-            ApiMethod.Create((Dto.RecursiveRate request, CancellationToken ct) => RateAsync(request, ct)),
-            ApiMethod.Create((Dto.RecursiveCancel request, CancellationToken ct) => CancelAsync(request, ct)),
             ApiMethod.Create(
-                (Dto.RecursiveServe request, INotificationSink? client, CancellationToken ct) =>
-                    TaskWorkers.ServeAsync(request, client, actors, system, directory, lessons, ct)
+                (Dto.RecursiveRun request, INotificationSink? client, CancellationToken cancellationToken) => RunAsync(request, client, cancellationToken)
+            ),
+            ApiMethod.Create((Dto.RecursivePlan request, CancellationToken cancellationToken) => PlanAsync(request, cancellationToken)),
+            ApiMethod.Create(
+                (Dto.RecursiveGet request, INotificationSink? client, CancellationToken cancellationToken) => GetAsync(request, client, cancellationToken)
             ),
             ApiMethod.Create(
-                async (Dto.RecursiveProgress request, CancellationToken ct) =>
-                    await ReportAsync(new WorkerCommands.ReportProgress(request.TaskId, request.Progress), ct)
+                (Dto.RecursiveAnswer request, INotificationSink? client, CancellationToken cancellationToken) => AnswerAsync(request, client, cancellationToken)
             ),
-            ApiMethod.Create((Dto.RecursiveComplete request, CancellationToken ct) => CompleteAsync(request, ct)),
             ApiMethod.Create(
-                async (Dto.RecursiveFail request, CancellationToken ct) =>
-                    await ReportAsync(new WorkerCommands.Complete(request.TaskId, null, request.Error), ct)
+                (Dto.RecursiveResume request, INotificationSink? client, CancellationToken cancellationToken) => ResumeAsync(request, client, cancellationToken)
+            ),
+            ApiMethod.Create((Dto.RecursiveList request, CancellationToken cancellationToken) => ListAsync(request, cancellationToken)),
+            ApiMethod.Create((Dto.RecursiveRate request, CancellationToken cancellationToken) => RateAsync(request, cancellationToken)),
+            ApiMethod.Create((Dto.RecursiveCancel request, CancellationToken cancellationToken) => CancelAsync(request, cancellationToken)),
+            ApiMethod.Create(
+                (Dto.RecursiveServe request, INotificationSink? client, CancellationToken cancellationToken) =>
+                    TaskWorkers.ServeAsync(request, client, actors, system, directory, lessons, cancellationToken)
+            ),
+            ApiMethod.Create(
+                async (Dto.RecursiveProgress request, CancellationToken cancellationToken) =>
+                    await ReportAsync(new WorkerCommands.ReportProgress(request.TaskId, request.Progress), cancellationToken)
+            ),
+            ApiMethod.Create((Dto.RecursiveComplete request, CancellationToken cancellationToken) => CompleteAsync(request, cancellationToken)),
+            ApiMethod.Create(
+                async (Dto.RecursiveFail request, CancellationToken cancellationToken) =>
+                    await ReportAsync(new WorkerCommands.Complete(request.TaskId, null, request.Error), cancellationToken)
             ),
         ];
 
     /// <summary>Passes the judgement of a session on to its latest completed tasks, and returns the peer IDs of their workers.</summary>
-    public static async Task<List<string>> RateSessionAsync(PeerActors actors, string? sessionId, double reward, RatedWork work, CancellationToken ct)
+    public static async Task<List<string>> RateSessionAsync(
+        PeerActors actors,
+        string? sessionId,
+        double reward,
+        RatedWork work,
+        CancellationToken cancellationToken
+    )
     {
         const int MaxTasks = 16;
         if (sessionId is null)
@@ -66,10 +80,10 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         }
 
         var list = new TaskCommands.List(ToSessionId(sessionId), Limit: MaxTasks);
-        var listed = await actors.AskAsync<ActorKeys.Tasks, TaskList>(list, cancellationToken: ct);
+        var listed = await actors.AskAsync<ActorKeys.Tasks, TaskList>(list, cancellationToken: cancellationToken);
         var ratings = listed.Tasks.Where(task => task.Status == WorkStatus.Completed).Select(task => new TaskCommands.Rate(task.Id, reward) { Work = work });
-        var rated = await Task.WhenAll(ratings.Select(rate => actors.AskAsync<ActorKeys.Tasks, TaskView>(rate, cancellationToken: ct)));
-        return [.. rated.SelectMany(task => task.Steps).Select(step => step.Worker?.Value.Split('/')[0]).OfType<string>().Distinct()];
+        var rated = await Task.WhenAll(ratings.Select(rate => actors.AskAsync<ActorKeys.Tasks, TaskView>(rate, cancellationToken: cancellationToken)));
+        return [.. rated.SelectMany(task => task.Steps).Select(GetWorkerPeerId).OfType<string>().Distinct()];
     }
 
     /// <summary>Derives a task ID from an idempotency key.</summary>
@@ -77,38 +91,51 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
 
     private Dto.TaskResult ToApi(TaskView task) =>
         new(
-            task.Id.Value,
-            FormatStatus(task.Status),
-            ParseJson(task.Output),
-            task.Error,
-            task.Budget.ToDecimal(),
-            task.Spent.ToDecimal(),
-            task.StartedAt,
-            task.EndedAt,
-            ApiResults.MapAll(task.Steps, step => new Dto.TaskStepResult(
-                step.Id,
-                FormatStatus(step.Status),
-                step.Work,
-                step.Worker?.Value,
-                step.Attempt,
-                step.Cost.ToDecimal(),
-                ParseJson(step.Output),
-                step.Error,
-                step.Progress,
-                step.Subtask?.Value,
-                step.Blocks.All(task.Blocks.Contains) ? [] : ParseBlocks(step.Blocks),
-                ApiResults.MapAll(step.Attempts, a => new Dto.TaskAttempt(a.Worker?.Value, a.StartedAt, a.EndedAt, a.Cost.ToDecimal(), a.Error))
-            )),
-            task.IsRecorded ? directory.GetAudienceName(task.Request.Sharing.Audience ?? task.Request.Owner) : null,
-            task.IsRecorded && task.Request.Sharing.IncludesResults,
-            ApiResults.MapAll(task.Questions, q => new Dto.OpenQuestion(q.StepId, q.Text, ParseJson(q.Data), q.IsApproval, q.Round)),
-            task.Text,
-            ParseBlocks(task.Blocks),
-            task.Request.ResumedFrom?.Value,
+            TaskId: task.Id.Value,
+            Status: FormatStatus(task.Status),
+            Output: ParseJson(task.Output),
+            Error: task.Error,
+            Budget: task.Budget.ToDecimal(),
+            Spent: task.Spent.ToDecimal(),
+            StartedAt: task.StartedAt,
+            EndedAt: task.EndedAt,
+            Steps: ApiResults.MapAll(task.Steps, step => ToStepResult(step, task)),
+            SharedWith: task.IsRecorded ? directory.GetAudienceName(task.Request.Sharing.Audience ?? task.Request.Owner) : null,
+            SharedResults: task.IsRecorded && task.Request.Sharing.IncludesResults,
+            Questions: ListQuestions(task),
+            Text: task.Text,
+            Blocks: ParseBlocks(task.Blocks),
+            ResumedFrom: task.Request.ResumedFrom?.Value,
             Redacted: task.Redacted
         );
 
-    // Hiring a stranger is no request to publish the run. The run's audience stays null without a circle, so that the outline is still published.
+    private static Dto.TaskStepResult ToStepResult(TaskStepView step, TaskView task) =>
+        new(
+            Id: step.Id,
+            Status: FormatStatus(step.Status),
+            Work: step.Work,
+            Worker: step.Worker?.Value,
+            Attempts: step.Attempt,
+            Cost: step.Cost.ToDecimal(),
+            Output: ParseJson(step.Output),
+            Error: step.Error,
+            Progress: step.Progress,
+            TaskId: step.Subtask?.Value,
+            Blocks: step.Blocks.All(task.Blocks.Contains) ? [] : ParseBlocks(step.Blocks),
+            History: ApiResults.MapAll(step.Attempts, ToAttempt)
+        );
+
+    private static Dto.TaskAttempt ToAttempt(StepAttempt attempt) =>
+        new(attempt.Worker?.Value, attempt.StartedAt, attempt.EndedAt, attempt.Cost.ToDecimal(), attempt.Error);
+
+    private static List<Dto.OpenQuestion> ListQuestions(TaskView task) =>
+        [.. task.Questions.Select(q => new Dto.OpenQuestion(q.StepId, q.Text, ParseJson(q.Data), q.IsApproval, q.Round))];
+
+    // A tool ID has the form PEER/NAME.
+    private static string? GetWorkerPeerId(TaskStepView step) => step.Worker?.Value.Split('/')[0];
+
+    // A run is shared with its workers' audience, unless that is public: allowing public workers must not publish the run's text. The default sharing audience
+    // applies instead. If that is private, the audience is left null, because an explicitly private run would not publish its outline either.
     private TaskSharing GetSharing(Dto.RecursiveRun request, Audience? workers)
     {
         if (actors.Scope.IsConfined)
@@ -126,11 +153,11 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         return new TaskSharing(audience, includesResults, request.Reward);
     }
 
-    private async Task<IReadOnlyList<Dto.ListedTask>> ListAsync(Dto.RecursiveList request, CancellationToken ct)
+    private async Task<IReadOnlyList<Dto.ListedTask>> ListAsync(Dto.RecursiveList request, CancellationToken cancellationToken)
     {
         TaskId? before = request.Before is { } id ? new TaskId(id) : null;
         var list = new TaskCommands.List(ToSessionId(request.SessionId), before, request.Limit);
-        var listed = await actors.AskAsync<ActorKeys.Tasks, TaskList>(list, cancellationToken: ct);
+        var listed = await actors.AskAsync<ActorKeys.Tasks, TaskList>(list, cancellationToken: cancellationToken);
         return ApiResults.MapAll(listed.Tasks, t => new Dto.ListedTask(
             t.Id.Value,
             FormatStatus(t.Status),
@@ -141,27 +168,27 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         ));
     }
 
-    private async Task<Dto.TaskResult> RateAsync(Dto.RecursiveRate request, CancellationToken ct)
+    private async Task<Dto.TaskResult> RateAsync(Dto.RecursiveRate request, CancellationToken cancellationToken)
     {
         var command = new TaskCommands.Rate(new TaskId(request.TaskId), request.Reward, request.StepId);
-        var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(command, cancellationToken: ct);
+        var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(command, cancellationToken: cancellationToken);
         return ToApi(task);
     }
 
-    private async Task<Dto.TaskResult> CancelAsync(Dto.RecursiveCancel request, CancellationToken ct)
+    private async Task<Dto.TaskResult> CancelAsync(Dto.RecursiveCancel request, CancellationToken cancellationToken)
     {
         var command = new TaskCommands.Cancel(new TaskId(request.TaskId));
-        var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(command, cancellationToken: ct);
+        var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(command, cancellationToken: cancellationToken);
         return ToApi(task);
     }
 
-    private async Task<Dto.NotedTask> CompleteAsync(Dto.RecursiveComplete request, CancellationToken ct)
+    private async Task<Dto.NotedTask> CompleteAsync(Dto.RecursiveComplete request, CancellationToken cancellationToken)
     {
         var complete = new WorkerCommands.Complete(request.TaskId, request.Output.GetRawText(), null)
         {
             Blocks = [.. (request.Blocks ?? []).Select(block => block.GetRawText())],
         };
-        return await ReportAsync(complete, ct);
+        return await ReportAsync(complete, cancellationToken);
     }
 
     private async Task<Dto.TaskPlan> PlanAsync(Dto.RecursivePlan request, CancellationToken cancellationToken)
