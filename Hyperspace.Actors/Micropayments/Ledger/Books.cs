@@ -10,6 +10,7 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 /// <summary>
 /// The state that the ledger keeps for one channel, payment or transaction. The ledger needs this state to interpret later journal events about the same item.
 /// The state is immutable and is stored as JSON in the ledger file. The JSON must stay readable, because checkpoints contain it.
+/// Property names are the JSON keys, so do not rename them. <c>Micro</c> in a name means micro-units: millionths of the currency unit.
 /// </summary>
 [JsonDerivedType(typeof(PayeeBook), "payee")]
 [JsonDerivedType(typeof(PayerBook), "payer")]
@@ -63,7 +64,7 @@ internal sealed record PayeeBook(ChannelId ChannelId, PayerId Payer, Currency Cu
     /// </summary>
     public ulong SettledMicro { get; init; }
 
-    /// <summary>Whether an escrow holds the deposit.</summary>
+    /// <summary>Whether an escrow holds the deposit. If false, the channel runs on credit. The payer's equivalent is <see cref="PayerBook.Funded"/>.</summary>
     public bool OnChain { get; init; }
 
     /// <summary>The part of the payer's spending that was written off because the escrow no longer holds it.</summary>
@@ -86,11 +87,13 @@ internal sealed record VoucherInFlight(string RequestId, ulong PriceMicro, Sessi
 /// <param name="ChainId">The EIP-155 chain ID from the channel's terms.</param>
 /// <param name="Token">The 20-byte token address from the channel's terms, in hex.</param>
 /// <param name="Escrow">The 20-byte escrow address from the channel's terms, in hex.</param>
-/// <param name="Funded">Whether an escrow holds the deposit.</param>
+/// <param name="Funded">Whether the channel uses an escrow instead of credit. The payee's equivalent is <see cref="PayeeBook.OnChain"/>.</param>
 internal sealed record PayerBook(ChannelId ChannelId, string Payee, Currency Currency, ulong ChainId, string Token, string Escrow, bool Funded) : Book
 {
+    /// <summary>Whether the channel is confirmed and has not closed. A channel that is only proposed is neither open nor closed.</summary>
     public bool IsOpen { get; init; }
 
+    /// <summary>Whether the channel's final settlement has been posted.</summary>
     public bool IsClosed { get; init; }
 
     public ulong DepositMicro { get; init; }
@@ -107,10 +110,10 @@ internal sealed record PayerBook(ChannelId ChannelId, string Payee, Currency Cur
 
     public long Vouchers { get; init; }
 
-    /// <summary>The vouchers that the payee has not yet accepted or rejected, in the order in which they were issued.</summary>
+    /// <summary>The in-flight vouchers, which the payee has not yet accepted or rejected, in the order in which they were issued.</summary>
     public ImmutableList<VoucherInFlight> Flying { get; init; } = [];
 
-    /// <summary>The previous channel to the same payee, which is replaced once the new channel is open.</summary>
+    /// <summary>The previous channel to the same payee, or null. It is dropped when this channel opens, and restored if this proposal is withdrawn.</summary>
     public PayerBook? Before { get; init; }
 }
 
