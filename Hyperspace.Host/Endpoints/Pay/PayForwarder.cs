@@ -31,13 +31,15 @@ internal sealed class PayForwarder(MemberToolSales sales, IHttpForwarder proxy) 
         }
 
         context.Request.Body = new MemoryStream(request.Body.ToArray());
-        return await ForwardAsync(context);
+        await ForwardAsync(context);
+        return null;
     }
 
-    /// <summary>Forwards a request and streams the leader's response. Always returns null.</summary>
-    public async Task<SaleResponse?> ForwardAsync(HttpContext context)
+    /// <summary>Forwards a request and streams the leader's response.</summary>
+    public async Task ForwardAsync(HttpContext context)
     {
-        if (await proxy.SendAsync(context, "http://leader", _leader, Settings) != ForwarderError.None && !context.Response.HasStarted)
+        var error = await proxy.SendAsync(context, "http://leader", _leader, Settings);
+        if (error != ForwarderError.None && !context.Response.HasStarted)
         {
             context.Response.Headers.RetryAfter = "2";
             await PayServer.WriteProblemAsync(
@@ -46,8 +48,6 @@ internal sealed class PayForwarder(MemberToolSales sales, IHttpForwarder proxy) 
                 "The peer's leader did not respond. Retry with the same payment credential."
             );
         }
-
-        return null;
     }
 
     public void Dispose() => _leader.Dispose();

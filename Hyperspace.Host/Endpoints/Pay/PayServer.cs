@@ -106,7 +106,12 @@ internal sealed class PayServer : IAsyncDisposable
             app =>
             {
                 var forwarder = app.Services.GetRequiredService<PayForwarder>();
-                return new Handlers(forwarder.ServeOrForwardAsync, forwarder.ForwardAsync);
+                return new Handlers(forwarder.ServeOrForwardAsync, async context =>
+                {
+                    // Only the leader sells models, so the member has no response of its own.
+                    await forwarder.ForwardAsync(context);
+                    return null;
+                });
             },
             CancellationToken.None
         );
