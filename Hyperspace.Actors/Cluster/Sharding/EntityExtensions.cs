@@ -54,11 +54,15 @@ internal static class EntityExtensions
             (system, registry, resolver) =>
             {
                 var entityProps = createProps(system, registry, resolver);
-                registry.Register<TKey>(
-                    PeerCluster.For(system) is { } cluster
-                        ? StartSharded(system, primitive, name, entityProps, getEntityId, cluster.Placements[typeof(TKey)] = new ShardPlacement(rebalances))
-                        : StartLocal(system, primitive, name, entityProps, getEntityId)
-                );
+                if (PeerCluster.For(system) is not { } cluster)
+                {
+                    registry.Register<TKey>(StartLocal(system, primitive, name, entityProps, getEntityId));
+                    return;
+                }
+
+                var placement = new ShardPlacement(rebalances);
+                cluster.Placements[typeof(TKey)] = placement;
+                registry.Register<TKey>(StartSharded(system, primitive, name, entityProps, getEntityId, placement));
             }
         );
 
