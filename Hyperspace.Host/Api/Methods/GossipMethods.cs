@@ -49,7 +49,7 @@ internal static class GossipMethods
     private static async Task<IDisposable> RelayAsync(ActorSystem system, IActorRef gossip, string topic, INotificationSink client)
     {
         var subscribed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var relay = new Relay(
+        var relay = new RelayHandle(
             system.StartTemporaryChild(Primitive.Api, ActorProps.Create(() => new GossipRelayActor(gossip, topic, client, subscribed))),
             client.Closed
         );
@@ -69,20 +69,6 @@ internal static class GossipMethods
         {
             relay.Dispose();
             throw;
-        }
-    }
-
-    /// <summary>
-    /// A handle to the actor that forwards gossip messages to a client. The actor stops when this handle is disposed or the client disconnects.
-    /// </summary>
-    private sealed class Relay(IActorRef actor, CancellationToken closed) : IDisposable
-    {
-        private readonly CancellationTokenRegistration _registration = closed.UnsafeRegister(_ => actor.Tell(PoisonPill.Instance), null);
-
-        public void Dispose()
-        {
-            _registration.Dispose();
-            actor.Tell(PoisonPill.Instance);
         }
     }
 

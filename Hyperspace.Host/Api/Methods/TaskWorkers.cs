@@ -45,7 +45,7 @@ internal static class TaskWorkers
         await client.Subscriptions.RemoveAsync(topic);
         await client.Subscriptions.AddAsync(topic, async () =>
         {
-            var relay = new Relay(
+            var relay = new RelayHandle(
                 system.StartTemporaryChild(Primitive.Api, ActorProps.Create(() => new WorkerRelay(workers, serve, client, lessons, served))),
                 client.Closed
             );
@@ -82,20 +82,6 @@ internal static class TaskWorkers
             IsPriceOmitted = request.Price is null,
             Audience = Offers.ResolveAudience(directory, request.Audience),
         };
-    }
-
-    /// <summary>
-    /// A handle to the actor that forwards tasks to a worker's connection. The actor stops when this handle is disposed or the worker disconnects.
-    /// </summary>
-    private sealed class Relay(IActorRef actor, CancellationToken closed) : IDisposable
-    {
-        private readonly CancellationTokenRegistration _registration = closed.UnsafeRegister(_ => actor.Tell(PoisonPill.Instance), null);
-
-        public void Dispose()
-        {
-            _registration.Dispose();
-            actor.Tell(PoisonPill.Instance);
-        }
     }
 
     /// <summary>Relays tasks of one type to one connected agent.</summary>
