@@ -79,11 +79,14 @@ internal static class ClusterCommand
                         FaultInterval = TimeSpan.FromSeconds(parsed.GetValue(interval)),
                         IsolateAsync = NetworkPartition.IsolateAsync,
                     };
-                    var report =
-                        parsed.GetValue(tools) ? await new SharedToolsPart(server).RunAsync(cancellationToken)
-                        : parsed.GetValue(http) ? await new HttpSalesPart(server, progress, program).RunAsync(cancellationToken)
-                        : parsed.GetValue(throughput) ? await new ThroughputPart(server, progress, program).RunAsync(cancellationToken)
-                        : await scenario.RunAsync(TimeSpan.FromMinutes(parsed.GetValue(minutes)), cancellationToken);
+                    var mode = (Tools: parsed.GetValue(tools), Http: parsed.GetValue(http), Throughput: parsed.GetValue(throughput));
+                    var report = mode switch
+                    {
+                        { Tools: true } => await new SharedToolsPart(server).RunAsync(cancellationToken),
+                        { Http: true } => await new HttpSalesPart(server, progress, program).RunAsync(cancellationToken),
+                        { Throughput: true } => await new ThroughputPart(server, progress, program).RunAsync(cancellationToken),
+                        _ => await scenario.RunAsync(TimeSpan.FromMinutes(parsed.GetValue(minutes)), cancellationToken),
+                    };
                     Console.Out.WriteLine(parsed.GetValue(json) ? report.ToJson() : report.ToMarkdown());
                     var missed = report.Figures.Where(figure => figure.Met == false).ToList();
                     missed.ForEach(figure =>
