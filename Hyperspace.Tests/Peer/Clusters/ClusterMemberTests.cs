@@ -8,12 +8,14 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Process;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Interop;
 using Hyperspace.Tests.Loop;
@@ -25,6 +27,20 @@ namespace Hyperspace.Tests.Clusters;
 [Collection(PostgresCollection.Name)]
 public class ClusterMemberTests(PostgresServer server)
 {
+    [ThoroughFact]
+    public async Task Leaders_data_notice_is_not_a_join_problem()
+    {
+        using var directories = new TemporaryDirectories();
+        var database = new DatabaseOptions(PostgresServer.Parse(await server.CreateAsync()), "shop") { Listen = new ClusterEndpoint("127.0.0.1", 0) };
+        var options = new PeerOptions { DataDirectory = directories.Next(), Database = database };
+        await File.WriteAllTextAsync(Path.Combine(options.DataDirectory, DataNotices.FileName), "A file was repaired.", CancellationToken.None);
+
+        await using var leader = await PeerProcess.StartAsync(options, 0, CancellationToken.None);
+
+        Assert.NotNull(database.Status.Gateway);
+        Assert.Null(database.Status.JoinProblem);
+    }
+
     [ThoroughFact]
     public async Task Member_pays_another_peer_through_the_gateway_and_shares_the_gateways_trust_data()
     {
