@@ -125,15 +125,11 @@ public sealed class LessonOutcomes
     public async Task<string?> FindKnownLineAsync(IReadOnlyList<string> lines, ProjectScope scope, CancellationToken cancellationToken)
     {
         await _catalog.WaitUntilCurrentAsync(cancellationToken).ConfigureAwait(false);
-        return lines.FirstOrDefault(line => FindSimilar(line, scope).Any(entry => new LessonQuotes(entry.Text).Holds(line)));
+        return lines.FirstOrDefault(line => FindSimilar(line, scope).Any(entry => LessonQuotes.From(entry.Text).Holds(line)));
     }
 
     /// <summary>Returns this peer's errors that a lesson quotes.</summary>
-    public List<ObservedError> GetErrors(LessonEntry entry, ProjectScope scope)
-    {
-        var quotes = new Lazy<LessonQuotes>(() => GetQuotes(entry));
-        return [.. _errors.List(scope).Where(error => quotes.Value.Quotes(error.Signature.Text))];
-    }
+    public List<ObservedError> GetErrors(LessonEntry entry, ProjectScope scope) => [.. _errors.List(scope).Where(error => Quotes(entry, error.Signature))];
 
     /// <summary>Measures the lessons about the most frequent errors of a session's project, so that a new lesson has its rank before it is delivered.</summary>
     public async Task MeasureRecurringAsync(ObservedSession session, CancellationToken cancellationToken)
@@ -174,7 +170,8 @@ public sealed class LessonOutcomes
     private static Audience GetAudience(LessonEntry entry, ProjectScope scope) =>
         LessonState.GetAudiences(entry.Lesson).Find(audience => audience.CircleId is not null) ?? scope.Private;
 
-    private static LessonQuotes GetQuotes(LessonEntry entry) => new(string.Join('\n', entry.Lesson.AppliesWhen.Prepend(entry.Text)));
+    private static bool Quotes(LessonEntry entry, ErrorSignature error) =>
+        entry.Lesson.AppliesWhen.Prepend(entry.Text).Any(text => LessonQuotes.From(text).Quotes(error.Text));
 
     private List<SessionSample> GetSamples(LessonEntry entry, List<ObservedError> quoted, ProjectScope scope)
     {
@@ -210,7 +207,7 @@ public sealed class LessonOutcomes
     }
 
     private IEnumerable<LessonEntry> FindQuoting(ErrorSignature error, ProjectScope scope) =>
-        FindSimilar(error.Text, scope).Where(entry => GetQuotes(entry).Quotes(error.Text));
+        FindSimilar(error.Text, scope).Where(entry => Quotes(entry, error));
 
     private IEnumerable<LessonEntry> FindSimilar(string line, ProjectScope scope) =>
         _search

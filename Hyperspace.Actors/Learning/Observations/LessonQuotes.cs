@@ -12,15 +12,20 @@ internal sealed partial class LessonQuotes
     // Every delivery compares a lesson with all stored signatures.
     private static readonly ConditionalWeakTable<string, Message> Messages = [];
 
+    // Every new session compares the same lessons with its project's recurring errors.
+    private static readonly ConditionalWeakTable<string, LessonQuotes> Lessons = [];
+
     private readonly string _words;
     private readonly List<string> _quotes;
 
-    /// <summary>Reads a lesson's text.</summary>
-    public LessonQuotes(string text)
+    private LessonQuotes(string text)
     {
         _words = ToWords(text);
         _quotes = [.. Quote().Matches(text).Select(quote => ToWords(quote.Value)).Where(words => CountWords(words) >= MinQuotedWords)];
     }
+
+    /// <summary>Reads a lesson's text. The result is cached for the lifetime of the string.</summary>
+    public static LessonQuotes From(string text) => Lessons.GetValue(text, static key => new LessonQuotes(key));
 
     /// <summary>Returns whether the lesson holds a whole line, or the message after the line's prefixes, with or without quotation marks.</summary>
     public bool Holds(string line) => Messages.GetValue(line, Parse).Endings.Exists(ending => _words.Contains(ending, StringComparison.Ordinal));

@@ -55,7 +55,7 @@ public static partial class FailureText
 
         double Score(string lesson)
         {
-            var isIdentified = identified.Contains(lesson) || lines.Any(new LessonQuotes(lesson).Holds);
+            var isIdentified = identified.Contains(lesson) || lines.Any(LessonQuotes.From(lesson).Holds);
             var scores = Quote().Matches(lesson).Select(quote => ScoreQuote(quote.Value, words, GetWeight));
             return scores.Append(isIdentified ? CodeScore : 0).Max();
         }

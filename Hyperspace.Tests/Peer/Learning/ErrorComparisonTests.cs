@@ -51,7 +51,7 @@ public class ErrorComparisonTests
     [InlineData("Error: lock 17 is held by another deploy", "If it says 'lock 4 is held', wait.", true)]
     [InlineData("unknown flag: --stat", "Pass --stat to git diff if the size is unknown.", false)]
     public void Lesson_is_about_an_error_only_if_it_quotes_it(string error, string lesson, bool isQuoted) =>
-        Assert.Equal(isQuoted, new LessonQuotes(lesson).Quotes(ErrorSignature.From(error)!.Text));
+        Assert.Equal(isQuoted, LessonQuotes.From(lesson).Quotes(ErrorSignature.From(error)!.Text));
 
     private static ErrorRates Compare(string before, string after, bool warned, ErrorRates? earlier = null)
     {
