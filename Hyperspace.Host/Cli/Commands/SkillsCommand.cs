@@ -82,6 +82,11 @@ internal static class SkillsCommand
             throw new CommandException($"The skill has executable content. {ApiCaller.PersonRequired}", Contracts.ErrorCodes.OperationDenied);
         }
 
+        if (request.Approve is not null && request.Approve != skill.Version)
+        {
+            throw CommandException.Usage($"'{request.Approve}' does not match the version's full hash. Nothing was installed. Pass --approve {skill.Version}.");
+        }
+
         await Confirmation.ConfirmAsync(
             "Your agents may run this content. Install?",
             "Nothing was installed.",

@@ -45,6 +45,22 @@ public sealed class LessonsCommandTests(PeerProcessFixture peer) : RealTimeTest,
         Assert.Matches(error, (await Cli.RunInAsync(git.Create("shop"), variables, "circle", "add-repo", "--data", peer.DataDirectory)).Errors);
     }
 
+    [Fact]
+    public async Task Skill_approval_with_a_short_version_asks_for_the_full_hash()
+    {
+        using var folders = new Circles.GitFolders();
+        var skill = Directory.CreateDirectory(folders["deploy"]).FullName;
+        var project = Directory.CreateDirectory(folders["shop"]).FullName;
+        await File.WriteAllTextAsync(Path.Combine(skill, "SKILL.md"), "---\nname: deploy\ndescription: Deploy the shop.\n---\nRun the script.\n");
+        await File.WriteAllTextAsync(Path.Combine(skill, "run.py"), "print(1)");
+        var added = await peer.CallAsync("skills.add", new JsonObject { ["path"] = skill, ["audience"] = "private" });
+        var version = (string)added["result"]!["version"]!;
+        var variables = new Dictionary<string, string> { ["HYPERSPACE_APPROVE"] = "1", ["AI_AGENT"] = "" };
+        string[] install = ["skills", "install", "deploy", "--approve", version[..8], "--into", project, "--data", peer.DataDirectory];
+
+        Assert.Matches($"does not match.*--approve {version}", (await Cli.RunInAsync(project, variables, install)).Errors);
+    }
+
     [ThoroughFact]
     public async Task Nothing_becomes_public_without_confirmation()
     {
