@@ -14,7 +14,7 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class ConfigCommand
 {
     public static Command Create() =>
-        new("config", "Show and change the peer's saved settings. 'hyperspace start --help-all' describes them.") { Get(), Set(), Unset() };
+        new("config", "Show and change the peer's saved settings. 'hyperspace config get' lists them all.") { Get(), Set(), Unset() };
 
     /// <summary>Creates <c>hyperspace network</c>, which shows or saves the network mode.</summary>
     public static Command Network()
@@ -136,7 +136,8 @@ internal static class ConfigCommand
     {
         var name = CreateNameArgument(ArgumentArity.ExactlyOne);
         var value = new Argument<string>("VALUE") { Description = "The value. Separate list items with commas. Use - to read a secret from standard input." };
-        return new Command("set", "Save a setting. It applies from the next start.") { name, value }.Runs(cli =>
+        const string Help = "Save a setting. It applies from the next start. Most settings are also options, which 'hyperspace start --help-all' describes.";
+        return new Command("set", Help) { name, value }.Runs(cli =>
         {
             var text = cli.Get(value) is "-" ? Terminal.In.ReadLine() : cli.Get(value);
             if (string.IsNullOrWhiteSpace(text))
@@ -158,7 +159,7 @@ internal static class ConfigCommand
 
     private static Argument<string?> CreateNameArgument(ArgumentArity arity)
     {
-        var name = new Argument<string?>("NAME") { Description = "An option of 'hyperspace start' without its dashes, such as daily-limit.", Arity = arity };
+        var name = new Argument<string?>("NAME") { Description = "The setting's name, such as daily-limit.", Arity = arity };
         name.CompletionSources.Add(_ => PeerSettings.All.Select(setting => setting.Name));
         return name;
     }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.RegularExpressions;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
 
 namespace Hyperspace.Host.Cli.Common;
 
@@ -39,9 +40,13 @@ internal static partial class MisspelledOptions
     public static string? GetSuggestion(ParseResult parsed)
     {
         var command = parsed.CommandResult.Command;
+        var word = parsed.UnmatchedTokens.Count > 0 ? parsed.UnmatchedTokens[0] : "";
+        if (PeerSettings.All.FirstOrDefault(s => !s.HasOption && s.Option == word.Split('=')[0]) is { } setting)
+        {
+            return $"The setting '{setting.Name}' has no option. Run 'hyperspace config set {setting.Name} VALUE'.";
+        }
 
         // Echo only plain words, because other tokens may be passwords.
-        var word = parsed.UnmatchedTokens.Count > 0 ? parsed.UnmatchedTokens[0] : "";
         if (word.Length == 0 || !word.All(c => c is '-' || char.IsAsciiLetterLower(c)))
         {
             return null;

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Hyperspace.Host.Cli.Common;
-using Hyperspace.Host.Common.Configuration;
 
 namespace Hyperspace.Host.Cli.Help;
 
@@ -41,7 +40,7 @@ internal static class CommandLinePage
             "## Start options\n\nPrecedence: command line, environment, `config.json`. A variable never loosens a limit that you saved.",
             FormatTable("Option", HelpText.FormatOptions(start, start.Options)),
             "These settings have no option. Change them with `hyperspace config set NAME VALUE`.",
-            FormatTable("Setting", PeerSettings.All.Where(s => !s.HasOption).Select(s => (s.Name, $"{s.Help} (default: {s.Default}). [env: {s.Variable}]"))),
+            FormatTable("Setting", HelpText.FormatSettingsWithoutOption()),
         ];
         return string.Join("\n\n", sections) + "\n";
     }

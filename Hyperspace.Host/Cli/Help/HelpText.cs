@@ -4,6 +4,7 @@ using System.CommandLine.Completions;
 using System.Globalization;
 using System.Text;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common.Configuration;
 
 namespace Hyperspace.Host.Cli.Help;
 
@@ -24,6 +25,11 @@ internal static class HelpText
         var subcommands = command.Subcommands.Where(c => !c.Hidden).ToList();
         AppendCommands(text, command, subcommands, width, showsAll);
         AppendSection(text, "Arguments", [.. command.Arguments.Select(argument => FormatRow(command, argument))], width);
+        if (command.GetPath() is "config" or "config set")
+        {
+            AppendSection(text, "Settings without a start option", FormatSettingsWithoutOption(), width);
+        }
+
         var listsAllOptions = showsAll || command.GetPath() != "start";
         var options = command.Options.Where(option => listsAllOptions || CommonStartOptions.Contains(option.Name)).ToList();
         var inherited = command.GetAncestors().SelectMany(parent => parent.Options.Where(o => o.Recursive));
@@ -76,6 +82,10 @@ internal static class HelpText
     /// <summary>Returns the syntax and the description of each visible option.</summary>
     public static List<(string Label, string Text)> FormatOptions(Command command, IEnumerable<Option> options) =>
         [.. options.Where(option => !option.Hidden).Select(option => FormatRow(command, option))];
+
+    /// <summary>Returns the name and the description of each setting that has no command-line option.</summary>
+    public static List<(string Label, string Text)> FormatSettingsWithoutOption() =>
+        [.. PeerSettings.All.Where(s => !s.HasOption).Select(s => (s.Name, $"{s.Help} (default: {s.Default}). [env: {s.Variable}]"))];
 
     private static (string Label, string Text) FormatRow(Command command, Argument argument) =>
         (argument.Name, Describe(command, argument, argument.HasDefaultValue ? argument.GetDefaultValue() : null));

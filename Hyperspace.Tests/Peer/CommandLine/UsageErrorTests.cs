@@ -22,6 +22,7 @@ public class UsageErrorTests
     [InlineData("start|--ledger-retention|30h", "--ledger-retention")]
     [InlineData("start|--max-disk|5", "--max-disk")]
     [InlineData("start|--max-traffic|50", "--max-traffic")]
+    [InlineData("start|--pay-settle-at|0.25", "hyperspace config set pay-settle-at VALUE")]
     [InlineData("config|set|pay-rate|many", "pay-rate")]
     [InlineData("start|--planner|openai=http://127.0.0.1:1/v1", "--planner")]
     [InlineData("start|--planner|ollama=ftp://127.0.0.1,model=m", "--planner")]
