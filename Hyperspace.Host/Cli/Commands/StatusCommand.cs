@@ -54,7 +54,7 @@ internal static class StatusCommand
             new("reachable", NetworkText.DescribeReachability(info.Network)),
             new("health", health.Status),
             .. DescribeParts(health),
-            SummarizeFindings(findings),
+            .. SummarizeFindings(findings),
             .. findings
                 .Where(finding => finding.Part is SharingFindings.Held or SharingFindings.Repositories)
                 .Select(finding => new Field(finding.Part, $"{finding.Problem} {finding.Remedy}")),
@@ -91,11 +91,10 @@ internal static class StatusCommand
         }
     }
 
-    private static Field SummarizeFindings(IReadOnlyList<Finding> findings)
-    {
-        var label = findings.All(finding => finding.Severity == "warning") ? "warnings" : "problems";
-        return new Field(label, findings.Count > 0 ? $"{findings.Count} (run 'hyperspace doctor' for details)" : null);
-    }
+    internal static IEnumerable<Field> SummarizeFindings(IReadOnlyList<Finding> findings) =>
+        findings
+            .GroupBy(finding => finding.Severity == "warning" ? "warnings" : "problems")
+            .Select(group => new Field(group.Key, $"{group.Count()} (run 'hyperspace doctor' for details)"));
 
     private static Field DescribePeer(ConnectedPeer peer, int index)
     {
