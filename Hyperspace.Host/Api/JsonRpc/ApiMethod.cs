@@ -107,7 +107,7 @@ internal sealed class ApiMethod
     {
         if (!RequestScope.Caller.MayCall(Declaration.Allow))
         {
-            throw JsonRpcException.FromRefusal(new(ErrorCodes.OperationDenied, $"The token's scope does not allow {Name}. Use the command line instead."));
+            throw JsonRpcException.FromRefusal(new(ErrorCodes.OperationDenied, $"The token's scope does not allow {Name}. Ask the user to do it."));
         }
 
         var response = await _handler(RequestReader.Read(Request, parameters), client, cancellationToken);

@@ -88,7 +88,7 @@ internal sealed class SkillMethods(
     {
         if (isNeeded && !RequestScope.Caller.IsOwner)
         {
-            throw new SkillException(ErrorCodes.OperationDenied, $"The token's scope does not allow it to {action}. Use the command line instead.");
+            throw new SkillException(ErrorCodes.OperationDenied, $"The token's scope does not allow it to {action}. Ask the user to do it.");
         }
     }
 

@@ -105,7 +105,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
         foreach (var method in typeof(IRequest).Assembly.GetTypes().SelectMany(type => type.GetCustomAttributes<MethodAttribute>()))
         {
             Assert.Contains(
-                method.Allow.HasFlag(Allow.Agent) ? "noSuchParameter" : "scope does not allow",
+                method.Allow.HasFlag(Allow.Agent) ? "noSuchParameter" : $"scope does not allow {method.Name}. Ask the user",
                 await CallAsync(method.Name),
                 StringComparison.Ordinal
             );
