@@ -14,11 +14,12 @@ internal static class AkkaCommand
     public static Command Create()
     {
         var file = new Argument<string>("FILE") { Description = "The key file to create. The file must not exist yet." };
-        var allow = new ApiCommand<TokenCreate>("allow", "Create a key for an Akka.NET application. List and revoke keys with 'hyperspace token'.")
-            .Option(r => r.Scope, "--scope", "The key's purpose: agent or search (default: agent).")
+        var scope = new Option<string>("--scope") { Description = "The key's purpose.", DefaultValueFactory = _ => "agent" };
+        scope.AcceptOnlyFromAmong("agent", "search");
+        var allow = new ApiCommand<TokenCreate>("allow", "Create a key for an Akka.NET application. List and revoke keys with 'hyperspace token'.") { scope }
             .Option(r => r.Limit, "--limit", "The maximum amount that the key can spend in total, in USDC (default: 0).")
             .Option(r => r.ExpiresInSeconds, "--expires", "The key's lifetime, such as 30m, 12h or 7d (default: 90d).", Values.Seconds)
-            .Runs((cli, request) => AllowAsync(cli, request, cli.Get(file)));
+            .Runs((cli, request) => AllowAsync(cli, request with { Scope = cli.Parsed.GetRequiredValue(scope) }, cli.Get(file)));
         allow.Add(file);
         return new("akka", "Allow your Akka.NET actor systems to call this peer. Requires a peer started with --akka-listen.") { allow };
     }
@@ -30,12 +31,11 @@ internal static class AkkaCommand
             throw new CommandException($"{file} already exists and will not be overwritten. Specify another file.");
         }
 
-        request = request.Scope switch
+        if (request.Scope == "agent")
         {
-            "agent" => request with { Limit = request.Limit ?? 0 },
-            "search" => request,
-            _ => throw new CommandException($"The scope '{request.Scope}' is served only over HTTP. Use agent or search."),
-        };
+            request = request with { Limit = request.Limit ?? 0 };
+        }
+
         var listener = (await cli.CallAsync(new NodeInfo())).Akka
             ?? throw new CommandException("The peer accepts no actor systems. Run 'hyperspace config set akka-listen HOST:PORT', then 'hyperspace restart'.");
         var (token, secret) = await cli.CallAsync(TokenCommand.BindToCircle(cli, request));
