@@ -277,7 +277,17 @@ internal static class ToolMethods
 
     private static async Task<Dto.ToolResult> RecoverAsync(Dto.ToolRecover request, PeerActors actors, ActorSystem system, CancellationToken ct)
     {
-        var session = await actors.GetSessionAsync(request.SessionId, ct);
+        SessionView session;
+        try
+        {
+            session = await actors.GetSessionAsync(request.SessionId, ct);
+        }
+        catch (JsonRpcException e) when (e.StableCode == Contracts.ErrorCodes.SessionNotFound)
+        {
+            var message = $"Session '{request.SessionId}' was not found. Pass the session that made the original call, and use the same project or token.";
+            throw JsonRpcException.FromRefusal(new(Contracts.ErrorCodes.SessionNotFound, message));
+        }
+
         var result = await RecoveredResults.FindAsync(system, session, request.ResultId)
             ?? throw JsonRpcException.BadParams("The session has no stored result with this 'resultId'. Copy it from the trace within a day.");
 

@@ -297,6 +297,8 @@ public sealed class FairnessTests : VirtualTimeTest
         using var token = new ApiClient(buyer.CreateHttpClient(), buyer.Api.Address.Url, created.Secret);
         var reader = LocalReader.ForToken(buyer.Get<ScopedTokens>().Authenticate(created.Secret)!.Id, isCodingAgent: false);
         var request = await session.CreateRecoveryAsync();
+        var unknown = await Assert.ThrowsAnyAsync<Exception>(() => buyer.CallAsync(request with { SessionId = "ses_none" }));
+        Assert.Contains("original call", unknown.Message, StringComparison.Ordinal);
         Assert.True(buyer.Get<ExposureLog>().GetOrigin(reader) < TextOrigin.Web);
 
         await Network.RunAsync(token.CallAsync(request));
