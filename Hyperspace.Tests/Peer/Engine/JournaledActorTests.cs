@@ -19,10 +19,12 @@ public class JournaledActorTests() : LongTimeoutTestKit(UnreliableJournal.Settin
     {
         var notes = Start("notes", journal, keepsEvents: false);
         Write(notes, "1", "2", "3", "4", "5", "6", "7");
-        Stop(notes);
-        Assert.Equal("snapshot 123456, 7", await ReadAsync("notes", journal, SnapshotSelectionCriteria.Latest));
+
+        // The actor deletes only after the store confirms the snapshot, so it must still be running.
         await AwaitAssertAsync(async () => Assert.Equal("7", await ReadAsync("notes", journal, SnapshotSelectionCriteria.None)));
         await AwaitAssertAsync(async () => Assert.Equal("7", await ReadAsync("notes", journal, new SnapshotSelectionCriteria(5))));
+        Stop(notes);
+        Assert.Equal("snapshot 123456, 7", await ReadAsync("notes", journal, SnapshotSelectionCriteria.Latest));
     }
 
     [Fact]
@@ -30,8 +32,8 @@ public class JournaledActorTests() : LongTimeoutTestKit(UnreliableJournal.Settin
     {
         var notes = Start("kept", Journals.Payments);
         Write(notes, "1", "2", "3", "4", "5", "6", "7");
-        Stop(notes);
         await AwaitAssertAsync(async () => Assert.Equal("1, 2, 3, 4, 5, 6, 7", await ReadAsync("kept", Journals.Payments, new SnapshotSelectionCriteria(5))));
+        Stop(notes);
         Assert.Equal("snapshot 123456, 7", await ReadAsync("kept", Journals.Payments, SnapshotSelectionCriteria.Latest));
     }
 
