@@ -2,15 +2,15 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
-using Hyperspace.Actors.Cluster;
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Persistence.Postgres;
-using Hyperspace.Actors.Persistence.Sqlite;
-using Hyperspace.Actors.Telemetry;
+using Hyperspace.Actors.Runtime.Cluster;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Postgres;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Telemetry;
 using Microsoft.Extensions.Logging;
 using LogLevel = Akka.Event.LogLevel;
 
@@ -74,10 +74,10 @@ public static class EngineExtensions
     private const string Settings = $$"""
         {{SenderThreadExecutor.DispatcherId}} {
           type = Dispatcher
-          executor = "Hyperspace.Actors.Engine.SenderThreadExecutor, Hyperspace.Actors"
+          executor = "Hyperspace.Actors.Runtime.Engine.SenderThreadExecutor, Hyperspace.Actors"
         }
         akka {
-          stdout-logger-class = "Hyperspace.Actors.Telemetry.FallbackLogger, Hyperspace.Actors"
+          stdout-logger-class = "Hyperspace.Actors.Runtime.Telemetry.FallbackLogger, Hyperspace.Actors"
           log-dead-letters = off
           log-dead-letters-during-shutdown = off
           coordinated-shutdown {
@@ -88,8 +88,8 @@ public static class EngineExtensions
             phases.cluster-exiting.timeout = 3s
             phases.cluster-exiting-done.timeout = 2s
           }
-          scheduler.implementation = "Hyperspace.Actors.Engine.RuntimeScheduler, Hyperspace.Actors"
-          actor.default-dispatcher.executor = "Hyperspace.Actors.Engine.FifoExecutor, Hyperspace.Actors"
+          scheduler.implementation = "Hyperspace.Actors.Runtime.Engine.RuntimeScheduler, Hyperspace.Actors"
+          actor.default-dispatcher.executor = "Hyperspace.Actors.Runtime.Engine.FifoExecutor, Hyperspace.Actors"
           actor.serialization-settings.allow-unregistered-types = off
         }
         """;

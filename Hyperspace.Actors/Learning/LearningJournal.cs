@@ -1,5 +1,5 @@
 using Hyperspace.Actors.Learning.Journal;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 
 namespace Hyperspace.Actors.Learning;
 

@@ -2,11 +2,11 @@ using Akka.DependencyInjection;
 using Akka.Hosting;
 using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Actors.Learning.Skills;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Placement;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Search;
-using Hyperspace.Actors.Skills;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Search;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Actors.Learning;

@@ -1,12 +1,12 @@
 using Akka.Actor;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Trajectories;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Runtime.Configuration;
 
 namespace Hyperspace.Actors.Learning;
 

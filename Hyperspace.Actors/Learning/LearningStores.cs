@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Trajectories;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence;
 
 namespace Hyperspace.Actors.Learning;
 

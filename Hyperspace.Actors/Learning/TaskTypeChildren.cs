@@ -1,8 +1,8 @@
 using Akka.Actor;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Runtime.Engine;
 
 namespace Hyperspace.Actors.Learning;
 

@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Matrix;

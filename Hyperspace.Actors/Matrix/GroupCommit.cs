@@ -1,5 +1,5 @@
 using Akka.Actor;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 using Microsoft.Data.Sqlite;
 

@@ -1,11 +1,11 @@
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Matrix.Model;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;

@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence.SharedTables;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Reputation;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables;
+using Hyperspace.Actors.Runtime.Search;
 
 namespace Hyperspace.Actors.Matrix;
 

@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Reputation;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Reputation;

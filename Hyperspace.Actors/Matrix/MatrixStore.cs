@@ -1,10 +1,10 @@
 using System.Runtime.InteropServices;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
-using Hyperspace.Actors.Persistence.SharedTables;
-using Hyperspace.Actors.Persistence.Sqlite;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Search;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Matrix;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence;
 
 namespace Hyperspace.Actors.Matrix;
 

@@ -1,5 +1,5 @@
 using Hyperspace.Actors.Matrix.Search;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Matrix;
 

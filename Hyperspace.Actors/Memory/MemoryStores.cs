@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Memory.Records;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence;
 
 namespace Hyperspace.Actors.Memory;
 

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;

@@ -1,9 +1,9 @@
 using System.Runtime.InteropServices;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;

@@ -1,7 +1,7 @@
 using Akka.Actor;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Shards;
+using Hyperspace.Actors.Runtime.Common;
 
 namespace Hyperspace.Actors.Memory;
 

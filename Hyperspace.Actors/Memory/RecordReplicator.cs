@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;
 

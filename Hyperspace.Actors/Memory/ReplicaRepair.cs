@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Memory.Records;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Replication;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 

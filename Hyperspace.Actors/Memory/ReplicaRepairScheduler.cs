@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 
 namespace Hyperspace.Actors.Memory;
 

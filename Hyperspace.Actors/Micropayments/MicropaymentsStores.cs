@@ -1,4 +1,3 @@
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Bridge;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
@@ -7,8 +6,9 @@ using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Micropayments.Wallet;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments;

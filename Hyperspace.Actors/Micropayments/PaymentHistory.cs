@@ -1,5 +1,5 @@
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts.Micropayments;
 using Microsoft.Data.Sqlite;
 

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Tasks.Common;
-using Hyperspace.Actors.Tasks.Execution;
-using Hyperspace.Actors.Tasks.Plans;
-using Hyperspace.Actors.Tasks.Routing;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Execution;
+using Hyperspace.Actors.Recursive.Plans;
+using Hyperspace.Actors.Recursive.Routing;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
@@ -16,7 +16,7 @@ using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Recursive;
 
 /// <summary>
 /// Executes the steps of a task. For each attempt at a step, the executor selects a worker and calls it. The call has an idempotency key that is unique to the

@@ -1,7 +1,7 @@
 using Akka.Actor;
-using Hyperspace.Actors.Tasks.Execution;
+using Hyperspace.Actors.Recursive.Execution;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Recursive;
 
 /// <summary>The callers that wait for a task's state. Only the task's actor uses an instance.</summary>
 /// <param name="createReply">Returns the task's view, or a refusal if the task has not begun.</param>

@@ -1,11 +1,11 @@
 using Akka.Actor;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Tasks.Listing;
-using Hyperspace.Actors.Tasks.Plans;
+using Hyperspace.Actors.Recursive.Listing;
+using Hyperspace.Actors.Recursive.Plans;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Recursive;
 
 /// <summary>
 /// The entry point for all task commands. The actor validates task ids, because they are used as the names of sharded entities. It also periodically resumes

@@ -1,28 +1,28 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Models;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Listing;
+using Hyperspace.Actors.Recursive.Plans;
+using Hyperspace.Actors.Recursive.Routing;
+using Hyperspace.Actors.Recursive.Workers;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Models;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.State;
-using Hyperspace.Actors.Tasks.Common;
-using Hyperspace.Actors.Tasks.Listing;
-using Hyperspace.Actors.Tasks.Plans;
-using Hyperspace.Actors.Tasks.Routing;
-using Hyperspace.Actors.Tasks.Workers;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Recursive;
 
 /// <summary>Extension methods that add tasks to a peer.</summary>
 public static class TasksExtensions

@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Tasks.Execution;
-using Hyperspace.Actors.Tasks.Journal;
-using Hyperspace.Actors.Tasks.Listing;
+using Hyperspace.Actors.Recursive.Execution;
+using Hyperspace.Actors.Recursive.Journal;
+using Hyperspace.Actors.Recursive.Listing;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
@@ -9,7 +9,7 @@ using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Recursive;
 
 /// <summary>Maps task events and snapshots to their journal messages (<c>tasks_journal.proto</c>).</summary>
 internal static class TasksJournal

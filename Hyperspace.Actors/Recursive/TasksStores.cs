@@ -1,15 +1,15 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Listing;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.State;
-using Hyperspace.Actors.Tasks.Common;
-using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Recursive;
 
 /// <summary>Declares the journal format in which tasks are stored, and their retention.</summary>
 public static class TasksStores

@@ -1,11 +1,11 @@
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Tasks.Common;
-using Hyperspace.Actors.Tasks.Execution;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Execution;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks;
+namespace Hyperspace.Actors.Recursive;
 
 /// <summary>Records an outcome for each attempt at a step. An error is a failure, and an answer is only a use until the caller judges it.</summary>
 internal static class WorkerCredit

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.State.Journal;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.State;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;

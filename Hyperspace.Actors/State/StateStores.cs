@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.State;

@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Invocation;

@@ -1,5 +1,5 @@
 using Akka.Actor;
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Sales;

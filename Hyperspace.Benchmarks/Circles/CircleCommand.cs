@@ -4,7 +4,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Benchmarks.Compare;
 using Hyperspace.Benchmarks.Lessons;
 using Hyperspace.Benchmarks.Loop;

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Hyperspace.Actors.Cluster.Membership;
+using Hyperspace.Actors.Runtime.Cluster.Membership;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Tests;
 using Hyperspace.Tests.Clusters;

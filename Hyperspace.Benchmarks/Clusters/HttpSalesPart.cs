@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Tests.Clusters;
 using Hyperspace.Tests.Interop;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Common.Logging;

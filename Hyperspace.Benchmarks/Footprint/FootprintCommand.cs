@@ -30,7 +30,7 @@ internal static class FootprintCommand
                     .GetAllNetworkInterfaces()
                     .SelectMany(i => i.GetIPProperties().UnicastAddresses)
                     .All(a => IPAddress.IsLoopback(a.Address));
-                if (!OperatingSystem.IsLinux() || !isIsolated || Actors.Common.Programs.Find("syncthing") is not { } syncthing)
+                if (!OperatingSystem.IsLinux() || !isIsolated || Actors.Runtime.Common.Programs.Find("syncthing") is not { } syncthing)
                 {
                     await Console.Error.WriteLineAsync(
                         "Install syncthing, and run this on Linux without a network: unshare -rn sh -c 'ip link set lo up; COMMAND'"

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
-using Hyperspace.Actors.Reputation;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
 
@@ -36,7 +36,7 @@ internal sealed class Learner
         _descriptions = descriptions;
         _usesTrust = usesTrust;
         _random = random;
-        _reputation = ReputationState.Empty(name, new Actors.Configuration.LearningOptions().Confirmations);
+        _reputation = ReputationState.Empty(name, new Actors.Runtime.Configuration.LearningOptions().Confirmations);
         Trust = TrustTable.From(_reputation, DateTimeOffset.UnixEpoch);
         _getWeight = usesTrust ? Trust.GetWeight : _ => 1;
         _ranker = new OutcomeRanker(Model, name, GetWeight);
@@ -148,7 +148,7 @@ internal sealed class Learner
         var opinions = new List<KeyValuePair<ulong, int>>();
         foreach (var (tool, sums) in Model.GetSums(author))
         {
-            var key = (ulong)Actors.Common.Fnv1a.Hash(tool) << 32;
+            var key = (ulong)Actors.Runtime.Common.Fnv1a.Hash(tool) << 32;
             for (var i = 0; i < sums.Terms.Length; i++)
             {
                 opinions.Add(new KeyValuePair<ulong, int>(key | sums.Terms[i], (int)sums.GoodCounts[i] - (int)sums.BadCounts[i]));

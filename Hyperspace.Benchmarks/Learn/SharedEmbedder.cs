@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Models;
-using Hyperspace.Actors.Models.Embedding;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Models;
+using Hyperspace.Actors.Runtime.Models.Embedding;
+using Hyperspace.Actors.Runtime.Search;
 using Microsoft.Extensions.AI;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Benchmarks.Simulation;
 using Hyperspace.Benchmarks.Simulation.Gossip;

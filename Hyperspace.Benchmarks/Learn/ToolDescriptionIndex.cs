@@ -1,6 +1,6 @@
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Search;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 

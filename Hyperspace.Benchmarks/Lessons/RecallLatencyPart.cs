@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Catalog;
-using Hyperspace.Actors.Persistence.Sqlite;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Process;

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Benchmarks.Loop;

@@ -1,9 +1,9 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;

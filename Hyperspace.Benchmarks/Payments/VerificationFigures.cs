@@ -1,7 +1,7 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Evm;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Contracts.Wire;
 

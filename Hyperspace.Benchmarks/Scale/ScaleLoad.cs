@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Wire;

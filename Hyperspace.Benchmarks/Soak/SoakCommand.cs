@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
-using Hyperspace.Actors.Transport;
+using Hyperspace.Actors.Network.Transport;
 using Hyperspace.Libp2p;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Tasks.Routing;
+using Hyperspace.Actors.Recursive.Routing;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.CodingAgents;

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 
 namespace Hyperspace.Host.CodingAgents;
 

@@ -1,7 +1,7 @@
 using System.Text;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 
 namespace Hyperspace.Host.Common;
 

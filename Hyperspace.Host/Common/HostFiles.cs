@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Client;
 
 namespace Hyperspace.Host.Common;

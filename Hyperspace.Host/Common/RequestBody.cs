@@ -1,5 +1,5 @@
 using System.Net;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 
 namespace Hyperspace.Host.Common;
 

@@ -1,5 +1,5 @@
 using System.Net;
-using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Client;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Api.Health;

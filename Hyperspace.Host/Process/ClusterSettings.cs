@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Hyperspace.Actors.Cluster.Membership;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Cluster.Membership;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
 using Microsoft.Extensions.Logging;

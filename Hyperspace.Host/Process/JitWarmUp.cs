@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Common.Logging;

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Cluster.Election;
-using Hyperspace.Actors.Cluster.Membership;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Runtime.Cluster.Election;
+using Hyperspace.Actors.Runtime.Cluster.Membership;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 

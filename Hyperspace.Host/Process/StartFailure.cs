@@ -1,7 +1,7 @@
 using System.Data.Common;
 using System.Net.Sockets;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Host.Common;
 using Microsoft.Data.Sqlite;
 

@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Libp2p.Rpc;
 using Microsoft.Extensions.Logging;
 

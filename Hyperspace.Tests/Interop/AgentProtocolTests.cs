@@ -5,7 +5,7 @@ using System.Net.ServerSentEvents;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
 using Hyperspace.Tests.Network;
-using Hyperspace.Tests.Tasks;
+using Hyperspace.Tests.Recursive;
 
 namespace Hyperspace.Tests.Interop;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Tests.Circles;
 
 namespace Hyperspace.Tests.Interop;

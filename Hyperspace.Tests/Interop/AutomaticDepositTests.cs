@@ -1,10 +1,10 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Google.Protobuf;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Ledger;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Common;

@@ -3,7 +3,7 @@ using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Network;
-using Hyperspace.Tests.Tasks;
+using Hyperspace.Tests.Recursive;
 
 namespace Hyperspace.Tests.Interop;
 

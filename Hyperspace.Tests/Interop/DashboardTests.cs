@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;

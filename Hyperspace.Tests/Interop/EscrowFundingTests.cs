@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Evm;
 
 namespace Hyperspace.Tests.Interop;
 

@@ -1,7 +1,7 @@
 using System.Numerics;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Evm;
 
 namespace Hyperspace.Tests.Interop;
 

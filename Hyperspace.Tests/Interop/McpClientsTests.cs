@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Host.Process;
 using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Loop;
-using Hyperspace.Tests.Tasks;
+using Hyperspace.Tests.Recursive;
 
 namespace Hyperspace.Tests.Interop;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 
 namespace Hyperspace.Tests.Interop;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Client.Api;

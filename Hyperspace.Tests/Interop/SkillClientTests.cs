@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.CodingAgents;

@@ -1,9 +1,9 @@
 using System.Text.Json;
 using Akka.Actor;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.State;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Evm;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Loop;
 using ModelContextProtocol.Client;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Numerics;
 using System.Text.Json;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Tests.Identity;
 
 namespace Hyperspace.Tests.Interop;

@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;

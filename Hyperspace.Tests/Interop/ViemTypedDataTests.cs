@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Tests.CommandLine;
 
 namespace Hyperspace.Tests.Interop;

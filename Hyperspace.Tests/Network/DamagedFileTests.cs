@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.Sqlite;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Api.Health;

@@ -1,11 +1,11 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Tasks.Routing;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Recursive.Routing;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
-using Hyperspace.Tests.Tasks;
+using Hyperspace.Tests.Recursive;
 
 namespace Hyperspace.Tests.Network;
 

@@ -32,7 +32,7 @@ public sealed class IdlePeerTests : VirtualTimeTest
             [
                 .. from peer in Network.Peers
                 from file in new DirectoryInfo(peer.Disk.Path).EnumerateFiles("*", SearchOption.AllDirectories)
-                where file.Extension != ".db-shm" && !file.Name.StartsWith(Actors.Persistence.DataState.FileName, StringComparison.Ordinal)
+                where file.Extension != ".db-shm" && !file.Name.StartsWith(Actors.Runtime.Persistence.DataState.FileName, StringComparison.Ordinal)
                 select ($"{peer}/{file.Name}", file.Length, file.LastWriteTimeUtc),
             ];
     }

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Akka.Actor;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 

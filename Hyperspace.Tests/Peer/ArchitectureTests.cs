@@ -1,9 +1,9 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p;
@@ -35,44 +35,19 @@ public partial class ArchitectureTests
         ["Hyperspace.Benchmarks"] = ["Hyperspace.Tests.Support"],
     };
 
-    private static readonly string[] Infrastructure =
-    [
-        "Common",
-        "Configuration",
-        "Persistence",
-        "Engine",
-        "Telemetry",
-        "Models",
-        "Evm",
-        "Identity",
-        "Access",
-        "Cluster",
-        "Retention",
-        "Search",
-        "Indexing",
-        "Replication",
-        "Records",
-        "Tokens",
-    ];
+    private static readonly string[] Infrastructure = ["Runtime", "Network"];
 
     // Primitives exchange the records of Contracts. A direct dependency is for shared code, and must be listed here.
     private static readonly OrderedDictionary<string, string[]> PrimitiveDependencies = new()
     {
         ["Guard"] = [],
-        ["Transport"] = [],
-        ["Circles"] = [],
-        ["Sharing"] = ["Guard"],
-        ["Chain"] = [],
         ["State"] = ["Guard"],
-        ["Skills"] = ["Guard"],
-        ["Micropayments"] = ["Chain"],
-        ["Reputation"] = [],
-        ["Memory"] = ["Guard", "Reputation"],
-        ["Matrix"] = ["Guard", "Reputation"],
-        ["Learning"] = ["Guard", "Memory", "Reputation", "Skills"],
-        ["Tools"] = ["Chain", "Guard", "Matrix", "Micropayments", "Reputation"],
-        ["Tasks"] = ["Guard", "Reputation", "State", "Tools"],
-        ["Inference"] = ["Guard", "Micropayments", "Reputation", "Tools"],
+        ["Memory"] = ["Guard"],
+        ["Matrix"] = ["Guard"],
+        ["Micropayments"] = ["Guard"],
+        ["Tools"] = ["Guard", "Matrix", "Micropayments"],
+        ["Recursive"] = ["Guard", "State", "Tools"],
+        ["Learning"] = ["Guard"],
     };
 
     // Lowest layer first. A folder may use only the folders before it. Files in a project's root wire the folders together and may use all of them.
@@ -88,15 +63,16 @@ public partial class ArchitectureTests
     // This code runs outside a peer, or waits for a disk, a database or another program. BannedSymbols.txt bans every other way to read the system clock.
     private static readonly string[] RealTimeUsers =
     [
-        "Actors/Chain/EvmRpc.cs",
-        "Actors/Cluster",
-        "Actors/Common/ActorClock.cs",
-        "Actors/Common/PrivateFiles.cs",
-        "Actors/Engine/RuntimeScheduler.cs",
+        "Actors/ClusterMemberExtensions.cs",
+        "Actors/Micropayments/Chain/EvmRpc.cs",
         "Actors/Micropayments/Channels/AcceptedPaymentTerms.cs",
         "Actors/Micropayments/Channels/ChainCheck.cs",
         "Actors/PeerExtensions.cs",
-        "Actors/Persistence/",
+        "Actors/Runtime/Cluster/",
+        "Actors/Runtime/Common/ActorClock.cs",
+        "Actors/Runtime/Common/PrivateFiles.cs",
+        "Actors/Runtime/Engine/RuntimeScheduler.cs",
+        "Actors/Runtime/Persistence/",
         "Actors/Tools/A2a/",
         "Actors/Tools/Mcp/",
         "Actors/Tools/Runners/",
@@ -190,10 +166,13 @@ public partial class ArchitectureTests
             where
                 (called.DeclaringType.Name, called.Name) is ("IIndex" or "IndexService", "Publish" or "Observe") or ("IPubSub", "PublishAsync" or "Subscribe")
                 || called.DeclaringType.DeclaringType?.Name == nameof(Contracts.Transport.GossipCommands)
-            select type.FullName.Split('.')[2];
+            select string.Join('/', type.FullName.Split('/')[0].Split('.')[2..^1]);
 
         // Sharing logs the calls, and Transport serves users' own topics. Task offers are requests for bids, which nobody stores.
-        Assert.Equal(["Records", "Sharing", "Tasks", "Transport"], folders.Distinct().Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["Guard/Sharing", "Network/Records", "Network/Transport", "Recursive/Routing", "Recursive/Workers"],
+            folders.Distinct().Order(StringComparer.Ordinal)
+        );
     }
 
     [Fact]

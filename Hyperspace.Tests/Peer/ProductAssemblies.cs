@@ -1,6 +1,6 @@
 using System.Reflection;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;

@@ -5,7 +5,7 @@ namespace Hyperspace.Tests.Circles;
 /// <summary>A temporary folder in which tests create repositories with the real <c>git</c>.</summary>
 internal sealed class GitFolders : IDisposable
 {
-    private readonly string _root = Actors.Access.ProjectFolders.Normalize(Directory.CreateTempSubdirectory("hyperspace-git-").FullName)!;
+    private readonly string _root = Actors.Network.Access.ProjectFolders.Normalize(Directory.CreateTempSubdirectory("hyperspace-git-").FullName)!;
 
     /// <summary>Returns the full path of a folder, which need not exist.</summary>
     public string this[string name] => Path.Combine(_root, name);

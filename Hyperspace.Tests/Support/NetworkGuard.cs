@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Transport;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Network.Transport;
 
 namespace Hyperspace.Tests;
 

@@ -5,7 +5,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Sharing;
+namespace Hyperspace.Actors.Guard.Sharing;
 
 /// <summary>Describes outbound messages by their content.</summary>
 internal static class MessageSummaries

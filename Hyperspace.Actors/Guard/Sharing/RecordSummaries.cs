@@ -1,14 +1,14 @@
 using System.Globalization;
 using System.Text.Unicode;
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
 
-namespace Hyperspace.Actors.Sharing;
+namespace Hyperspace.Actors.Guard.Sharing;
 
 /// <summary>Summarizes signed records. Recurring records get a constant text and no ID, so that they are merged into one log entry.</summary>
 internal static class RecordSummaries

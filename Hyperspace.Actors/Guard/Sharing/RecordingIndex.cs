@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Sharing;
+namespace Hyperspace.Actors.Guard.Sharing;
 
 /// <summary>
 /// A decorator that adds an entry to the <see cref="SharedLog"/> for each record that is published to the index. Index requests are counted by

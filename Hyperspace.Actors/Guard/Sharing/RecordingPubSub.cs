@@ -1,7 +1,7 @@
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
 
-namespace Hyperspace.Actors.Sharing;
+namespace Hyperspace.Actors.Guard.Sharing;
 
 /// <summary>
 /// Adds published gossip messages and subscriptions to the <see cref="SharedLog"/>. Subscriptions are included because they reveal the topic to every

@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Sharing;
+namespace Hyperspace.Actors.Guard.Sharing;
 
 /// <summary>Adds RPC requests and responses to the <see cref="SharedLog"/>.</summary>
 internal sealed class RecordingRpc(IRpc inner, SharedLog log) : IRpc

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Sharing;
+namespace Hyperspace.Actors.Guard.Sharing;
 
 /// <summary>The ways in which data leaves a peer. Each member states the meaning of <see cref="Route.Name"/>.</summary>
 internal enum Medium

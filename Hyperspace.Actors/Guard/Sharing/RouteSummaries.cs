@@ -1,6 +1,6 @@
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Sharing;
+namespace Hyperspace.Actors.Guard.Sharing;
 
 /// <summary>Summarizes messages that were counted without recording their content.</summary>
 internal static class RouteSummaries

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Sharing;
+namespace Hyperspace.Actors.Guard.Sharing;
 
 /// <summary>The recipient of outbound data.</summary>
 /// <param name="Type"><c>public</c>, <c>circle</c>, <c>peer</c> or <c>url</c>.</param>

@@ -1,11 +1,11 @@
 using System.Runtime.InteropServices;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Libp2p;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Sharing;
+namespace Hyperspace.Actors.Guard.Sharing;
 
 /// <summary>
 /// Logs the data that has left this peer. The sending thread only increments a counter or copies the message. Parsing, redaction and disk access happen

@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 
-namespace Hyperspace.Actors.Sharing;
+namespace Hyperspace.Actors.Guard.Sharing;
 
 /// <summary>Stores the entries of the <see cref="SharedLog"/> in <c>shared.db</c>. The file is opened on first use.</summary>
 /// <param name="path">The path of the file, or <see cref="SqliteFile.InMemory"/>.</param>

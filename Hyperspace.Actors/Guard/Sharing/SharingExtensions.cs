@@ -1,15 +1,15 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Libp2p.Rpc;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Sharing;
+namespace Hyperspace.Actors.Guard.Sharing;
 
 /// <summary>Extension methods that record the data that leaves a peer.</summary>
 public static class SharingExtensions

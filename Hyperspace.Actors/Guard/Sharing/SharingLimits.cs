@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Sharing;
+namespace Hyperspace.Actors.Guard.Sharing;
 
 /// <summary>Limits for the list of data that has left this peer.</summary>
 internal static class SharingLimits

@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence;
 
-namespace Hyperspace.Actors.Sharing;
+namespace Hyperspace.Actors.Guard.Sharing;
 
 /// <summary>Declares the file that lists the data that has left this peer.</summary>
 public static class SharingStores

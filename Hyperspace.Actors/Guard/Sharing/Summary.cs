@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Circles;
 
-namespace Hyperspace.Actors.Sharing;
+namespace Hyperspace.Actors.Guard.Sharing;
 
 /// <summary>The kind, text and ID under which a message is listed.</summary>
 internal sealed record Summary(string Kind, string Text, string Id = "")

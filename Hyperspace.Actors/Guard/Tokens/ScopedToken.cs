@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 
-namespace Hyperspace.Actors.Tokens;
+namespace Hyperspace.Actors.Guard.Tokens;
 
 /// <summary>The purpose of a token, which determines its permissions. The numbers are stored in the journal.</summary>
 public enum TokenScope

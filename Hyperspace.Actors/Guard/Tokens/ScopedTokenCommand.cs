@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 
-namespace Hyperspace.Actors.Tokens;
+namespace Hyperspace.Actors.Guard.Tokens;
 
 /// <summary>A command for <see cref="TokensActor"/>. The reply is the changed <see cref="ScopedToken"/> or a refusal.</summary>
 internal abstract record ScopedTokenCommand

@@ -3,15 +3,15 @@ using System.Text;
 using Akka.Actor;
 using Akka.Hosting;
 using Google.Protobuf;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 
-namespace Hyperspace.Actors.Tokens;
+namespace Hyperspace.Actors.Guard.Tokens;
 
 /// <summary>Creates, authenticates and revokes scoped tokens, and enforces their spending limits. Only the hash of a secret is stored.</summary>
 public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider time)

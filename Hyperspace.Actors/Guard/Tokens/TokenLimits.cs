@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Tokens;
+namespace Hyperspace.Actors.Guard.Tokens;
 
 /// <summary>The limits of scoped tokens.</summary>
 internal static class TokenLimits

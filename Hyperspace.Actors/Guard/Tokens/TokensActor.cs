@@ -1,11 +1,11 @@
 using Akka.Actor;
 using Akka.Persistence;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 
-namespace Hyperspace.Actors.Tokens;
+namespace Hyperspace.Actors.Guard.Tokens;
 
 /// <summary>
 /// Persists the scoped tokens and their spending. A reservation is persisted before it is granted, so a crash can lose part of a limit but never exceed it.

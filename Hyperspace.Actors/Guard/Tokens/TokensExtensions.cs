@@ -1,10 +1,10 @@
 using Akka.Hosting;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 
-namespace Hyperspace.Actors.Tokens;
+namespace Hyperspace.Actors.Guard.Tokens;
 
 /// <summary>Extension methods that add scoped tokens to a peer.</summary>
 internal static class TokensExtensions

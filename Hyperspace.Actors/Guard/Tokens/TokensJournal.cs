@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 
-namespace Hyperspace.Actors.Tokens;
+namespace Hyperspace.Actors.Guard.Tokens;
 
 /// <summary>Declares the journal format of the scoped tokens (<c>tokens_journal.proto</c>).</summary>
 public static class TokensJournal

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 
-namespace Hyperspace.Actors.Tokens;
+namespace Hyperspace.Actors.Guard.Tokens;
 
 /// <summary>The tokens that are not revoked, by ID. An event is a token after a change. This type is immutable and does no I/O.</summary>
 internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Tokens)

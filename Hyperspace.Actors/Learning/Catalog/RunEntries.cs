@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Runtime.Common;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Learning.Catalog;

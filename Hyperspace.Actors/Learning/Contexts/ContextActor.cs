@@ -1,12 +1,12 @@
 using Akka.Actor;
 using Akka.Persistence;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Trajectories;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.SelfImproving;

@@ -1,5 +1,5 @@
 using Hyperspace.Actors.Learning.Trajectories;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Search;
 
 namespace Hyperspace.Actors.Learning.Contexts;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Records;
 
 namespace Hyperspace.Actors.Learning.Hooks;

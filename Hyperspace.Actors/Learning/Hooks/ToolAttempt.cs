@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Runtime.Common;
 
 namespace Hyperspace.Actors.Learning.Hooks;
 

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Wire;

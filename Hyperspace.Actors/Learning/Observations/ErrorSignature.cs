@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Learning.Observations;

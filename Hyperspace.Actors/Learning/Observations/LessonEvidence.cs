@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Playbooks;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 

@@ -1,10 +1,10 @@
 using System.Text;
 using Google.Protobuf.Collections;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Reflection;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 

@@ -1,11 +1,11 @@
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Trajectories;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;

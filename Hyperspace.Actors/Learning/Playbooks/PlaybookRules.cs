@@ -3,8 +3,8 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Google.Protobuf;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;

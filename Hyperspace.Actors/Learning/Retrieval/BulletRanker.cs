@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Retrieval;

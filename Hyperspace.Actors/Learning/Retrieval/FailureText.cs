@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Observations;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Search;
 
 namespace Hyperspace.Actors.Learning.Retrieval;
 

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Catalog;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Learning.Retrieval;

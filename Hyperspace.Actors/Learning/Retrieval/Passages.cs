@@ -1,5 +1,5 @@
 using System.Buffers;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Search;
 
 namespace Hyperspace.Actors.Learning.Retrieval;
 

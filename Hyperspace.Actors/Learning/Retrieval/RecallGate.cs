@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Search;
 
 namespace Hyperspace.Actors.Learning.Retrieval;
 

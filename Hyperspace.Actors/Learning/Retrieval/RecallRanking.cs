@@ -1,5 +1,5 @@
 using Hyperspace.Actors.Learning.Catalog;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Search;
 
 namespace Hyperspace.Actors.Learning.Retrieval;
 

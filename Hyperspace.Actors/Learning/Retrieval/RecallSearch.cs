@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Catalog;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.SelfImproving;

@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Circles;
 
-namespace Hyperspace.Actors.Skills;
+namespace Hyperspace.Actors.Learning.Skills;
 
 /// <summary>Finds the skills that the user installed without Hyperspace. They are never signed or stored. This type is not thread-safe.</summary>
 internal sealed class LocalSkills(string self, IReadOnlyList<string> parents)

@@ -1,11 +1,11 @@
 using System.Security.Cryptography;
 using System.Text;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Skills;
+namespace Hyperspace.Actors.Learning.Skills;
 
 /// <summary>One version of a skill. Do not modify its manifest.</summary>
 /// <param name="Manifest">The name, description and files.</param>

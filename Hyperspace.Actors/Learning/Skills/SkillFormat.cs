@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Wire;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 
-namespace Hyperspace.Actors.Skills;
+namespace Hyperspace.Actors.Learning.Skills;
 
 /// <summary>A file of a skill.</summary>
 /// <param name="Path">The relative path, with forward slashes.</param>

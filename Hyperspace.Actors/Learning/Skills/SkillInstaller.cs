@@ -3,7 +3,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Skills;
+namespace Hyperspace.Actors.Learning.Skills;
 
 /// <summary>Installs skills, on request and for followed circles. It alone decides what needs the user's approval. This type is not thread-safe.</summary>
 internal sealed class SkillInstaller(SkillLibrary library)

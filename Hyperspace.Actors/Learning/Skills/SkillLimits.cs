@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Skills;
+namespace Hyperspace.Actors.Learning.Skills;
 
 /// <summary>The limits of skills.</summary>
 internal static class SkillLimits

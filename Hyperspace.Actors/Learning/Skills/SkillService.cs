@@ -1,16 +1,16 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Wire;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Hyperspace.Actors.Skills;
+namespace Hyperspace.Actors.Learning.Skills;
 
 /// <summary>The skills that a scope may see.</summary>
 /// <param name="Versions">All versions, including those that await review and those that were only found on this machine.</param>

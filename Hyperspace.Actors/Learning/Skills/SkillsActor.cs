@@ -1,10 +1,10 @@
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Skills;
+namespace Hyperspace.Actors.Learning.Skills;
 
 /// <summary>Updates the search index and the followed folders after each change of a skill or a circle, and retries a failed update.</summary>
 internal sealed class SkillsActor : HandlerActor, IWithTimers

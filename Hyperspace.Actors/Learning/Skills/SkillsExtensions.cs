@@ -1,8 +1,8 @@
 using Akka.Hosting;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 
-namespace Hyperspace.Actors.Skills;
+namespace Hyperspace.Actors.Learning.Skills;
 
 /// <summary>Extension methods that add skills to a peer.</summary>
 internal static class SkillsExtensions

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts.Wire;
 using Microsoft.Data.Sqlite;
 

@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;

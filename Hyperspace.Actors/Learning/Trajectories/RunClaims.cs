@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Reputation;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 

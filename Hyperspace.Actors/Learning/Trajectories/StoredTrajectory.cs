@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;

@@ -1,6 +1,6 @@
 using Akka.Actor;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Learning.Trajectories;

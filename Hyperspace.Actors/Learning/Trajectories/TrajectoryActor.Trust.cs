@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Identity;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 

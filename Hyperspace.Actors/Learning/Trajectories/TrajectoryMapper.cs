@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;

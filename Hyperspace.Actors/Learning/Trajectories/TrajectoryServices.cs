@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Search;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 

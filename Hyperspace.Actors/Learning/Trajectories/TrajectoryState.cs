@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Replication;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Matrix.Model;

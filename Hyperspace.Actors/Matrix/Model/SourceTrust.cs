@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Reputation;
 
 namespace Hyperspace.Actors.Matrix.Model;
 

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Persistence.Sqlite;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 namespace Hyperspace.Actors.Matrix.Model;
 

@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Google.Protobuf;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Wire;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 

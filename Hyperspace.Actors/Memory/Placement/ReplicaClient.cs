@@ -1,7 +1,7 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;

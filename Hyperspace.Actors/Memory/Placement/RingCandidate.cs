@@ -1,5 +1,5 @@
 using System.Net;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Placement;

@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence.SharedTables;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Memory.Records;

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Hyperspace.Actors.Memory.Records;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Search;
 
 namespace Hyperspace.Actors.Memory.Search;
 

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using Hyperspace.Actors.Memory.Records;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Search;
 
 namespace Hyperspace.Actors.Memory.Search;
 

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Memory;
 
 namespace Hyperspace.Actors.Memory.Search;

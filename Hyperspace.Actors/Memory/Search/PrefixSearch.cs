@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Records;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Memory.Search;

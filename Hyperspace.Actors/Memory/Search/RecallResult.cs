@@ -1,5 +1,5 @@
 using Hyperspace.Actors.Memory.Records;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Search;
 
 namespace Hyperspace.Actors.Memory.Search;
 

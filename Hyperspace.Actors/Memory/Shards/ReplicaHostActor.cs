@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Libp2p;

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Memory.Shards;

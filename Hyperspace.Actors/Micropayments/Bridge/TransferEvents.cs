@@ -1,5 +1,5 @@
 using Hyperspace.Actors.Micropayments.Bridge.Journal;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Bridge;

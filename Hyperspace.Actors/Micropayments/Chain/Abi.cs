@@ -1,11 +1,11 @@
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Text;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 using Nethereum.ABI;
 using Nethereum.ABI.FunctionEncoding;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>
 /// Encodes contract call data with the Solidity ABI. Pass <c>address</c>, <c>bytes32</c> and <c>bytes</c> arguments as byte arrays. Pass <c>string</c>

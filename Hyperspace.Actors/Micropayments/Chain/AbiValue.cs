@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>An ABI-encoded value, for calls with nested tuples and arrays, which <see cref="Abi"/> cannot express.</summary>
 /// <param name="Encoded">The encoding.</param>

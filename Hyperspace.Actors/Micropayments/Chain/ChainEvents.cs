@@ -1,6 +1,6 @@
 using System.Numerics;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>
 /// A persisted event that records the progress of a transaction intent. An intent is this peer's request to execute a transaction exactly once.

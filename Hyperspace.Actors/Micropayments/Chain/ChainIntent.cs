@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Chain;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>A request to execute a transaction exactly once, together with its progress.</summary>
 /// <param name="TransactionRequest">The submitted request. The call data is discarded when the intent is final.</param>

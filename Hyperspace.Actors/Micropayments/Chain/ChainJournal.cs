@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Numerics;
 using Google.Protobuf;
-using Hyperspace.Actors.Chain.Journal;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Micropayments.Chain.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>Serializes chain transaction events for the payments journal, using the schema in <c>chain_journal.proto</c>.</summary>
 internal static class ChainJournal

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>The limits on pending chain transactions.</summary>
 internal static class ChainLimits

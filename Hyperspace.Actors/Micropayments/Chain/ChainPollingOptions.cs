@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>The polling and retry settings of the chain actor.</summary>
 internal sealed record ChainPollingOptions

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>Executes a <see cref="ChainQuery"/> against a node.</summary>
 internal static class ChainQueries

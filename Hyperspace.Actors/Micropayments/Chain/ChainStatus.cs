@@ -1,8 +1,8 @@
 using System.Numerics;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Evm;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>The health of a configured chain, and whether the wallet is funded on it.</summary>
 /// <param name="Chain">The name of the chain.</param>

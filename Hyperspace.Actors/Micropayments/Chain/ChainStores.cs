@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>Declares the journal format in which blockchain transactions are persisted, and their retention.</summary>
 public static class ChainStores

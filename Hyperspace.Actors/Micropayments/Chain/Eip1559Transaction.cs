@@ -1,9 +1,9 @@
 using System.Numerics;
-using Hyperspace.Actors.Evm;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Actors.Runtime.Identity;
 using Nethereum.Model;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>An EIP-1559 (type 2) transaction with an empty access list and zero value. This peer transfers only tokens, never ether.</summary>
 /// <param name="ChainId">The EIP-155 chain ID.</param>

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>
 /// Encodes calls to the escrow contract (<c>contracts/src/PaymentEscrow.sol</c>) and decodes its return data. Addresses are 20 bytes, IDs and salts are 32

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>Parses and formats EVM addresses.</summary>
 public static class EvmAddress

@@ -1,9 +1,9 @@
 using System.Numerics;
 using System.Text;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Evm;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <inheritdoc/>
 internal sealed class EvmChainReader(ChainOptions options, IEvmNode node) : IChainReader

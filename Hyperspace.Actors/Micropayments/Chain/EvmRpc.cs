@@ -1,11 +1,11 @@
 using System.Net.Http.Json;
 using System.Text.Json;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>
 /// A JSON-RPC 2.0 client for an EVM node over HTTP. The node's URL is a secret and is redacted from all exceptions and messages. Responses have time and size

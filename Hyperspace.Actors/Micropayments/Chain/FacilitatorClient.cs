@@ -1,10 +1,10 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>A facilitator's answer to a request to verify or settle a payment. The answer is unverified: only the chain shows whether tokens moved.</summary>
 /// <param name="Error">Null if the facilitator reported success. Otherwise a sentence that never contains the facilitator's URL.</param>

@@ -1,7 +1,7 @@
 using System.Numerics;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>Checks whether a wallet can pay for a transaction's gas.</summary>
 internal static class GasFunds

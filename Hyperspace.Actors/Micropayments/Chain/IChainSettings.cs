@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>The chain settings of a running peer. They start as <see cref="PeerOptions.Chains"/>.</summary>
 public interface IChainSettings

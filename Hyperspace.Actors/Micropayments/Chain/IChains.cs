@@ -1,7 +1,7 @@
 using System.Numerics;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>The chains that this peer is configured for. By default there are none, and all balances exist only in the local ledger.</summary>
 internal interface IChains

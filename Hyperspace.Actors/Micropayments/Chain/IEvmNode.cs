@@ -1,8 +1,8 @@
 using System.Numerics;
 using System.Text.Json;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>
 /// The operations that this peer uses on a chain's RPC node. Methods throw <see cref="IOException"/> if the node is unreachable or its response is invalid. The

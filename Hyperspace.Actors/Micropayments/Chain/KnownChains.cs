@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>A chain with built-in defaults, which can be selected by name.</summary>
 /// <param name="Name">The common name of the chain.</param>

@@ -1,8 +1,8 @@
 using System.Numerics;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>
 /// Updates this peer's pending transactions from the latest response of a chain's node. Also signs new transactions, and signs higher-fee replacements for

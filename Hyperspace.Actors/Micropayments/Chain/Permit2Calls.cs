@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Evm;
-using static Hyperspace.Actors.Chain.AbiValue;
+using Hyperspace.Actors.Runtime.Evm;
+using static Hyperspace.Actors.Micropayments.Chain.AbiValue;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>Encodes calls to Permit2 and to x402's <c>upto</c> proxy.</summary>
 internal static class Permit2Calls

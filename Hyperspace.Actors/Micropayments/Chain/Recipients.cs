@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>Detects addresses from which tokens can never be recovered.</summary>
 public static class Recipients

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>Converts a contract's revert data to a readable message.</summary>
 internal static class RevertReason

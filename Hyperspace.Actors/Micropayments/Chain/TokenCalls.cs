@@ -1,7 +1,7 @@
 using System.Numerics;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 
-namespace Hyperspace.Actors.Chain;
+namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>Encodes calls to an ERC-20 token that supports EIP-3009. Signatures are 65 bytes (<c>r ‖ s ‖ v</c>).</summary>
 internal static class TokenCalls

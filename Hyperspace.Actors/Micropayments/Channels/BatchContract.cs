@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Wire;
-using static Hyperspace.Actors.Chain.AbiValue;
+using static Hyperspace.Actors.Micropayments.Chain.AbiValue;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 

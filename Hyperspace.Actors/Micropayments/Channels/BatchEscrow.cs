@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;

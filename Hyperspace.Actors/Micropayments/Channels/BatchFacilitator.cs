@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;

@@ -1,7 +1,7 @@
 using Akka.Hosting;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Micropayments.Channels;

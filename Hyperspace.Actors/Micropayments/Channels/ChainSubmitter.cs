@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Chain;
 

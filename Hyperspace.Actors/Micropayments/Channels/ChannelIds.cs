@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 

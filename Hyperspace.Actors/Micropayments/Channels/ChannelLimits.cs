@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Micropayments.Chain;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 

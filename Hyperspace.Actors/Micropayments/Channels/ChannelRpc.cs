@@ -1,11 +1,11 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Google.Protobuf;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Quotas;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;

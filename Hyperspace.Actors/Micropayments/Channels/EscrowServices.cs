@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Identity;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 

@@ -1,7 +1,7 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Quotas;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 

@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 using static Hyperspace.Actors.Micropayments.Channels.ChannelJournal;

@@ -1,7 +1,7 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Evm;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Wire;

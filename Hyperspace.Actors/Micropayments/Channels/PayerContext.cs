@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using Google.Protobuf;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 

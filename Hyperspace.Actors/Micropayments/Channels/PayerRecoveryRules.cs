@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;

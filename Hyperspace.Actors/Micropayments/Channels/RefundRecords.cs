@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;

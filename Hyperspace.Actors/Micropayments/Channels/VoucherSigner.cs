@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Evm;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 

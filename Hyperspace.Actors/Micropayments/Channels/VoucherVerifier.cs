@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 

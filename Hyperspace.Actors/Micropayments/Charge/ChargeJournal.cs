@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
-using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 

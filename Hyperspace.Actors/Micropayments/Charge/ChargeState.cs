@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;

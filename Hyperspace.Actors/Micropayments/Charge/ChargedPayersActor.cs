@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Hosting;
 using Akka.Persistence;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Charge;

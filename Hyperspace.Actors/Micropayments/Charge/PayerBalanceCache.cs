@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Charge;

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;

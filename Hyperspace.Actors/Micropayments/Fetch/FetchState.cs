@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -56,9 +57,9 @@ internal sealed record Authorization(FetchEvents.Authorized Signed, FetchOutcome
         new(
             Signed.Wire,
             Signed.ChainId,
-            IsStripe ? Encoding.UTF8.GetString(Signed.Payee) : Evm.Hex.Encode(Signed.Payee),
+            IsStripe ? Encoding.UTF8.GetString(Signed.Payee) : Hex.Encode(Signed.Payee),
             Amount,
-            Evm.Hex.Encode(Signed.Nonce),
+            Hex.Encode(Signed.Nonce),
             ExpiresAt,
             Reference
         );

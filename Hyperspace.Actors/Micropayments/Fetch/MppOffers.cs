@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;

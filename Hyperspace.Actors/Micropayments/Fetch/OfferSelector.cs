@@ -1,7 +1,8 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.X402;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 
@@ -81,7 +82,7 @@ internal static class OfferSelector
 
         if (!chain.Token.Address.Span.SequenceEqual(offer.Token))
         {
-            return $"Token {Evm.Hex.Encode(offer.Token)} is not the configured token for chain {offer.ChainId}.";
+            return $"Token {Hex.Encode(offer.Token)} is not the configured token for chain {offer.ChainId}.";
         }
 
         if (offer.TokenName is { } name && name != chain.Token.Name)

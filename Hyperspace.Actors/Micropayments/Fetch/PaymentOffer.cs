@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.State;
 

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Charge;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;

@@ -1,6 +1,6 @@
 using System.Text;
-using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Fetch;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;

@@ -1,8 +1,8 @@
 using Akka.Actor;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Libp2p;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 

@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 

@@ -1,13 +1,13 @@
 using System.Data.Common;
 using System.Globalization;
 using Google.Protobuf;
-using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Micropayments.Bridge;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.Micropayments.Wallet;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 

@@ -1,12 +1,12 @@
 using System.Globalization;
 using System.Numerics;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Bridge;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.Micropayments.Wallet;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;

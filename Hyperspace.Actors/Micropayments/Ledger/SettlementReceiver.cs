@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;

@@ -1,8 +1,8 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;

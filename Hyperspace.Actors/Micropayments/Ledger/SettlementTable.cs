@@ -1,6 +1,6 @@
 using System.Globalization;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 
 namespace Hyperspace.Actors.Micropayments.Mpp;
 

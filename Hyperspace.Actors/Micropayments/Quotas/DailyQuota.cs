@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;

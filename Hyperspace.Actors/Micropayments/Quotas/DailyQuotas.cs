@@ -1,7 +1,7 @@
 using Akka.Hosting;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;

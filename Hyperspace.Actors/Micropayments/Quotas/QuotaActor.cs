@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Akka.Persistence;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 

@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 
 namespace Hyperspace.Actors.Micropayments.Quotas;
 

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
 
 namespace Hyperspace.Actors.Micropayments.Quotas;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using Akka.Hosting;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;

@@ -1,5 +1,5 @@
 using System.Text;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 
 namespace Hyperspace.Actors.Micropayments.Wallet;
 

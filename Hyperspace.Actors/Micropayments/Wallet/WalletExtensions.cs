@@ -1,12 +1,12 @@
 using Akka.Hosting;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Micropayments.Wallet;

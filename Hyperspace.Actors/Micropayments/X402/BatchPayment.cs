@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Google.Protobuf;
-using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Numerics;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Runtime.Evm;
 using static Hyperspace.Actors.Micropayments.Mpp.JsonObjectMembers;
 
 namespace Hyperspace.Actors.Micropayments.X402;

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Access;
+namespace Hyperspace.Actors.Network.Access;
 
 /// <summary>The slots of a <see cref="FairQueue"/> that are in use, as seen by a caller that wants one more.</summary>
 /// <param name="Total">The slots of all callers.</param>

@@ -4,10 +4,10 @@ using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Circles;
 
-namespace Hyperspace.Actors.Access;
+namespace Hyperspace.Actors.Network.Access;
 
 /// <summary>A working tree of a Git repository. It is read from the repository's files, because starting <c>git</c> would delay every hook.</summary>
 public sealed partial class GitRepository

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Access;
+namespace Hyperspace.Actors.Network.Access;
 
 /// <summary>
 /// Records HTTP traffic in the log of data that has left this peer. Traffic over libp2p is recorded automatically. Available only in the peer's leader

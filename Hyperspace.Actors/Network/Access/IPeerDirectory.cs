@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts.Circles;
 
-namespace Hyperspace.Actors.Access;
+namespace Hyperspace.Actors.Network.Access;
 
 /// <summary>A circle of which this peer is a member.</summary>
 /// <param name="Id">The circle's ID, which is the same on every member.</param>

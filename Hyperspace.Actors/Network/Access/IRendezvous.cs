@@ -1,7 +1,7 @@
 using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Rendezvous;
 
-namespace Hyperspace.Actors.Access;
+namespace Hyperspace.Actors.Network.Access;
 
 /// <summary>
 /// Finds specific peers through the public DHT. The methods have no effect unless this peer joins the network. Available only in the peer's leader process.

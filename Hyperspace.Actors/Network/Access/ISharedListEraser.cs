@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Access;
+namespace Hyperspace.Actors.Network.Access;
 
 /// <summary>
 /// Erases the text of deleted records from the log of data that has left this peer. The log entries remain, with their recipients and times. The methods

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Circles;
 
-namespace Hyperspace.Actors.Access;
+namespace Hyperspace.Actors.Network.Access;
 
 /// <summary>The audience that the user chose for a folder.</summary>
 /// <param name="Folder">The canonical path.</param>

@@ -1,7 +1,7 @@
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Access;
+namespace Hyperspace.Actors.Network.Access;
 
 /// <summary>The current entry for one address in a circle's list of repositories.</summary>
 /// <param name="Circle">The circle.</param>

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 
-namespace Hyperspace.Actors.Access;
+namespace Hyperspace.Actors.Network.Access;
 
 /// <summary>Normalizes the paths of project folders, so that all paths to a folder share the same settings.</summary>
 public static class ProjectFolders

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Access;
+namespace Hyperspace.Actors.Network.Access;
 
 /// <summary>The kinds of service that this peer offers to strangers.</summary>
 /// <param name="HasTools">Whether a tool, worker or agent is public.</param>

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Access;
+namespace Hyperspace.Actors.Network.Access;
 
 /// <summary>The set of tools that are advertised to every peer. The IDs of other tools must not be sent to strangers. This type is thread-safe.</summary>
 public sealed class PublicTools

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Access;
+namespace Hyperspace.Actors.Network.Access;
 
 /// <summary>
 /// The limits that all strangers share. The disk quotas total 10 MB. A limit per identity would be ineffective, because identities are free.

@@ -1,6 +1,6 @@
 using Hyperspace.Contracts.SelfImproving;
 
-namespace Hyperspace.Actors.Access;
+namespace Hyperspace.Actors.Network.Access;
 
 /// <summary>Hashes the current definitions of tools, so that a lesson about a tool can be marked when the tool changes. This type is thread-safe.</summary>
 public sealed class ToolHashes

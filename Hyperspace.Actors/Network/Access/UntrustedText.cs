@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 
-namespace Hyperspace.Actors.Access;
+namespace Hyperspace.Actors.Network.Access;
 
 /// <summary>
 /// Sanitizes a stranger's text for a model or a terminal. Marking text as untrusted helps a model but is not a reliable defense, so avoid showing such text

@@ -3,21 +3,21 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
 using Google.Protobuf;
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Circles.Sync;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Network.Circles.Sync;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Circles;
+namespace Hyperspace.Actors.Network.Circles;
 
 /// <summary>Persists this peer's circles and trust settings. <see cref="CirclesState"/> makes the decisions.</summary>
 internal sealed class CirclesActor : JournaledActor

@@ -1,22 +1,22 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Circles.Sync;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Network.Circles.Sync;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Circles;
+namespace Hyperspace.Actors.Network.Circles;
 
 /// <summary>Extension methods that add circles and trust settings to a peer.</summary>
 public static class CirclesExtensions

@@ -1,11 +1,11 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Circles.Journal;
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Network.Circles.Journal;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Circles;
 
-namespace Hyperspace.Actors.Circles;
+namespace Hyperspace.Actors.Network.Circles;
 
 /// <summary>Maps <see cref="CircleEvents"/> to their journal format.</summary>
 internal static class CirclesJournal

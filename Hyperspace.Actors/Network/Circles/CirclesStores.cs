@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Persistence;
 
-namespace Hyperspace.Actors.Circles;
+namespace Hyperspace.Actors.Network.Circles;
 
 /// <summary>Declares the journal format of circles, and the file with the times of their last syncs.</summary>
 public static class CirclesStores

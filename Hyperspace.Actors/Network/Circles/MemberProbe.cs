@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Circles.Sync;
+using Hyperspace.Actors.Network.Circles.Sync;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Circles;
+namespace Hyperspace.Actors.Network.Circles;
 
 /// <summary>Updates the circles' problems on request. A fork or a copy of this peer's identity would otherwise show only after the hourly sync.</summary>
 public sealed class MemberProbe

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Circles;
+namespace Hyperspace.Actors.Network.Circles;
 
 /// <summary>Limits on the repositories of circles and on known checkouts.</summary>
 internal static class RepositoryLimits

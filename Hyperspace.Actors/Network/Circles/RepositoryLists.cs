@@ -1,15 +1,15 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Circles;
+namespace Hyperspace.Actors.Network.Circles;
 
 /// <summary>Stores the <see cref="ProjectCatalog"/> as records, and keeps the directory's copy current. This type is thread-safe.</summary>
 public sealed class RepositoryLists

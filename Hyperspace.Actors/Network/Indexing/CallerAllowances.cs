@@ -1,6 +1,6 @@
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Indexing;
+namespace Hyperspace.Actors.Network.Indexing;
 
 /// <summary>
 /// Limits the traffic and processing time that each address block can cause. A small request can have a large response, so without this limit one caller could

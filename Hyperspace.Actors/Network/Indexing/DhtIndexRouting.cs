@@ -1,13 +1,13 @@
 using System.Net;
 using Google.Protobuf;
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Kademlia;
 using Hyperspace.Libp2p.Multiformats;
 
-namespace Hyperspace.Actors.Indexing;
+namespace Hyperspace.Actors.Network.Indexing;
 
 /// <summary>Takes the index peers from the routing table of the Hyperspace DHT.</summary>
 /// <param name="dht">The DHT.</param>

@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Indexing;
+namespace Hyperspace.Actors.Network.Indexing;
 
 /// <summary>A request for the records under some keys.</summary>
 /// <param name="Keys">The keys, at most 256. Keys that have the same index peers share one request.</param>

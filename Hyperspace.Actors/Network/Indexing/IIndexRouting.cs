@@ -1,7 +1,7 @@
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Indexing;
+namespace Hyperspace.Actors.Network.Indexing;
 
 /// <summary>A peer that serves the index.</summary>
 /// <param name="Peer">The peer's ID.</param>

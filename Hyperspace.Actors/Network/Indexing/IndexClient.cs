@@ -1,12 +1,12 @@
 using System.Threading.Channels;
 using Google.Protobuf;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Indexing;
+namespace Hyperspace.Actors.Network.Indexing;
 
 /// <summary>Runs index operations over RPC.</summary>
 /// <param name="rpc">The RPC service.</param>

@@ -1,8 +1,8 @@
 using System.Globalization;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Indexing;
+namespace Hyperspace.Actors.Network.Indexing;
 
 /// <summary>A verified record with its placement in the index.</summary>
 internal sealed class IndexEntry

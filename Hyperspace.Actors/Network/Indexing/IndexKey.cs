@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace Hyperspace.Actors.Indexing;
+namespace Hyperspace.Actors.Network.Indexing;
 
 /// <summary>A position in the index. The records at a position are stored by the index peers whose DHT keys are closest to it by XOR distance.</summary>
 /// <param name="Value">The first 32 bits of a SHA-256 hash. Different subjects can collide, so callers must check the records that they receive.</param>

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 
-namespace Hyperspace.Actors.Indexing;
+namespace Hyperspace.Actors.Network.Indexing;
 
 /// <summary>How soon an author writes a record to the index.</summary>
 internal enum Urgency

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Indexing;
+namespace Hyperspace.Actors.Network.Indexing;
 
 /// <summary>The limits and intervals of the index.</summary>
 internal static class IndexLimits

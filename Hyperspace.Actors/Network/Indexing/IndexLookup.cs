@@ -1,6 +1,6 @@
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Indexing;
+namespace Hyperspace.Actors.Network.Indexing;
 
 /// <summary>One request of a lookup.</summary>
 /// <param name="Peer">The recipient.</param>

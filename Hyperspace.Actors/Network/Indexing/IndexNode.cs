@@ -1,11 +1,11 @@
 using System.Collections.Frozen;
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Indexing;
+namespace Hyperspace.Actors.Network.Indexing;
 
 /// <summary>Serves index requests from the local store. This type does no I/O and is not thread-safe.</summary>
 /// <param name="routing">The known index peers.</param>

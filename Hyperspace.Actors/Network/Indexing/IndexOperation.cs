@@ -2,7 +2,7 @@ using Google.Protobuf;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Indexing;
+namespace Hyperspace.Actors.Network.Indexing;
 
 /// <summary>
 /// A read or write of the index. The operation is piggybacked on the requests of a Kademlia lookup. This type does no I/O and is not thread-safe.

@@ -1,6 +1,6 @@
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Indexing;
+namespace Hyperspace.Actors.Network.Indexing;
 
 /// <summary>
 /// The records that an index peer holds in memory. When the limit for a key or a kind is reached, a record is evicted from the sender with the largest

@@ -1,6 +1,6 @@
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Indexing;
+namespace Hyperspace.Actors.Network.Indexing;
 
 /// <summary>The records that this peer published, and the schedule of their writes. This type does no I/O and is not thread-safe.</summary>
 internal sealed class Publications(IndexNode node)

@@ -1,7 +1,7 @@
 using System.Numerics;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Indexing;
+namespace Hyperspace.Actors.Network.Indexing;
 
 /// <summary>
 /// The keys that one index peer is responsible for: those for which it is among the <see cref="IndexLimits.Replicas"/> closest index peers. Shards shrink as

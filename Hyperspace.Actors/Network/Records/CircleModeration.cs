@@ -1,11 +1,11 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>
 /// Publishes an admin's decisions about a circle's records. <see cref="CirclePolicy"/> enforces them at every member. This type is thread-safe.

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
 
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>The weighted outcomes that agents reported for a skill, as this peer judges them. The default value means that there are none.</summary>
 /// <param name="Successes">The weight of the reports that it helped.</param>

@@ -1,8 +1,8 @@
 using Akka.Actor;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>
 /// Runs the background work of the <see cref="PublicExchange"/>, and reports failures of the views and of the index. Records bypass the mailbox, which is

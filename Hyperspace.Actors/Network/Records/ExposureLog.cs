@@ -1,14 +1,14 @@
 using System.Text;
 using Google.Protobuf;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>
 /// Tracks the outside text that each local reader has received, and the repositories in which each coding agent's session has worked (ADR-0071).

@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Circles;
 
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>Reads the wanted subjects of one kind from the index, within a daily budget and with a backoff after failures. This type is thread-safe.</summary>
 internal sealed class IndexReader(

@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Indexing;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>
 /// Writes this peer's records of one kind to the index, within a daily budget. A subject's first publications are immediate, and later ones are batched with

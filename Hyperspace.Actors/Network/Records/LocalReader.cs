@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>A local caller, as the <see cref="ExposureLog"/> tells it apart from others.</summary>
 public sealed record LocalReader

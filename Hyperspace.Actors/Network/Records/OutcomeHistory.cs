@@ -1,12 +1,12 @@
 using System.Security.Cryptography;
 using System.Text;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>The number of outcomes with one result on one UTC day, and the tokens that they cost. The day comes from the reporter's clock.</summary>
 public readonly record struct DailyOutcomes(DateOnly Day, OutcomeResult Result, int Count, int Tokens);

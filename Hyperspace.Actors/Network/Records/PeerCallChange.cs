@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>The effect of a hook's event on a coding agent's call to this peer.</summary>
 public enum PeerCallChange

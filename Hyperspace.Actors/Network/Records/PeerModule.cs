@@ -1,7 +1,7 @@
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>Primitives that another assembly adds to a peer.</summary>
 public abstract class PeerModule

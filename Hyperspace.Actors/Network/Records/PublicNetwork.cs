@@ -1,13 +1,13 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>The services through which public records travel.</summary>
 internal sealed record PublicNetwork(

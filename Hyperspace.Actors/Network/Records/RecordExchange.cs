@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p.Keys;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>Confirms that records are stored on this peer. They reach their audience without any further call, even after a restart.</summary>
 /// <param name="Confirmations">The number of other members that have confirmed storing all the records. 0 means waiting. The task never fails.</param>

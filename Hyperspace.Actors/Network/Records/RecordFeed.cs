@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using System.Threading.Channels;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Circles;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>A batch of changes to a view. Apply the removals first: a record whose audience changed is in both lists. A change can arrive twice.</summary>
 /// <param name="Removed">The IDs of the records that were replaced, deleted, evicted or excluded. The view may not have all of them.</param>

@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p.PubSub;
 
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>The rules for reading a subject's records from the index.</summary>
 /// <param name="GetKeys">Returns a subject's keys.</param>

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>The limits of the record store.</summary>
 internal static class RecordLimits

@@ -1,13 +1,13 @@
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.SharedTables;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Microsoft.Data.Sqlite;
 
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>The effects of one transaction of the <see cref="RecordStore"/>.</summary>
 internal sealed class RecordCommit

@@ -1,11 +1,11 @@
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence.SharedTables;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Microsoft.Data.Sqlite;
 
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>The properties of a record that decide its status.</summary>
 internal sealed record RecordHeader(string Id, string Type, string Author, string Slot, RecordStatus Status)

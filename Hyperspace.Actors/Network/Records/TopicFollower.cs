@@ -1,10 +1,10 @@
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
 
-namespace Hyperspace.Actors.Records;
+namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>Subscribes to the gossip topics of one kind while their subjects are in use and their budgets last. This type is thread-safe.</summary>
 internal sealed class TopicFollower(RecordKind kind, PublicNetwork network, Action<SignedEnvelope> deliver, CancellationToken stopping)

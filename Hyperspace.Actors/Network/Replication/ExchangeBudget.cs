@@ -1,6 +1,6 @@
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Replication;
+namespace Hyperspace.Actors.Network.Replication;
 
 /// <summary>A token bucket of bytes or requests that starts full and refills in one day. This type is not thread-safe.</summary>
 internal sealed class ExchangeBudget(double perDay)

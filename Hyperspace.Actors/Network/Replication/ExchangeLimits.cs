@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Network.Indexing;
 
-namespace Hyperspace.Actors.Replication;
+namespace Hyperspace.Actors.Network.Replication;
 
 /// <summary>The limits that apply to exchanging every kind of public record.</summary>
 internal static class ExchangeLimits

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Replication;
+namespace Hyperspace.Actors.Network.Replication;
 
 /// <summary>
 /// Orders the items of a size-limited set so that no author can crowd out the others. Every author's first item comes before any author's second item. If an

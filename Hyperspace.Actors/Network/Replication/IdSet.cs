@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using Google.Protobuf;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Replication;
+namespace Hyperspace.Actors.Network.Replication;
 
 /// <summary>
 /// An immutable sorted set of record ids. It computes a fingerprint for any range of ids, so that two peers can find out where their sets differ.

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Replication;
+namespace Hyperspace.Actors.Network.Replication;
 
 /// <summary>
 /// An immutable set of the most recently added ids. The set always retains a configured minimum number of ids. Older ids are discarded in bulk, so the set can

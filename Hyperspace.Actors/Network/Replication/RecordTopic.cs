@@ -1,7 +1,7 @@
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p.PubSub;
 
-namespace Hyperspace.Actors.Replication;
+namespace Hyperspace.Actors.Network.Replication;
 
 /// <summary>A function that verifies and parses a message received on a gossip topic. The function must have no side effects.</summary>
 /// <param name="topic">The topic on which the message arrived.</param>

@@ -1,8 +1,8 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Replication;
+namespace Hyperspace.Actors.Network.Replication;
 
 /// <summary>
 /// The state machine that finds and requests the records that a neighbor has and this peer lacks. The two peers compare fingerprints of id ranges. A range

@@ -3,7 +3,7 @@ using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Replication;
+namespace Hyperspace.Actors.Network.Replication;
 
 /// <summary>Syncs a set of records with a neighbor, and limits the duration of the sync.</summary>
 /// <param name="rpc">The RPC client for calling neighbors.</param>

@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Replication;
+namespace Hyperspace.Actors.Network.Replication;
 
 /// <summary>Serves sync requests from neighbors, with a limit on concurrent requests.</summary>
 /// <param name="parser">The request parser.</param>

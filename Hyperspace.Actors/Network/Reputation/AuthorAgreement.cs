@@ -1,6 +1,6 @@
 using Hyperspace.Contracts.Reputation;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>A peer's published statement that an action succeeded or failed. This peer's own observations use the same type.</summary>
 /// <param name="Author">The id of the peer that observed the outcome.</param>

@@ -1,7 +1,7 @@
 using System.Numerics.Tensors;
 using Hyperspace.Contracts.Reputation;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>
 /// A summary of the successes and failures that one peer has published. It records whether each capability mostly succeeded or mostly failed for each search

@@ -1,6 +1,6 @@
 using Hyperspace.Contracts.Reputation;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>The rules that convert evidence to trust weights. For the rationale behind the constants, see docs/decisions, ADR-0023.</summary>
 internal static class AuthorTrustRules

@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Circles;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>Provides thread-safe access to the reputation actor's latest trust table. The user's decisions override the table's weights.</summary>
 /// <param name="self">This peer's id.</param>

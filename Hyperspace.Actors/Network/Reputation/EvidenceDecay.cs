@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>Reduces the weight of recorded calls and ratings exponentially with their age.</summary>
 internal static class EvidenceDecay

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>This peer's trust in other peers, as last computed by the reputation actor. Reads are thread-safe and cost one lookup.</summary>
 internal interface ITrust

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>Rules for a provider's reputation score, which ranges from 0 to 1.</summary>
 internal static class MinReputationFilter

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Hyperspace.Contracts.Reputation;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>The immutable evidence that the local peer has collected about one remote peer.</summary>
 internal sealed record PeerEvidence

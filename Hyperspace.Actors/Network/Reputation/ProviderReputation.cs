@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>The formula for a provider's reputation score.</summary>
 internal static class ProviderReputation

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>An immutable list of this peer's public ratings that are still in the index or count toward today's limits.</summary>
 /// <param name="OldestFirst">The ratings, in the order of publication.</param>

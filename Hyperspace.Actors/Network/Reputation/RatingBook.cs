@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>A payer's rating of a call, backed by the payee's receipt.</summary>
 /// <param name="ReceiptId">The id of the paid request. Each payment backs one rating.</param>

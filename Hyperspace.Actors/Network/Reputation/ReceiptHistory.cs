@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>An immutable list of the last <see cref="ReputationLimits.MaxReceipts"/> receipts for this peer's payments.</summary>
 /// <param name="OldestFirst">The receipts, oldest first.</param>

@@ -1,6 +1,6 @@
 using Akka.Actor;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>
 /// Limits the journal space that strangers can use. Above the quota, their evidence is applied in memory and is persisted only with the next snapshot. A

@@ -1,20 +1,20 @@
 using Akka.Actor;
 using Akka.Persistence;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>
 /// The persistent actor that collects evidence about remote peers and uses it to update <see cref="CurrentTrust"/>. The evidence about a peer consists of

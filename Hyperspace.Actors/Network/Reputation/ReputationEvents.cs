@@ -1,7 +1,7 @@
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>An event in the reputation journal.</summary>
 internal interface IReputationEvent

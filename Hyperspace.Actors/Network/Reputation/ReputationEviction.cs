@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>
 /// Decides which reputation data to evict. Ratings from untrusted peers do not protect an entry from eviction. An attacker's fake peers and ratings therefore

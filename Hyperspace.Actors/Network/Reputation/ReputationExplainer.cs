@@ -1,7 +1,7 @@
 using System.Globalization;
 using Hyperspace.Contracts.Reputation;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>Builds a human-readable explanation of a peer's reputation.</summary>
 internal static class ReputationExplainer

@@ -1,17 +1,17 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Reputation;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>Extension methods that add reputation tracking to a peer.</summary>
 public static class ReputationExtensions

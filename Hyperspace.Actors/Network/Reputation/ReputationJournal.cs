@@ -1,11 +1,11 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Reputation.Journal;
+using Hyperspace.Actors.Network.Reputation.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>A snapshot of the reputation state. Use <see cref="Restore"/> to convert it back.</summary>
 internal sealed record ReputationSnapshot(IReadOnlyDictionary<string, PeerEvidence> Peers, IReadOnlyList<SignedReceipt> Receipts)

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>The limits on the amount of reputation data that a peer retains, publishes and fetches.</summary>
 internal static class ReputationLimits

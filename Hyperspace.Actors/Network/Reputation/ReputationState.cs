@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>
 /// The immutable evidence that this peer has collected about other peers. The <see cref="TrustTable"/> is computed from this evidence. The numbers of peers and

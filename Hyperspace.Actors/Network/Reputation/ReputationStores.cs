@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Persistence;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>Declares the journal format in which ratings and trust are stored.</summary>
 public static class ReputationStores

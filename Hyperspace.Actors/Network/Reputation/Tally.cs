@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>The counts of positive and negative outcomes. Counts can be fractional because they decay over time.</summary>
 internal readonly record struct Tally(double For, double Against)

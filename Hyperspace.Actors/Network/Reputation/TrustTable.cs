@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
-using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
 
-namespace Hyperspace.Actors.Reputation;
+namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>An immutable snapshot of the trust weight and reputation of every peer, computed from all evidence at one point in time.</summary>
 internal sealed class TrustTable

@@ -1,15 +1,15 @@
 using System.Net.Sockets;
 using Akka.Actor;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Switch;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>
 /// Keeps this peer connected to the network. The actor dials the bootstrap peers at startup, and redials any disconnected bootstrap peer with backoff. The

@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Switch;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>Selects the connectivity step that explains a failure, and describes its remedy. This type does no I/O.</summary>
 /// <param name="steps">The latest result of each step.</param>

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Hyperspace.Libp2p.Multiformats;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>Tracks failed dials by address to throttle logging. Repeated failures with the same reason are logged less and less often.</summary>
 /// <param name="ByAddress">The latest failure reason for each address and the number of consecutive times it occurred.</param>

@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>
 /// Lets other actors publish and subscribe to gossip topics. Subscriptions survive a restart of this actor. Delivery is best effort. While a

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>
 /// The reduced limits of a peer started with <c>--profile light</c>. That profile is for peers that share a laptop or single-board computer with other

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Libp2p.Switch;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>
 /// The network settings for a peer with the <see cref="PeerProfile.Light"/> profile. Such a peer receives the messages of the topics that it subscribes to, but

@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>
 /// Forwards the connection events of neighbors to an observer. A connected peer that becomes a neighbor, for example by joining a circle, is reported as

@@ -1,7 +1,7 @@
 using System.Collections.ObjectModel;
 using System.Net;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Ping;
@@ -9,7 +9,7 @@ using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Libp2p.Switch;
 using Hyperspace.Libp2p.Traffic;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>
 /// The view of the switch that gossip, the Hyperspace DHT, RPC and the actors use. It lists only neighbors: peers that run a Hyperspace protocol. IPFS nodes

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Libp2p.Switch;
 using Microsoft.Extensions.Hosting;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>
 /// Starts the network before the actors start, and stops the network after the actors stop. As a result, no actor ever uses a closed network. The protocols are

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.GossipSub;
@@ -12,7 +12,7 @@ using Hyperspace.Libp2p.Switch;
 using Hyperspace.Libp2p.Traffic;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>The libp2p protocols that this peer runs over its connections. They are created and disposed together.</summary>
 /// <param name="Ping">The ping service, which measures round-trip times.</param>

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Libp2p.AutoNat;
 using Hyperspace.Libp2p.Relay;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>The share of the network's work that this peer takes on. This type does no I/O.</summary>
 /// <param name="ServesDht">Whether this peer acts as a DHT server, and therefore as an index peer, as long as it is within its traffic cap.</param>

@@ -1,10 +1,10 @@
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Libp2p.Kademlia;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Switch;
 using Microsoft.Extensions.Hosting;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>Applies this peer's <see cref="NetworkRole"/> to the DHT, the connection limits and the traffic cap whenever it changes.</summary>
 internal sealed class NetworkRoleService(Libp2pSwitch network, NetworkProtocols protocols, PeerOptions options, TimeProvider time) : IHostedService, IDisposable

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Libp2p.AutoNat;
 using Hyperspace.Libp2p.HolePunch;
 using Hyperspace.Libp2p.Keys;
@@ -9,7 +9,7 @@ using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Libp2p.Switch;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>
 /// Makes this peer reachable by other peers. AutoNAT determines whether other peers can dial this peer directly. If direct dials fail, other peers connect

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.AutoNat;
@@ -9,7 +9,7 @@ using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Libp2p.Switch;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>
 /// Decides whether this peer uses relays or acts as a relay. A peer that is not publicly reachable reserves slots on relays. A peer with the Full profile

@@ -1,9 +1,9 @@
 using System.Text;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>
 /// Stores the list of recently connected peers (<see cref="RecentPeers"/>) in a small file. Storage is best effort, because this peer can run without the

@@ -1,6 +1,6 @@
 using System.Text;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rendezvous;
@@ -8,7 +8,7 @@ using Hyperspace.Libp2p.Switch;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>Runs the <see cref="RendezvousService"/> if this peer joins the network, with the topics that its network mode allows.</summary>
 internal sealed class PublicRendezvous(Libp2pSwitch network, PeerOptions options, TimeProvider time, ILoggerFactory loggers) : IRendezvous, IHostedService

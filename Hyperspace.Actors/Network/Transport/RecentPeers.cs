@@ -3,7 +3,7 @@ using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Multiformats;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>
 /// The peers that this peer was recently connected to, newest first. The list is used to rejoin the network without a bootstrap peer, and holds at most

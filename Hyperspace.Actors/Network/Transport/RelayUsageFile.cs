@@ -1,12 +1,12 @@
 using System.Globalization;
 using System.Text;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Libp2p.Switch;
 using Hyperspace.Libp2p.Traffic;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>Stores the day's use of the relay cap and of the relay budget, across restarts and failovers. A crash loses the latest growth.</summary>
 internal sealed class RelayUsageFile(Libp2pSwitch network, PeerOptions options, TimeProvider time, ILogger<RelayUsageFile> logger)

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Libp2p.Kademlia;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>Stores a DHT routing table in the data directory or in the given database. Only a changed table is written.</summary>
 internal sealed class RoutingTableFile(string dataDirectory, string fileName = RoutingTableFile.FileName, DatabaseOptions? database = null) : IRoutingTableStore

@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>Decides which RPC methods a stranger may call, before the request's payload is read. A method that is not listed here is denied.</summary>
 internal sealed class RpcPolicy(ISwitch network, bool servesOnlyMembers, PublicOffersSource getOffers)

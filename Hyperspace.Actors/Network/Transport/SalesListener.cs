@@ -2,11 +2,11 @@ using System.Net;
 using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Event;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p.Keys;
@@ -15,7 +15,7 @@ using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Libp2p.Switch;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>A member's libp2p listener, which serves only <c>tool.purchase</c>. Its key is never stored, and lasts until the member leaves.</summary>
 internal sealed class SalesListener : IAsyncDisposable

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Traffic;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>Classifies this peer's RPC methods and gossip topics for the traffic meter and <c>--max-traffic</c>.</summary>
 internal static class TrafficPolicy

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>The concurrency and queue limits for network requests from actors.</summary>
 internal static class TransportLimits

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Persistence;
 
-namespace Hyperspace.Actors.Transport;
+namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>Declares the persistent data of the network transport.</summary>
 public static class TransportStores

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Tasks.Common;
+namespace Hyperspace.Actors.Recursive.Common;
 
 /// <summary>The registry keys of the actors that are internal to task execution.</summary>
 internal static class TaskActorKeys

@@ -2,7 +2,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Hyperspace.Actors.Tasks.Common;
+namespace Hyperspace.Actors.Recursive.Common;
 
 /// <summary>Serializes task JSON without escaping non-ASCII characters, because each escape takes six bytes.</summary>
 internal static class TaskJson

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Tasks.Common;
+namespace Hyperspace.Actors.Recursive.Common;
 
 /// <summary>The size, concurrency and time limits of tasks.</summary>
 internal static class TaskLimits

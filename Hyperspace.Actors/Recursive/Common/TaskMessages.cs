@@ -1,6 +1,6 @@
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks.Common;
+namespace Hyperspace.Actors.Recursive.Common;
 
 /// <summary>Internal messages that are sent to task actors.</summary>
 internal static class TaskMessages

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks.Common;
+namespace Hyperspace.Actors.Recursive.Common;
 
 /// <summary>
 /// Identifies the caller and the task that a worker's assignment comes from. The <paramref name="Peer"/> value can be trusted, because it is set by the peer

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Hyperspace.Contracts.Tools;
 
-namespace Hyperspace.Actors.Tasks.Execution;
+namespace Hyperspace.Actors.Recursive.Execution;
 
 /// <summary>The retry and progress state of a step.</summary>
 internal sealed record ActiveStep

@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Tasks.Execution;
+namespace Hyperspace.Actors.Recursive.Execution;
 
 /// <summary>Decides what happens after a step fails: either another worker retries it, or the whole task fails.</summary>
 internal static class StepRetryPolicy

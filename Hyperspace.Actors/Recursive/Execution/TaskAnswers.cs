@@ -1,11 +1,11 @@
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks.Execution;
+namespace Hyperspace.Actors.Recursive.Execution;
 
 /// <summary>Validates and parses the answers to workers' questions and to approvals.</summary>
 internal static class TaskAnswers

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Tasks.Listing;
+using Hyperspace.Actors.Recursive.Listing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
-namespace Hyperspace.Actors.Tasks.Execution;
+namespace Hyperspace.Actors.Recursive.Execution;
 
 /// <summary>An action that <see cref="TaskExecution"/> requests and the task's actor executes.</summary>
 internal interface ITaskEffect;

@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks.Execution;
+namespace Hyperspace.Actors.Recursive.Execution;
 
 /// <summary>Decides how steps and tasks end: with a worker's result, an exceeded limit, a timeout or a reused result.</summary>
 internal static class TaskEndings

@@ -3,7 +3,7 @@ using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
-namespace Hyperspace.Actors.Tasks.Execution;
+namespace Hyperspace.Actors.Recursive.Execution;
 
 /// <summary>A task event that is persisted to the journal.</summary>
 internal interface ITaskEvent;

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
-namespace Hyperspace.Actors.Tasks.Execution;
+namespace Hyperspace.Actors.Recursive.Execution;
 
 /// <summary>The result of settling a task: the cost, whether the task read private files, and whether refunds are pending.</summary>
 internal sealed record TaskSettlement(Amount Spent, bool IsPrivate, bool MayBeRefunded = false);

@@ -1,14 +1,14 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Tasks.Common;
-using Hyperspace.Actors.Tasks.Plans;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks.Execution;
+namespace Hyperspace.Actors.Recursive.Execution;
 
 /// <summary>Converts a task's state to a view for callers, and to a recorded run from which peers learn.</summary>
 internal static class TaskProjections

@@ -1,10 +1,10 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks.Execution;
+namespace Hyperspace.Actors.Recursive.Execution;
 
 /// <summary>Decides the effects of workers' questions, of approvals and of their answers. A task stores a copy of each subtask's open questions.</summary>
 internal static class TaskQuestions

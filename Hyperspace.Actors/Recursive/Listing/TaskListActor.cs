@@ -1,14 +1,14 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Akka.Persistence;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks.Listing;
+namespace Hyperspace.Actors.Recursive.Listing;
 
 /// <summary>The messages exchanged between task actors and the task list.</summary>
 internal static class TaskListMessages

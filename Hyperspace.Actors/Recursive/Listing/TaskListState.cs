@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks.Listing;
+namespace Hyperspace.Actors.Recursive.Listing;
 
 /// <summary>A task list event that is persisted to the journal.</summary>
 internal interface ITaskListEvent;

@@ -1,9 +1,9 @@
 using System.Text;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Models;
-using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
@@ -11,7 +11,7 @@ using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Microsoft.Extensions.AI;
 
-namespace Hyperspace.Actors.Tasks.Plans;
+namespace Hyperspace.Actors.Recursive.Plans;
 
 /// <summary>
 /// Uses the configured language model to split a task into steps that the known workers can perform. The model's output is validated like any other plan. If

@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 
-namespace Hyperspace.Actors.Tasks.Plans;
+namespace Hyperspace.Actors.Recursive.Plans;
 
 /// <summary>Parses and validates a plan, so that an invalid plan is rejected before anything is spent.</summary>
 internal static class PlanReader

@@ -1,10 +1,10 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Tasks.Plans;
+namespace Hyperspace.Actors.Recursive.Plans;
 
 /// <summary>
 /// Resolves references in a step's input. <c>{"$from": "find.output.title"}</c> refers to a field in the output of step "find", and <c>{"$from": "input"}</c>

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Contracts.Money;
 
-namespace Hyperspace.Actors.Tasks.Plans;
+namespace Hyperspace.Actors.Recursive.Plans;
 
 /// <summary>Specifies how a step is executed.</summary>
 internal enum StepKind

@@ -4,12 +4,12 @@ using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Hosting;
 using Google.Protobuf;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Replication;
-using Hyperspace.Actors.Reputation;
-using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
@@ -19,7 +19,7 @@ using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Tasks.Routing;
+namespace Hyperspace.Actors.Recursive.Routing;
 
 /// <summary>Sends and receives the task messages other than tool calls: offers, bids, heartbeats, progress reports and cancellations.</summary>
 internal sealed class TaskNetwork(

@@ -1,7 +1,7 @@
 using System.Threading.Channels;
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
@@ -9,7 +9,7 @@ using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
 
-namespace Hyperspace.Actors.Tasks.Routing;
+namespace Hyperspace.Actors.Recursive.Routing;
 
 /// <summary>A task offer that passed verification.</summary>
 /// <param name="Caller">The peer that offered the task.</param>

@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Tasks.Routing;
+namespace Hyperspace.Actors.Recursive.Routing;
 
 /// <summary>
 /// Detects lost workers. The calling peer sends heartbeats, and the worker's peer responds even while the work is running. Any response counts as a sign of

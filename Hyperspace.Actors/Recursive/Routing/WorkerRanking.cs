@@ -1,6 +1,6 @@
 using Hyperspace.Contracts.Tools;
 
-namespace Hyperspace.Actors.Tasks.Routing;
+namespace Hyperspace.Actors.Recursive.Routing;
 
 /// <summary>
 /// Chooses the cheapest worker that could be the best one: each is rated by an upper confidence bound on its score. A worker is therefore tried in

@@ -1,10 +1,10 @@
 using Akka.Actor;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Tasks.Common;
-using Hyperspace.Actors.Tasks.Execution;
-using Hyperspace.Actors.Tasks.Plans;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Execution;
+using Hyperspace.Actors.Recursive.Plans;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -14,7 +14,7 @@ using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Tasks.Routing;
+namespace Hyperspace.Actors.Recursive.Routing;
 
 /// <summary>
 /// Selects the worker for a step. Among the known workers that have spare capacity, the one with the best track record for the task type is chosen.

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Recursive.Common;
 
-namespace Hyperspace.Actors.Tasks.Workers;
+namespace Hyperspace.Actors.Recursive.Workers;
 
 /// <summary>
 /// Limits the number of task offers that a worker receives. A popular task type produces too many offers, so the worker unsubscribes from the task topics.

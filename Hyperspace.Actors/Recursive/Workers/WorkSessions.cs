@@ -1,14 +1,14 @@
 using System.Security.Cryptography;
 using System.Text;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks.Workers;
+namespace Hyperspace.Actors.Recursive.Workers;
 
 /// <summary>The session in which an agent handles a work item.</summary>
 /// <param name="WorkId">The id of the work item, as given to the agent.</param>

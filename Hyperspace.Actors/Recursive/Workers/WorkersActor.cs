@@ -1,12 +1,12 @@
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Tasks.Common;
-using Hyperspace.Actors.Tasks.Listing;
-using Hyperspace.Actors.Tasks.Routing;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Listing;
+using Hyperspace.Actors.Recursive.Routing;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -17,7 +17,7 @@ using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Tasks.Workers;
+namespace Hyperspace.Actors.Recursive.Workers;
 
 /// <summary>
 /// Manages the local agents that execute tasks. Each task type that they serve is registered as a tool of this peer. Other peers can then discover it, pay for

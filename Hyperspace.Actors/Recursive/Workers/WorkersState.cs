@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Tasks.Workers;
+namespace Hyperspace.Actors.Recursive.Workers;
 
 /// <summary>An agent that serves one task type.</summary>
 internal sealed record Worker(IActorRef Agent, string TaskType, int MaxConcurrency);

@@ -6,16 +6,16 @@ using Akka.Cluster.Tools.Singleton;
 using Akka.DistributedData;
 using Akka.Event;
 using Akka.Hosting;
-using Hyperspace.Actors.Cluster.Forwarding;
-using Hyperspace.Actors.Cluster.Membership;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Cluster.Forwarding;
+using Hyperspace.Actors.Runtime.Cluster.Membership;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Cluster;
+namespace Hyperspace.Actors.Runtime.Cluster;
 
 /// <summary>Extension methods that make a process the leader or a member of a cluster (ADR-0066).</summary>
 internal static class ClusterExtensions

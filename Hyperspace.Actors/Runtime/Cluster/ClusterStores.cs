@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Cluster;
+namespace Hyperspace.Actors.Runtime.Cluster;
 
 /// <summary>Declares the files in the data directory that a peer needs when it uses a database or runs as several processes.</summary>
 public static class ClusterStores

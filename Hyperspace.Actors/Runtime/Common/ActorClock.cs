@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Actor.Setup;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>Gives an actor system the peer's clock.</summary>
 internal sealed class ClockSetup(TimeProvider time) : Setup

@@ -3,7 +3,7 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>The progress of a long-running operation.</summary>
 /// <param name="Description">A description of the operation, for example "Indexing the documents of /docs".</param>

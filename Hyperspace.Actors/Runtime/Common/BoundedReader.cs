@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Unicode;
 
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>Reads untrusted message bodies up to a size limit, regardless of their declared length.</summary>
 public static class BoundedReader

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>
 /// A read-only stream that inspects bytes before returning them to the reader, so that reading can be aborted if a body is too large. This stream takes

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>Counts the process's disk operations that run outside the thread pool. The test network advances time only while none is pending.</summary>
 public static class DiskWork

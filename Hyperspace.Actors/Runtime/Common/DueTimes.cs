@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>Checks whether a time is due, even if the system clock was set back.</summary>
 internal static class DueTimes

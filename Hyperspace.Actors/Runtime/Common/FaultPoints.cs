@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>
 /// Injects crashes for recovery tests by killing the process at named points in the code, as with <c>kill -9</c>. To enable fault injection, set the

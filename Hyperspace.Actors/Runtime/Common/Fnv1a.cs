@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>The 32-bit FNV-1a hash, which is stable across peers and versions.</summary>
 internal static class Fnv1a

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>The daily budget for background traffic that <c>--max-traffic</c> sets.</summary>
 public interface ITrafficBudget

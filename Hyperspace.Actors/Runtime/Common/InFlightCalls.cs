@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>
 /// Counts in-flight calls, so that shutdown can wait for the calls to complete before stopping the services that they depend on. This type is thread-safe.

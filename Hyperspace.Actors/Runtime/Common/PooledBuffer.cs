@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>A growing buffer of pooled memory, so that building a large message leaves no garbage. This type is not thread-safe.</summary>
 public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable

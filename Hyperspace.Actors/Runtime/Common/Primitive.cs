@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>A part of the peer that has its own actor hierarchy, at <c>/user/NAME</c>, and its own line in the health report.</summary>
 public enum Primitive

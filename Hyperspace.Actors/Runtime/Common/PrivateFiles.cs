@@ -1,6 +1,6 @@
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>Creates directories and files that only their owner can access. On Windows, they inherit the permissions of the parent directory instead.</summary>
 public static class PrivateFiles

@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>
 /// Holds this process's status and the last known status of the leader. Twice a second, a heartbeat writes this process's status to the database and reads the

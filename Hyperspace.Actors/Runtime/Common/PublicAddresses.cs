@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>
 /// Protects against server-side request forgery (SSRF). Requests to untrusted URLs may connect only to globally routable unicast addresses (RFC 6890).

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>
 /// The base class of read-only streams that transform or inspect bytes before returning them to the reader. The stream takes ownership of

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>Formats URLs for logs and errors. <see cref="Uri.GetLeftPart"/> is unsuitable because it keeps <c>user:password@</c>.</summary>
 internal static class RedactedUrls

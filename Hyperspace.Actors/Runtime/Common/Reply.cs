@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>
 /// The result of a request: either a value of type <typeparamref name="T"/> or a <see cref="Contracts.Refusal"/>. Do not send this type to an actor directly;

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>Creates self-signed certificates. Such a certificate is trusted because it exactly matches a pinned copy, not because of its issuer.</summary>
 public static class SelfSignedCertificate

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>
 /// A wall clock that ignores a very large jump of the system clock until the jump has lasted for a while. If the system clock were briefly a year ahead,

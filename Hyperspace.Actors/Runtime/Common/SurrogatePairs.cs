@@ -1,6 +1,6 @@
 using System.Buffers.Text;
 
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>
 /// Repairs unpaired surrogates in JSON, such as <c>"\ud83d"</c>. They occur when a program truncates a string in the middle of a UTF-16 surrogate pair. Such an

@@ -2,7 +2,7 @@ using Akka.Event;
 using Hyperspace.Libp2p;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>Extension methods that give an owner to a task that no caller awaits. A discarded task would fail silently.</summary>
 public static partial class TaskLogging

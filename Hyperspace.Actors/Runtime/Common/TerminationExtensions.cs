@@ -1,6 +1,6 @@
 using Akka.Actor;
 
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>Extension methods that close shared resources after the last actor has stopped.</summary>
 internal static class TerminationExtensions

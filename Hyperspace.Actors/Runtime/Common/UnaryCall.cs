@@ -1,7 +1,7 @@
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>
 /// Makes a unary call to another peer, like <see cref="RpcUnary.CallUnaryAsync"/>. Unlike that method, this delegate also works in a process that has no direct

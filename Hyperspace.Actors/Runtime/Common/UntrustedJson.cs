@@ -4,7 +4,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>Sanitizes JSON from tools and other peers before it is embedded in this peer's messages.</summary>
 internal static class UntrustedJson

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Configuration;
+namespace Hyperspace.Actors.Runtime.Configuration;
 
 /// <summary>The configuration of an EVM chain on which this peer settles payments.</summary>
 public sealed record ChainOptions

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Hyperspace.Actors.Configuration;
+namespace Hyperspace.Actors.Runtime.Configuration;
 
 /// <summary>The endpoint on which a process listens for other actor systems.</summary>
 /// <param name="Host">An IP address or host name of this machine that the other systems can reach.</param>

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Configuration;
+namespace Hyperspace.Actors.Runtime.Configuration;
 
 /// <summary>The one version of a peer's stored data. It applies to the data directory, to its backups and to a cluster's database.</summary>
 public static class DataVersion

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 
-namespace Hyperspace.Actors.Configuration;
+namespace Hyperspace.Actors.Runtime.Configuration;
 
 /// <summary>Options for storing a peer's journals in a PostgreSQL database instead of in files in the data directory.</summary>
 /// <param name="Url">The URL of the database.</param>

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Configuration;
+namespace Hyperspace.Actors.Runtime.Configuration;
 
 /// <summary>
 /// The URL of a PostgreSQL database, in the form <c>postgres://user:password@host:5432/name?sslmode=require</c>. The password never appears in the string

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Configuration;
+namespace Hyperspace.Actors.Runtime.Configuration;
 
 /// <summary>The limits on the escrow deposits with which this peer pays strangers.</summary>
 public sealed record DepositOptions

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 
-namespace Hyperspace.Actors.Configuration;
+namespace Hyperspace.Actors.Runtime.Configuration;
 
 /// <summary>The HTTP API that a model endpoint implements.</summary>
 public enum ModelWire

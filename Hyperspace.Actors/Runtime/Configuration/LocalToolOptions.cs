@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Configuration;
+namespace Hyperspace.Actors.Runtime.Configuration;
 
 /// <summary>Options for the built-in tools, which are available to a peer's own agents without registration.</summary>
 public sealed record LocalToolOptions

@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Matrix;
 
-namespace Hyperspace.Actors.Configuration;
+namespace Hyperspace.Actors.Runtime.Configuration;
 
 /// <summary>Options for the remote sources that <c>matrix.search</c> falls back to when no local capability matches well.</summary>
 public sealed record MatrixOptions

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Configuration;
+namespace Hyperspace.Actors.Runtime.Configuration;
 
 /// <summary>Options for this peer's part in the distributed memory, which stores agents' notes across the network.</summary>
 public sealed record MemoryOptions

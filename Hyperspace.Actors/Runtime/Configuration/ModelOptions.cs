@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Configuration;
+namespace Hyperspace.Actors.Runtime.Configuration;
 
 /// <summary>Options for buying model requests from other peers.</summary>
 public sealed record ModelOptions

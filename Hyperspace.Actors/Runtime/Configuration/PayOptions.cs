@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Hyperspace.Actors.Configuration;
+namespace Hyperspace.Actors.Runtime.Configuration;
 
 /// <summary>Options for selling this peer's priced tools to HTTP clients that pay with MPP or x402.</summary>
 public sealed record PayOptions

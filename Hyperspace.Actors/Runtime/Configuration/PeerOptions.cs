@@ -2,7 +2,7 @@ using System.Net;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Relay;
 
-namespace Hyperspace.Actors.Configuration;
+namespace Hyperspace.Actors.Runtime.Configuration;
 
 /// <summary>The parts of the protocol that a peer serves.</summary>
 public enum PeerProfile

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Configuration;
+namespace Hyperspace.Actors.Runtime.Configuration;
 
 /// <summary>Options for deleting old records. Notes, lessons, exemplars and account balances never expire.</summary>
 public sealed record RetentionOptions

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Configuration;
+namespace Hyperspace.Actors.Runtime.Configuration;
 
 /// <summary>The folders in which coding agents look for skills.</summary>
 /// <param name="Installed">The folders to which skills are installed. Together they reach every supported client.</param>

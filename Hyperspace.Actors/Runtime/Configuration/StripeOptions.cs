@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Configuration;
+namespace Hyperspace.Actors.Runtime.Configuration;
 
 /// <summary>The Stripe account that is used for card payments.</summary>
 /// <param name="SecretKey">The account's secret or restricted key, for example <c>sk_live_…</c>. The key never appears in logs, responses or journals.</param>

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Engine;
+namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>
 /// The keys under which actors are stored in the <c>ActorRegistry</c>. Features look up each other's actors by key and communicate with messages defined in

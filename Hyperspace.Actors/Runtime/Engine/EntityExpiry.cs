@@ -1,9 +1,9 @@
 using Akka.Actor;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Engine;
+namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>A command that prepares an idle entity for deletion. The reply is <see cref="ExpiryDecision"/>.</summary>
 internal interface IExpireCommand

@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Engine;
+namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>
 /// The single-process equivalent of a shard region. An entity starts when the first message for its id arrives. To stop, an entity sends

@@ -1,7 +1,7 @@
 using Akka.Configuration;
 using Akka.Dispatch;
 
-namespace Hyperspace.Actors.Engine;
+namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>
 /// Runs actors on the thread pool in the order in which they became ready. Under load, a mailbox fills while it waits, so its messages share a turn and a

@@ -1,6 +1,6 @@
 using Akka.Actor;
 
-namespace Hyperspace.Actors.Engine;
+namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>
 /// The events that an actor has applied but not yet persisted, and the replies and effects that wait for them. One batch is written while the next one fills.

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Engine;
+namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>
 /// An actor that registers its message handlers in the constructor with <see cref="Receive{T}"/>. Each message goes to the first matching handler. This class

@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Event;
 
-namespace Hyperspace.Actors.Engine;
+namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>Published to the event stream when an actor stops because its journal failed.</summary>
 /// <param name="Actor">The actor that stopped. Its children stop with it.</param>

@@ -2,10 +2,10 @@ using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Event;
 using Akka.Persistence;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Engine;
+namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>
 /// The base class of this peer's persistent actors. If a write fails, the waiting caller receives <see cref="WriteFailedReply"/>. Saving a snapshot deletes

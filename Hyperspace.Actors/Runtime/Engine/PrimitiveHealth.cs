@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Engine;
+namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>A root actor's reply to a health probe.</summary>
 /// <param name="Faults">The faults of the root's children and stores. Empty if the primitive is healthy.</param>

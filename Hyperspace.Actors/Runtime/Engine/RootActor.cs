@@ -1,8 +1,8 @@
 using Akka.Actor;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Engine;
+namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>
 /// The parent of a primitive's actors. It supervises them, and answers <see cref="HealthProbe"/> with a <see cref="PrimitiveHealth"/> for them and the

@@ -2,11 +2,11 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Hosting;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Engine;
+namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>Extension methods that start actors under the root of their <see cref="Primitive"/> (ADR-0085).</summary>
 public static class RootExtensions

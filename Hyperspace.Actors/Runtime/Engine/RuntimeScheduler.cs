@@ -4,7 +4,7 @@ using Akka.Dispatch;
 using Akka.Event;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Engine;
+namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>
 /// An Akka scheduler on the peer's clock, which wakes the process only when an action is due. Akka's default scheduler polls many times a second.

@@ -1,7 +1,7 @@
 using Akka.Configuration;
 using Akka.Dispatch;
 
-namespace Hyperspace.Actors.Engine;
+namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>
 /// Runs an idle actor on the thread that sends it a message, which saves waking a pool thread. The mailbox still delivers one message at a time, in order. Use

@@ -1,6 +1,6 @@
 using Akka.Cluster.Sharding;
 
-namespace Hyperspace.Actors.Engine;
+namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>
 /// The message that tells an entity to stop. It is sent when the entity's region or shard shuts down, or in response to <see cref="Passivate"/>. Every entity

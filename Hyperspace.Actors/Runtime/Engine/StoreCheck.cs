@@ -1,9 +1,9 @@
 using Akka.Actor;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence;
 
-namespace Hyperspace.Actors.Engine;
+namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>Checks that a database is writable, for the root of its <see cref="DataFile.Owner"/>.</summary>
 internal sealed class StoreCheck(DataFile file, PeerOptions options, TimeProvider time)

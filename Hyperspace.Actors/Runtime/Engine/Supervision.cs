@@ -2,9 +2,9 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Akka.Pattern;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 
-namespace Hyperspace.Actors.Engine;
+namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>Helpers for supervising and restarting actors.</summary>
 internal static class Supervision

@@ -3,7 +3,7 @@ using Nethereum.ABI.EIP712;
 using Nethereum.ABI.FunctionEncoding.Attributes;
 using Nethereum.Signer.EIP712;
 
-namespace Hyperspace.Actors.Evm;
+namespace Hyperspace.Actors.Runtime.Evm;
 
 /// <summary>
 /// Computes EIP-712 digests of fixed struct types with Nethereum (ADR-0002). A type has a <see cref="StructAttribute"/>, and each member has a

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Evm;
+namespace Hyperspace.Actors.Runtime.Evm;
 
 /// <summary>Encodes and parses bytes in the EVM hex format: <c>0x</c> followed by two hex digits per byte.</summary>
 public static class Hex

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Evm;
+namespace Hyperspace.Actors.Runtime.Evm;
 
 /// <summary>The operations that a secp256k1 implementation must provide. All implementations must produce byte-identical signatures.</summary>
 internal interface ISecp256k1

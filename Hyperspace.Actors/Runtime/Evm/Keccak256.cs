@@ -1,6 +1,6 @@
 using Org.BouncyCastle.Crypto.Digests;
 
-namespace Hyperspace.Actors.Evm;
+namespace Hyperspace.Actors.Runtime.Evm;
 
 /// <summary>Computes Keccak-256 hashes as the EVM does. The result differs from SHA3-256, because the FIPS 202 standard later changed the padding.</summary>
 internal static class Keccak256

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using NBitcoin.Secp256k1;
 
-namespace Hyperspace.Actors.Evm;
+namespace Hyperspace.Actors.Runtime.Evm;
 
 /// <summary>A managed secp256k1 implementation that uses NBitcoin's C# port of libsecp256k1, for machines without the native library.</summary>
 internal sealed class NBitcoinSecp256k1 : ISecp256k1

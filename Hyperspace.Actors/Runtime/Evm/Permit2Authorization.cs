@@ -1,7 +1,7 @@
 using System.Numerics;
 using Nethereum.ABI.FunctionEncoding.Attributes;
 
-namespace Hyperspace.Actors.Evm;
+namespace Hyperspace.Actors.Runtime.Evm;
 
 /// <summary>A Permit2 <c>PermitWitnessTransferFrom</c> message for x402's <c>upto</c> scheme. Addresses are 20 bytes.</summary>
 /// <param name="Transfer">The owner, the recipient, the maximum amount, the validity period and the nonce.</param>

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Evm;
+namespace Hyperspace.Actors.Runtime.Evm;
 
 /// <summary>Selects the secp256k1 implementation once, at startup: the bundled libsecp256k1, or NBitcoin's port if that does not load.</summary>
 internal static class Secp256k1

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Evm;
+namespace Hyperspace.Actors.Runtime.Evm;
 
 /// <summary>
 /// Validates that a signature is canonical, which prevents signature malleability. A canonical signature is the 65 bytes <c>r ‖ s ‖ v</c>. Both r and s must be

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Numerics;
 using Nethereum.ABI.FunctionEncoding.Attributes;
 
-namespace Hyperspace.Actors.Evm;
+namespace Hyperspace.Actors.Runtime.Evm;
 
 /// <summary>
 /// A token transfer that the token owner signs off chain and that any account can submit. It corresponds to this EIP-3009 type:

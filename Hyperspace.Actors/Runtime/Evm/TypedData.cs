@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Numerics;
 using System.Text;
 
-namespace Hyperspace.Actors.Evm;
+namespace Hyperspace.Actors.Runtime.Evm;
 
 /// <summary>
 /// Hashes EIP-712 structured data for a set of struct types. Pass integers as <see cref="BigInteger"/> or <see cref="ulong"/>, booleans as <see cref="bool"/>

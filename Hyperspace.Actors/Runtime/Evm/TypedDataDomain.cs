@@ -1,6 +1,6 @@
 using System.Numerics;
 
-namespace Hyperspace.Actors.Evm;
+namespace Hyperspace.Actors.Runtime.Evm;
 
 /// <summary>An EIP-712 domain. Only the non-null members are part of the domain's type.</summary>
 /// <param name="Name">The name of the signing domain.</param>

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Numerics;
 using System.Text.Json;
 
-namespace Hyperspace.Actors.Evm;
+namespace Hyperspace.Actors.Runtime.Evm;
 
 /// <summary>
 /// Reads EIP-712 data from JSON. An integer is a decimal string with an optional minus sign and no leading zeros or exponent. Integers up to 2^53 − 1 can also

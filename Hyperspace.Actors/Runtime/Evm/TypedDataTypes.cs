@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Hyperspace.Actors.Evm;
+namespace Hyperspace.Actors.Runtime.Evm;
 
 /// <summary>A member of an EIP-712 struct type.</summary>
 /// <param name="Name">The name of the member.</param>

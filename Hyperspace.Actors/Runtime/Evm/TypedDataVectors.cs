@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Evm;
+namespace Hyperspace.Actors.Runtime.Evm;
 
 /// <summary>
 /// Checks this EIP-712 implementation and the selected secp256k1 library against a file of test vectors. The file format is <c>{vectors:[{id, domain,

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Identity;
+namespace Hyperspace.Actors.Runtime.Identity;
 
 /// <summary>A hybrid logical timestamp: Unix milliseconds and a counter that orders events within the same millisecond.</summary>
 public readonly record struct HybridTime(ulong WallMs, uint Counter) : IComparable<HybridTime>

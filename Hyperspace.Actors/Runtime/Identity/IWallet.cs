@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Identity;
+namespace Hyperspace.Actors.Runtime.Identity;
 
 /// <summary>A secp256k1 key that signs 32-byte digests without exposing the private key.</summary>
 public interface IWallet

@@ -1,13 +1,13 @@
 using System.Buffers;
 using System.Numerics;
 using Google.Protobuf;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
 using Nethereum.ABI.FunctionEncoding.Attributes;
 
-namespace Hyperspace.Actors.Identity;
+namespace Hyperspace.Actors.Runtime.Identity;
 
 /// <summary>Proof that a peer ID and a wallet address belong together. Both keys have signed the proof, and both signatures have been verified.</summary>
 /// <param name="Peer">The ID of the bound peer.</param>

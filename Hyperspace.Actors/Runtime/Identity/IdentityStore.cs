@@ -1,12 +1,12 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Google.Protobuf;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Keys;
 
-namespace Hyperspace.Actors.Identity;
+namespace Hyperspace.Actors.Runtime.Identity;
 
 /// <summary>
 /// The exception that is thrown when a peer's identity files cannot be used. The message names the file and the remedy, and never contains a key.

@@ -1,13 +1,13 @@
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts;
 using Nethereum.KeyStore;
 using Nethereum.KeyStore.Crypto;
 using Nethereum.KeyStore.Model;
 
-namespace Hyperspace.Actors.Identity;
+namespace Hyperspace.Actors.Runtime.Identity;
 
 /// <summary>Encrypts and decrypts a wallet key in the Web3 Secret Storage format, version 3, which most Ethereum wallets import and export.</summary>
 public static class Keystore

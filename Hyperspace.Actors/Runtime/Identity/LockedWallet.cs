@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Identity;
+namespace Hyperspace.Actors.Runtime.Identity;
 
 /// <summary>An encrypted wallet that was loaded without its password. Only its address is available.</summary>
 /// <param name="Address">The wallet's 20-byte address.</param>

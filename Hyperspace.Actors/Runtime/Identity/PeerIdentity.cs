@@ -2,7 +2,7 @@ using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
 
-namespace Hyperspace.Actors.Identity;
+namespace Hyperspace.Actors.Runtime.Identity;
 
 /// <summary>A peer's identity: its Ed25519 key pair, its wallet, and the signed proof that the two belong together.</summary>
 /// <param name="Keys">The peer's key pair.</param>

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 
-namespace Hyperspace.Actors.Identity;
+namespace Hyperspace.Actors.Runtime.Identity;
 
 /// <summary>A wallet that holds its private key in process memory.</summary>
 public sealed class Secp256k1Wallet : IWallet

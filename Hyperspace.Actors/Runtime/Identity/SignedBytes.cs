@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using Hyperspace.Libp2p.Multiformats;
 
-namespace Hyperspace.Actors.Identity;
+namespace Hyperspace.Actors.Runtime.Identity;
 
 /// <summary>Builds the bytes that are signed with Ed25519. The encoding is deterministic and independent of any serializer.</summary>
 internal static class SignedBytes

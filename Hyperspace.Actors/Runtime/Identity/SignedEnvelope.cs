@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
 
-namespace Hyperspace.Actors.Identity;
+namespace Hyperspace.Actors.Runtime.Identity;
 
 /// <summary>A record with its author's signature. The signature, version, size and timestamps have been validated.</summary>
 /// <param name="Id">The SHA-256 hash of the signed bytes, in lowercase hex. The ID is the same on every peer.</param>

@@ -1,7 +1,7 @@
 using Hyperspace.Contracts.Circles;
 using Microsoft.Extensions.AI;
 
-namespace Hyperspace.Actors.Models;
+namespace Hyperspace.Actors.Runtime.Models;
 
 /// <summary>Chat options that carry the audience of the prompt. Only sellers in the audience receive it. An HTTP endpoint ignores the audience.</summary>
 internal sealed class AudienceChatOptions(Audience audience) : ChatOptions

@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Microsoft.Extensions.AI;
 
-namespace Hyperspace.Actors.Models;
+namespace Hyperspace.Actors.Runtime.Models;
 
 /// <summary>
 /// Adapts a mesh model to the Microsoft.Extensions.AI interfaces. It supports what the peer's own callers use: text messages, a temperature, an output limit

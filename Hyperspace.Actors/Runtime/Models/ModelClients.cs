@@ -1,12 +1,12 @@
 using System.ClientModel;
 using System.ClientModel.Primitives;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts.Inference;
 using Microsoft.Extensions.AI;
 using OllamaSharp;
 using OpenAI;
 
-namespace Hyperspace.Actors.Models;
+namespace Hyperspace.Actors.Runtime.Models;
 
 /// <summary>
 /// Creates the client that matches a model endpoint's API. The clients never retry, because their callers have a fallback for failed requests.

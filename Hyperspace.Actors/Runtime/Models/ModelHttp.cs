@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Http.Headers;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 
-namespace Hyperspace.Actors.Models;
+namespace Hyperspace.Actors.Runtime.Models;
 
 /// <summary>Creates HTTP clients for model endpoints. Each client sends the endpoint's API key and limits the size of responses.</summary>
 internal static class ModelHttp

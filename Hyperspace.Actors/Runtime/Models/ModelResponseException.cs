@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Models;
+namespace Hyperspace.Actors.Runtime.Models;
 
 /// <summary>The exception thrown when a model's response is unusable.</summary>
 /// <param name="reason">The reason for the failure, without any content of the response.</param>

@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Persistence;
+namespace Hyperspace.Actors.Runtime.Persistence;
 
 /// <summary>A database that cannot be used.</summary>
 /// <param name="File">The database.</param>

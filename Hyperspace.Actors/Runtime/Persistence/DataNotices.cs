@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Persistence;
+namespace Hyperspace.Actors.Runtime.Persistence;
 
 /// <summary>The file that lists lost or dropped data, one notice per line. Every start and <c>doctor</c> show the notices until the user deletes it.</summary>
 public static class DataNotices

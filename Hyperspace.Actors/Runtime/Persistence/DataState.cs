@@ -1,11 +1,12 @@
 using System.Globalization;
 using System.Text;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 
-namespace Hyperspace.Actors.Persistence;
+namespace Hyperspace.Actors.Runtime.Persistence;
 
 /// <summary>The file that has a data directory's version on its first line, followed by the names of the databases that must exist.</summary>
-/// <param name="Version">The <see cref="Configuration.DataVersion"/>.</param>
+/// <param name="Version">The <see cref="DataVersion"/>.</param>
 /// <param name="Databases">The databases that the peer has created. Without this list, a lost database would look like a new one.</param>
 public sealed record DataState(int Version, IReadOnlyList<string> Databases)
 {

@@ -1,11 +1,11 @@
 using Akka.Actor;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Persistence.Postgres;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Postgres;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
-namespace Hyperspace.Actors.Persistence;
+namespace Hyperspace.Actors.Runtime.Persistence;
 
 /// <summary>Accesses a peer's journals directly, in SQLite or PostgreSQL as configured.</summary>
 public static class JournalAccess

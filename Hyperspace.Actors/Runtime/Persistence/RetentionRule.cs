@@ -1,6 +1,6 @@
 using Akka.Hosting;
 
-namespace Hyperspace.Actors.Persistence;
+namespace Hyperspace.Actors.Runtime.Persistence;
 
 /// <summary>An entity that has written no event during the retention period.</summary>
 /// <param name="Id">The entity's persistence id without the rule's prefix.</param>

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence.Postgres;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Postgres;
 
-namespace Hyperspace.Actors.Persistence;
+namespace Hyperspace.Actors.Runtime.Persistence;
 
 /// <summary>
 /// Stores the files that are marked <see cref="DataFileUses.Failover"/>: as rows if the peer has a database, and otherwise in the data directory. A name is a

@@ -1,7 +1,8 @@
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables;
 
-namespace Hyperspace.Actors.Persistence;
+namespace Hyperspace.Actors.Runtime.Persistence;
 
 /// <summary>
 /// Declares the files, keys, journal formats and retention rules of a component. Backup, key export, failover, retention and the <c>doctor</c> command use the
@@ -44,7 +45,7 @@ public sealed record StoreManifest(params IReadOnlyList<DataFile> Files)
     public IReadOnlyList<string> GetFormats() =>
         [
             .. JournalFormats.SelectMany(journal => journal.GetFormat().Manifests.Select(manifest => $"{journal.Name}/{manifest}")),
-            $"data:{Configuration.DataVersion.Current}",
+            $"data:{DataVersion.Current}",
         ];
 
     /// <summary>Creates local SQLite copies (mirrors) of all stores whose rows are kept in PostgreSQL. Applies only to a peer that uses PostgreSQL.</summary>

@@ -1,10 +1,10 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence;
 
-namespace Hyperspace.Actors.Retention;
+namespace Hyperspace.Actors.Runtime.Retention;
 
 /// <summary>The disk space that a file, folder or PostgreSQL table occupies.</summary>
 /// <param name="Name">The name in the data directory, or <c>postgres:</c> and the name of the table.</param>

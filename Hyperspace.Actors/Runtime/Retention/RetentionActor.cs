@@ -1,11 +1,11 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Retention;
+namespace Hyperspace.Actors.Runtime.Retention;
 
 /// <summary>
 /// Runs one <see cref="RetentionSweep"/> at a time. The state is stored in the default journal, so that it stays consistent with the journal positions

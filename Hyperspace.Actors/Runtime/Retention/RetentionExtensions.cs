@@ -1,14 +1,14 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Retention.Journal;
-using Hyperspace.Actors.Telemetry;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Retention.Journal;
+using Hyperspace.Actors.Runtime.Telemetry;
 
-namespace Hyperspace.Actors.Retention;
+namespace Hyperspace.Actors.Runtime.Retention;
 
 /// <summary>Extension methods that add retention to a peer.</summary>
 public static class RetentionExtensions

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Retention;
+namespace Hyperspace.Actors.Runtime.Retention;
 
 /// <summary>The limits on deleting old records.</summary>
 public static class RetentionLimits

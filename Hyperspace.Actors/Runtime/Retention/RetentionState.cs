@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 
-namespace Hyperspace.Actors.Retention;
+namespace Hyperspace.Actors.Runtime.Retention;
 
 /// <summary>A position in each journal.</summary>
 internal readonly record struct JournalPositions(long Default, long Payments);

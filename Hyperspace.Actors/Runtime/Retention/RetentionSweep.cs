@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 
-namespace Hyperspace.Actors.Retention;
+namespace Hyperspace.Actors.Runtime.Retention;
 
 /// <summary>Applies the retention rules and size limits of a <see cref="StoreManifest"/>. Only one sweep may run at a time.</summary>
 internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IReadOnlyActorRegistry registry, TimeProvider time)

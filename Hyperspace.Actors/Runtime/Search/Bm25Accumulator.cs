@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
-namespace Hyperspace.Actors.Search;
+namespace Hyperspace.Actors.Runtime.Search;
 
 /// <summary>Accumulates the BM25 scores of documents, one query term at a time. The buffers are reused across queries. This type is not thread-safe.</summary>
 internal sealed class Bm25Accumulator

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics.X86;
 
-namespace Hyperspace.Actors.Search;
+namespace Hyperspace.Actors.Runtime.Search;
 
 /// <summary>Issues CPU prefetch hints, so that memory loads overlap instead of stalling one at a time.</summary>
 internal static class CpuCache

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Hyperspace.Actors.Search;
+namespace Hyperspace.Actors.Runtime.Search;
 
 /// <summary>The corpus statistics for BM25. They are combined across peers, so that a note's score does not depend on which peer stores it.</summary>
 /// <param name="Count">The number of documents.</param>

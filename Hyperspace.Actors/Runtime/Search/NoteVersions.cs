@@ -1,6 +1,6 @@
 using Hyperspace.Contracts.Memory;
 
-namespace Hyperspace.Actors.Search;
+namespace Hyperspace.Actors.Runtime.Search;
 
 /// <summary>
 /// Orders notes that answer a query about equally well and share much of their wording, newest first. A search cannot tell whether such notes contradict

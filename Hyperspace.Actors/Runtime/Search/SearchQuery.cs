@@ -1,6 +1,6 @@
 using System.Collections.Frozen;
 
-namespace Hyperspace.Actors.Search;
+namespace Hyperspace.Actors.Runtime.Search;
 
 /// <summary>How well a text matches a query, on a scale that does not depend on the other results (ADR-0068).</summary>
 /// <param name="Lexical">The normalized BM25 score. One rare word of a short query gives about 0.5.</param>

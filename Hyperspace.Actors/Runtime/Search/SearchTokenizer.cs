@@ -4,9 +4,9 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 
-namespace Hyperspace.Actors.Search;
+namespace Hyperspace.Actors.Runtime.Search;
 
 /// <summary>One occurrence of a search term.</summary>
 /// <param name="Term">The hash of the word's stem.</param>

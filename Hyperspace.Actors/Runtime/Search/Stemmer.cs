@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
-namespace Hyperspace.Actors.Search;
+namespace Hyperspace.Actors.Runtime.Search;
 
 /// <summary>Stems words with the <c>porter</c> and <c>unicode61</c> tokenizers of SQLite's full-text search (FTS5). This type is thread-safe.</summary>
 internal static class Stemmer

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Hyperspace.Actors.Search;
+namespace Hyperspace.Actors.Runtime.Search;
 
 /// <summary>
 /// An inverted index that maps each term to its postings. A posting takes 8 bytes and holds an item number and the term's frequency in that item. New postings

@@ -1,14 +1,14 @@
 using System.Numerics.Tensors;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Models;
-using Hyperspace.Actors.Models.Embedding;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Models;
+using Hyperspace.Actors.Runtime.Models.Embedding;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Microsoft.Extensions.AI;
 
-namespace Hyperspace.Actors.Search;
+namespace Hyperspace.Actors.Runtime.Search;
 
 /// <summary>Runs the configured embedding model. This type is thread-safe.</summary>
 /// <param name="model">The model.</param>

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Search;
+namespace Hyperspace.Actors.Runtime.Search;
 
 /// <summary>An in-memory full-text index that ranks texts by <see cref="TextMatch.Score"/>. This type is not thread-safe.</summary>
 internal sealed class TextIndex<TKey>

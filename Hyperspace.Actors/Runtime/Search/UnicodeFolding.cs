@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Hyperspace.Actors.Search;
+namespace Hyperspace.Actors.Runtime.Search;
 
 /// <summary>
 /// Maps the common alternative encodings of a letter to one form, like Unicode normalization form KC. <see cref="string.Normalize()"/> cannot be used, because

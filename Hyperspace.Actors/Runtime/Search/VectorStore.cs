@@ -2,15 +2,15 @@ using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Models;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Models;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts.Circles;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Search;
+namespace Hyperspace.Actors.Runtime.Search;
 
 /// <summary>The kinds of items that have embeddings. The names are stored.</summary>
 internal enum VectorKind

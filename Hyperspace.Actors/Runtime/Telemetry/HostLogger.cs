@@ -5,7 +5,7 @@ using Akka.Dispatch;
 using Akka.Event;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Telemetry;
+namespace Hyperspace.Actors.Runtime.Telemetry;
 
 /// <summary>Passes the host's logger factory to the actor system.</summary>
 internal sealed class HostLoggerSetup(ILoggerFactory loggers) : Setup
@@ -59,7 +59,7 @@ internal sealed class HostLogger : ActorBase, IRequiresMessageQueue<ILoggerMessa
 
     /// <summary>
     /// Returns whether a log event only reports another failed attempt to reach a lost cluster process. Akka logs such an event, with a stack trace, on every
-    /// attempt. These events are redundant, because <see cref="Actors.Cluster.Membership.ClusterMembershipActor"/> already logs the loss once.
+    /// attempt. These events are redundant, because <see cref="Actors.Runtime.Cluster.Membership.ClusterMembershipActor"/> already logs the loss once.
     /// </summary>
     private static bool IsUnreachableMemberNoise(LogEvent evt)
     {

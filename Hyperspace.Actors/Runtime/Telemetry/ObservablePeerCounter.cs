@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using Akka.Actor;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 
-namespace Hyperspace.Actors.Telemetry;
+namespace Hyperspace.Actors.Runtime.Telemetry;
 
 /// <summary>
 /// An observable counter that reports the sum of a value over all peers in this process. The sum is needed because tests run several peers in one process.

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Telemetry;
+namespace Hyperspace.Actors.Runtime.Telemetry;
 
 /// <summary>The metrics and traces that a peer's components emit. See docs/telemetry.md for the full list.</summary>
 public static class PeerTelemetry

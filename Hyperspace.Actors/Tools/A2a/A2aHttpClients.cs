@@ -1,5 +1,5 @@
 using System.Net;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 
 namespace Hyperspace.Actors.Tools.A2a;

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;

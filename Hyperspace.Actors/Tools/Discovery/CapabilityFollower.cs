@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;

@@ -1,8 +1,8 @@
 using Akka.Actor;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts.Wire;

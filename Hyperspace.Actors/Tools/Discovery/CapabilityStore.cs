@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
 

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Matrix;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;

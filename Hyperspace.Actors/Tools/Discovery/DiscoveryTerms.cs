@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
-using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Matrix.Search;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Tools;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 

@@ -1,7 +1,7 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Indexing;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;

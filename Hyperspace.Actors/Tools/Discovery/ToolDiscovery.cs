@@ -1,9 +1,9 @@
 using Akka.Actor;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts.Circles;

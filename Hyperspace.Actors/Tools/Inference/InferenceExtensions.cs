@@ -1,18 +1,18 @@
 using Akka.Hosting;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Inference.Buying;
-using Hyperspace.Actors.Inference.Sales;
-using Hyperspace.Actors.Inference.Selling;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Tools.Inference.Buying;
+using Hyperspace.Actors.Tools.Inference.Sales;
+using Hyperspace.Actors.Tools.Inference.Selling;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Libp2p.Rpc;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Hyperspace.Actors.Inference;
+namespace Hyperspace.Actors.Tools.Inference;
 
 /// <summary>Extension methods that let a peer sell and buy model requests.</summary>
 internal static class InferenceExtensions

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
 using Microsoft.Data.Sqlite;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts.Activity;
 using Hyperspace.Contracts.Money;

@@ -1,10 +1,10 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;

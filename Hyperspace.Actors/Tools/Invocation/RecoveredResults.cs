@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;

@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Runners;

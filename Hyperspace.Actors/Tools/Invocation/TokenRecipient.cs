@@ -1,7 +1,7 @@
 using System.Text;
 using Akka.Actor;
-using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;

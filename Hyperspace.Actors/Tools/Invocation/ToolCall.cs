@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Quotas;
-using Hyperspace.Actors.Telemetry;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Runners;

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using ModelContextProtocol;
 using ModelContextProtocol.Protocol;
 

@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;

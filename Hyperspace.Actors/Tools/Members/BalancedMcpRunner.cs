@@ -1,6 +1,6 @@
 using Akka.Actor;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Runners;

@@ -1,10 +1,10 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Google.Protobuf;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Members.Wire;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts.Micropayments;

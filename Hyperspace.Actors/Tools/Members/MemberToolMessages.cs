@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts.Wire;
 

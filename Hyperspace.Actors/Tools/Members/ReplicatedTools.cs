@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Registry;

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using Akka.Event;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Persistence.SharedTables;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 using Microsoft.Data.Sqlite;

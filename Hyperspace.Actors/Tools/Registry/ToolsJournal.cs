@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Journal;
 using Hyperspace.Actors.Tools.Mcp;

@@ -1,6 +1,6 @@
 using System.Text;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Tools.Runners;

@@ -1,5 +1,5 @@
 using System.Text;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 
 namespace Hyperspace.Actors.Tools.Runners;
 

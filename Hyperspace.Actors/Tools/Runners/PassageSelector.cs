@@ -61,6 +61,6 @@ internal static class PassageSelector
         }
 
         var end = paragraph.LastIndexOf(". ", MaxPassageLength, StringComparison.Ordinal);
-        return end > MinParagraphLength ? paragraph[..(end + 1)] : Actors.Common.Truncation.ToLength(paragraph, MaxPassageLength);
+        return end > MinParagraphLength ? paragraph[..(end + 1)] : Actors.Runtime.Common.Truncation.ToLength(paragraph, MaxPassageLength);
     }
 }

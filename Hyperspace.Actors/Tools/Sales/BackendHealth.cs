@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Registry;

@@ -1,14 +1,14 @@
 using System.Text.Json.Nodes;
 using Akka.Event;
 using Google.Protobuf;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.X402;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;

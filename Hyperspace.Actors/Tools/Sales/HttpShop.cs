@@ -3,12 +3,12 @@ using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Akka.DependencyInjection;
 using Akka.Event;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.Sessions;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 

@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;

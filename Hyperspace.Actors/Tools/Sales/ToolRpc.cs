@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Metering;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Prices;

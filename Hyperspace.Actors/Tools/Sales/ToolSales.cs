@@ -1,19 +1,20 @@
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Actors.Micropayments.Sessions;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Sales;
 
-/// <summary>Sells this peer's priced public tools to HTTP clients, if <see cref="Configuration.PeerOptions.Pay"/> is set.</summary>
+/// <summary>Sells this peer's priced public tools to HTTP clients, if <see cref="PeerOptions.Pay"/> is set.</summary>
 /// <param name="traffic">The log that counts the responses, or null for none.</param>
 public sealed class ToolSales(IHttpTrafficLog? traffic = null)
 {

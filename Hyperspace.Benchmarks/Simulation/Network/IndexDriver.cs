@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Network.Indexing;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Kademlia;

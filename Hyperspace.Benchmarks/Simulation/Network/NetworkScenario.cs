@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Network.Indexing;
 
 namespace Hyperspace.Benchmarks.Simulation.Network;
 

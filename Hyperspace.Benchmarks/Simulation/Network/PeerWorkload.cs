@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Micropayments.Ledger;
-using Hyperspace.Actors.Replication;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;

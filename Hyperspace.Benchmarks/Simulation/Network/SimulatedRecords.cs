@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Benchmarks.Simulation.Network;

@@ -1,5 +1,5 @@
 using Akka.Actor;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Health;

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Api.JsonRpc;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.AutoNat;
 using Hyperspace.Libp2p.Multiformats;

@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Circles;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Network.Circles;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.Micropayments;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Cluster.Membership;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Cluster.Membership;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Health;

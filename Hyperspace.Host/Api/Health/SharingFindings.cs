@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Host.Api.JsonRpc;

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Cluster.Membership;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Retention;
+using Hyperspace.Actors.Runtime.Cluster.Membership;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Retention;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Akka.Hosting;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Retention;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Retention;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 

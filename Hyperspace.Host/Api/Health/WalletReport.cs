@@ -1,7 +1,7 @@
 using System.Numerics;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Common;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Circles;

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Client;
 
 namespace Hyperspace.Host.Api.JsonRpc;

@@ -1,6 +1,6 @@
 using System.Net.WebSockets;
 using System.Threading.Channels;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Api.JsonRpc;

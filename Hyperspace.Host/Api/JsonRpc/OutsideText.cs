@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Reflection;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Client.Api;
 using Hyperspace.Libp2p;
 using ProjectScope = Hyperspace.Contracts.Circles.ProjectScope;

@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Circles;
-using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Circles;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;

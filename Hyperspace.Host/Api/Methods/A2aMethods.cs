@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Client;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;

@@ -1,9 +1,9 @@
 using System.Text.Json;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Observations;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;

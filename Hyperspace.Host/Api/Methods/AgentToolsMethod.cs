@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;

@@ -1,11 +1,11 @@
 using System.Text.Json;
 using Akka.Actor;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Guard.Sharing;
 using Hyperspace.Actors.Matrix.Remote;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Sharing;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;

@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;

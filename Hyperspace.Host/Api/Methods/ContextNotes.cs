@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Host.Api.JsonRpc;
 using Dto = Hyperspace.Client.Api;

@@ -1,6 +1,6 @@
 using Akka.Actor;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;

@@ -1,7 +1,7 @@
 using System.Globalization;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Observations;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Api.JsonRpc;

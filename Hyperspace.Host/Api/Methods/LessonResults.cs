@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;

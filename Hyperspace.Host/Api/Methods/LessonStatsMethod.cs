@@ -1,9 +1,9 @@
 using System.Globalization;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Learning.Retrieval;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.SelfImproving;

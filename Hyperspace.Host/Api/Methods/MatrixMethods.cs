@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Matrix.Remote;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Tasks;

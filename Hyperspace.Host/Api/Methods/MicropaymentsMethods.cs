@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Host.Api.JsonRpc;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Event;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;

@@ -1,6 +1,6 @@
 using System.Text;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Host.Api.JsonRpc.Contract;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Sharing;
+using Hyperspace.Actors.Guard.Sharing;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;

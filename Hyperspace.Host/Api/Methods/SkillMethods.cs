@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Skills;
+using Hyperspace.Actors.Learning.Skills;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
 using Akka.Actor;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.State;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;

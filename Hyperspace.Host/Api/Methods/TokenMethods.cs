@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Host.Api.JsonRpc;

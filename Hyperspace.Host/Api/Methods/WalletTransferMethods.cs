@@ -1,6 +1,6 @@
 using System.Globalization;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Host.Api.JsonRpc;

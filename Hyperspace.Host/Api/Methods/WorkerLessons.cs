@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
 

@@ -1,9 +1,9 @@
 using System.IO.Compression;
 using System.Text.Json;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p;

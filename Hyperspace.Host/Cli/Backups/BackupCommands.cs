@@ -1,6 +1,6 @@
 using System.CommandLine;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client.Api;
 using Hyperspace.Client.Remoting;
 using Hyperspace.Host.Cli.Common;

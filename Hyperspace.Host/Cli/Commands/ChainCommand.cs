@@ -1,7 +1,7 @@
 using System.CommandLine;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;

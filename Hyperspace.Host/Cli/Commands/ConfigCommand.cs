@@ -1,6 +1,6 @@
 using System.CommandLine;
-using Hyperspace.Actors.Cluster.Membership;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Cluster.Membership;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;

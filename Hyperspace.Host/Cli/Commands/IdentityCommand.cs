@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using System.CommandLine;
-using Hyperspace.Actors.Evm;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;

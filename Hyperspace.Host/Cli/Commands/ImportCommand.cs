@@ -1,6 +1,6 @@
 using System.CommandLine;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;

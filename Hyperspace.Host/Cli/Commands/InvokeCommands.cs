@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Host.Cli.Common;

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;

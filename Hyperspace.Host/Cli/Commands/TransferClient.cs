@@ -1,7 +1,7 @@
 using System.CommandLine;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Wallet;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;

@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Text;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Client;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Common;

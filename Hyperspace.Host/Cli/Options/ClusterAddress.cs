@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 
 namespace Hyperspace.Host.Cli.Options;
 

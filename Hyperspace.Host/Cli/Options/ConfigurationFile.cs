@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;

@@ -1,6 +1,6 @@
 using System.Text;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client;
 using Hyperspace.Host.Common;
 

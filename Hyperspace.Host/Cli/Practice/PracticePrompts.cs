@@ -1,7 +1,7 @@
 using System.Text.Json;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Reflection;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client;
 
 namespace Hyperspace.Host.Cli.Practice;

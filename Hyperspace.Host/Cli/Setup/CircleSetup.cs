@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Circles.Membership;
+using Hyperspace.Actors.Network.Circles.Membership;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Commands;

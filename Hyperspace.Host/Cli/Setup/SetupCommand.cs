@@ -1,8 +1,8 @@
 using System.CommandLine;
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.Health;

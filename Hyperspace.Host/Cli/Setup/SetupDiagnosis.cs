@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;

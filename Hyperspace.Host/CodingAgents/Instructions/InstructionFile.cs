@@ -2,8 +2,8 @@ using System.IO.Enumeration;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
 
 namespace Hyperspace.Host.CodingAgents.Instructions;
 

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Host.CodingAgents.Instructions;

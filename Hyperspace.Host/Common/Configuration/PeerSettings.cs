@@ -1,6 +1,6 @@
 using System.Net;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Common.Logging;
 using Hyperspace.Libp2p.Multiformats;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Retention;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Retention;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Libp2p.Multiformats;

@@ -34,7 +34,7 @@ internal sealed class MetricsEndpoint(IServiceProvider services) : IDisposable
     private RequestDelegate Start()
     {
         _meters = Sdk.CreateMeterProviderBuilder()
-            .ConfigureServices(meterServices => meterServices.AddSingleton(services.GetRequiredService<Actors.Identity.PeerIdentity>()))
+            .ConfigureServices(meterServices => meterServices.AddSingleton(services.GetRequiredService<Actors.Runtime.Identity.PeerIdentity>()))
             .ConfigureResource(TelemetryExport.ConfigurePeerResource)
             .AddPeerMeters()
             // By default, the exporter repeats its previous response for 300 ms.

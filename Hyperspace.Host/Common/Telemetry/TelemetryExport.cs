@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Telemetry;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Libp2p;
 using Microsoft.Extensions.DependencyInjection;
 using OpenTelemetry;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.A2a;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Net;
-using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.Common;
 using Microsoft.AspNetCore.Builder;

@@ -1,10 +1,10 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Circles;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Actors.Learning.Observations;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Circles;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.CodingAgents.Instructions;

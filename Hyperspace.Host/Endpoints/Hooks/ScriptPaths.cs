@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Network.Access;
 
 namespace Hyperspace.Host.Endpoints.Hooks;
 

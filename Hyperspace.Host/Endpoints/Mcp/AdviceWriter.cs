@@ -1,7 +1,7 @@
 using System.Text;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Observations;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Host.Api.Methods;

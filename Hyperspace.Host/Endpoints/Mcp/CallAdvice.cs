@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Observations;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Api.JsonRpc;

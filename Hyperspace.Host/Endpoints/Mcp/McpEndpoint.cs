@@ -1,5 +1,5 @@
 using System.Globalization;
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Client;
 using Hyperspace.Host.Api.JsonRpc;

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc;

@@ -1,9 +1,9 @@
 using System.ComponentModel.DataAnnotations;
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Skills;
+using Hyperspace.Actors.Learning.Skills;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 #pragma warning disable MCPEXP002
 // The SDK's extension points are experimental and may change in its next version.
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using ModelContextProtocol.Protocol;

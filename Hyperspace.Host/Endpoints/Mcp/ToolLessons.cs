@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;

@@ -1,5 +1,5 @@
 using System.Net;
-using Hyperspace.Actors.Cluster.Forwarding;
+using Hyperspace.Actors.Runtime.Cluster.Forwarding;
 using Hyperspace.Actors.Tools.Members;
 using Hyperspace.Actors.Tools.Sales;
 using Microsoft.AspNetCore.Http;

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Inference.Sales;
+using Hyperspace.Actors.Tools.Inference.Sales;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Common;

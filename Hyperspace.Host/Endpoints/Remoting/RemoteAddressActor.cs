@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Client.Remoting;
 using Microsoft.Extensions.Logging;
 

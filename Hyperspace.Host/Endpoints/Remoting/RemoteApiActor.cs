@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Remote;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Client.Remoting;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc;

@@ -1,7 +1,7 @@
 using System.Threading.Channels;
 using Akka.Actor;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Client.Remoting;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc;

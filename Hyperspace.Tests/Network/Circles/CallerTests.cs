@@ -1,7 +1,7 @@
 using System.Text.Json;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Persistence.Sqlite;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;

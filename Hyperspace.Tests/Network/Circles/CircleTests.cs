@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Common;

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Common;

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Circles.Sync;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Network.Circles.Sync;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Circles.Membership;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Circles.Membership;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Network;
@@ -163,7 +163,7 @@ public sealed class TeamTests : VirtualTimeTest
         (int, int) GetSize() =>
             (
                 _ada.Get<CurrentCircles>().State.Circles[0].Log.Count,
-                _ada.Get<Actors.Circles.Sync.CircleRecords>().CountRecords(_ada.Get<IPeerDirectory>().Circles[0].Id)
+                _ada.Get<Actors.Network.Circles.Sync.CircleRecords>().CountRecords(_ada.Get<IPeerDirectory>().Circles[0].Id)
             );
         await Network.PassAsync(TimeSpan.FromSeconds(5));
         var size = GetSize();

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Clusters;

@@ -122,7 +122,7 @@ public sealed class LessonDurabilityTests : VirtualTimeTest
 
         await WaitForAsync(_ada);
         await Network.PassAsync(TimeSpan.FromMinutes(2));
-        Assert.Empty(_ada.Get<Actors.Records.RecordStore>().List([Contracts.EnvelopeTypes.Lesson]));
+        Assert.Empty(_ada.Get<Actors.Network.Records.RecordStore>().List([Contracts.EnvelopeTypes.Lesson]));
     }
 
     private Task<LessonPage> WaitForAsync(TestPeer peer, params string[] texts) =>

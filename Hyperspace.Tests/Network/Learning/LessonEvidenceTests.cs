@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Hooks;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Endpoints.Hooks;
 using Hyperspace.Tests.Network;

@@ -1,7 +1,7 @@
 using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Contracts;
 using Hyperspace.Tests.Network;
 

@@ -1,12 +1,12 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
-using Hyperspace.Actors.Replication;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
@@ -139,7 +139,7 @@ public class MatrixActorTests : VirtualTimeTest
     {
         var alice = await StartAsync();
         Offer(alice);
-        alice.Disk.Fail(file: Actors.Records.RecordStore.FileName);
+        alice.Disk.Fail(file: Actors.Network.Records.RecordStore.FileName);
         await alice.AskMatrixAsync<MatrixVoteRecorded>(PublicVote(Sky.Id, Query, 1));
         await Network.PassAsync(TimeSpan.FromSeconds(5));
         Assert.Empty(Index.Published);

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Common;

@@ -1,8 +1,8 @@
 using Google.Protobuf;
+using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Quotas;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;

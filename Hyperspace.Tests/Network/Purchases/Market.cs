@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Circles;
@@ -9,7 +9,7 @@ using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Tests.Inference;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
-using Hyperspace.Tests.Tasks;
+using Hyperspace.Tests.Recursive;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 

@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Rpc;

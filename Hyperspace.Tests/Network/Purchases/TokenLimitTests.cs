@@ -4,7 +4,7 @@ using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
-using Hyperspace.Tests.Tasks;
+using Hyperspace.Tests.Recursive;
 using ErrorCodes = Hyperspace.Contracts.ErrorCodes;
 
 namespace Hyperspace.Tests.Purchases;

@@ -1,9 +1,9 @@
 using System.Text.Json;
 using Google.Protobuf;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Circles.Sync;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Network.Circles.Sync;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Tests.Network;

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Tests.Loop;
@@ -64,7 +64,7 @@ public class CircleViewTests : VirtualTimeTest
     [Fact]
     public async Task Readers_votes_ratings_and_settlements_go_to_nobody()
     {
-        var peers = await Network.StartCircleAsync(2, (_, options) => options with { Share = Actors.Configuration.ShareMode.None });
+        var peers = await Network.StartCircleAsync(2, (_, options) => options with { Share = Actors.Runtime.Configuration.ShareMode.None });
         var (seller, reader) = (peers[0], peers[1]);
         await seller.CallAsync(new CirclePromote(TestNetwork.CircleName, reader.Id, "reader"));
         await OfferAsync(seller, "count", "public");
@@ -93,7 +93,7 @@ public class CircleViewTests : VirtualTimeTest
 
     private async Task<(TestPeer Buyer, TestPeer Observer, TestPeer Seller)> StartWithEvidenceAsync(int skewMinutes = 0)
     {
-        var peers = await Network.StartCircleAsync(3, (_, options) => options with { Share = Actors.Configuration.ShareMode.None });
+        var peers = await Network.StartCircleAsync(3, (_, options) => options with { Share = Actors.Runtime.Configuration.ShareMode.None });
         var (seller, buyer, observer) = (peers[0], peers[1], peers[2]);
         buyer.Clock.Skew = TimeSpan.FromMinutes(skewMinutes);
         await OfferAsync(seller, "count", "public");

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Tests.Network;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 /// <summary>Cuts a worker off while it runs a step. Its connections stay open but silent.</summary>
 [ThoroughClass]

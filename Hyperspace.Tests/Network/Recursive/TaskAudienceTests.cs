@@ -6,7 +6,7 @@ using Hyperspace.Client.Api;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Network;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 /// <summary>Tests which workers receive a task. The caller and the member form a circle, and the third peer is a stranger.</summary>
 [ThoroughClass]

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Tests.Network;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 /// <summary>Tests tasks that are started through the local API and executed by agents on other peers.</summary>
 public sealed class TaskExecutionTests : VirtualTimeTest

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Tests.Network;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 /// <summary>Tests task failure modes that users have encountered with other systems.</summary>
 [ThoroughClass]

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Tests.Learning;
@@ -8,7 +8,7 @@ using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 using ModelContextProtocol.Protocol;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 /// <summary>Tests that the caller's judgement decides which worker receives the next task.</summary>
 [ThoroughClass]

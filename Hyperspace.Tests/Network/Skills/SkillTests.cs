@@ -1,8 +1,8 @@
 using System.Text;
 using Google.Protobuf;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Skills;
+using Hyperspace.Actors.Learning.Skills;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;

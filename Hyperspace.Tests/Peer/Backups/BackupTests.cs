@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Common;

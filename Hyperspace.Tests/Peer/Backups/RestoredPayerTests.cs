@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Process;

@@ -1,7 +1,7 @@
 using System.Numerics;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Evm;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Actors.Runtime.Identity;
 using Nethereum.ABI.FunctionEncoding;
 
 namespace Hyperspace.Tests.Chain;

@@ -1,6 +1,6 @@
 using FsCheck.Xunit;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Chain;
 

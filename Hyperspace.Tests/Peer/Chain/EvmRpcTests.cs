@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Chain;

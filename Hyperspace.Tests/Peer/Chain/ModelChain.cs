@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Evm;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Actors.Runtime.Identity;
 
 namespace Hyperspace.Tests.Chain;
 

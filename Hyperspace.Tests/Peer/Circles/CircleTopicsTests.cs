@@ -1,7 +1,7 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Transport;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Network.Transport;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;

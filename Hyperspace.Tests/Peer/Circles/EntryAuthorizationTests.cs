@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Circles.Membership;
+using Hyperspace.Actors.Network.Circles.Membership;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 

@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;

@@ -92,7 +92,7 @@ internal sealed class MarkerPlanter(TestPeer peer)
         };
 
         // Outside a project, the agent's text would otherwise never leave this peer.
-        if (Folder is null && peer.Get<Actors.Access.IPeerDirectory>() is { DefaultAudience.IsPrivate: false, Circles: [var circle] })
+        if (Folder is null && peer.Get<Actors.Network.Access.IPeerDirectory>() is { DefaultAudience.IsPrivate: false, Circles: [var circle] })
         {
             headers["Hyperspace-Circle"] = circle.Name;
         }

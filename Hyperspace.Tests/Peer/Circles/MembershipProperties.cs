@@ -1,6 +1,6 @@
 using FsCheck.Xunit;
 using Google.Protobuf;
-using Hyperspace.Actors.Circles.Membership;
+using Hyperspace.Actors.Network.Circles.Membership;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 

@@ -1,13 +1,13 @@
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Inference;
 using Hyperspace.Tests.Interop;
 using Hyperspace.Tests.Network;
-using Hyperspace.Tests.Tasks;
+using Hyperspace.Tests.Recursive;
 
 namespace Hyperspace.Tests.Circles;
 

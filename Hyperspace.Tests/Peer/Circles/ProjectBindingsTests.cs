@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Tests.Circles;

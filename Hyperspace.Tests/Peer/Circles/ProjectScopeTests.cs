@@ -2,8 +2,8 @@ using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Hooks;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc;
@@ -302,7 +302,7 @@ public sealed partial class ProjectScopeTests : RealTimeTest
     {
         var input = new HookInput("claude", JsonSerializer.SerializeToElement(new { session_id = Guid.NewGuid(), cwd = folder }));
         return await peer.Get<HookResponder>()
-            .RespondAsync(input, new HookEvent.PromptSubmitted(Topic), Hyperspace.Actors.Configuration.HookMode.Deny, CancellationToken.None);
+            .RespondAsync(input, new HookEvent.PromptSubmitted(Topic), Hyperspace.Actors.Runtime.Configuration.HookMode.Deny, CancellationToken.None);
     }
 
     private static async Task CallEverythingAsync(TestPeer peer, MarkerPlanter caller, JsonObject known, params string[] skipped)

@@ -1,8 +1,8 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Circles;
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Network.Circles;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;

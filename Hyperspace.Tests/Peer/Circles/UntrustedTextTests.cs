@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 
 namespace Hyperspace.Tests.Circles;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;

@@ -5,14 +5,14 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Streams.Dsl;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Client.Remoting;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Process;
 using Hyperspace.Tests.CommandLine;
-using Hyperspace.Tests.Tasks;
+using Hyperspace.Tests.Recursive;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Clusters;

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Engine;
 
 namespace Hyperspace.Tests.Clusters;
 

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Common;

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Engine;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Cluster.Membership;
+using Hyperspace.Actors.Runtime.Cluster.Membership;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Interop;

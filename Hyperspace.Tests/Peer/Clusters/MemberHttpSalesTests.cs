@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Tests.Interop;
 using Hyperspace.Tests.Loop;
 

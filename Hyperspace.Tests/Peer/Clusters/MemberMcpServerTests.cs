@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Contracts;
 using Hyperspace.Tests.Interop;

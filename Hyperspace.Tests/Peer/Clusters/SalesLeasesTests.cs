@@ -1,6 +1,6 @@
 using Akka.Actor;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Clusters;

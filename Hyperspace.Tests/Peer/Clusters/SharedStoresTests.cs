@@ -1,13 +1,13 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Micropayments.Ledger;
-using Hyperspace.Actors.Persistence.Postgres;
-using Hyperspace.Actors.Persistence.Sqlite;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Postgres;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Host.Api;

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Interop;
 using Hyperspace.Tests.Loop;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Common;
 

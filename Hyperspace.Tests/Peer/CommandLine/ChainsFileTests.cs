@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests.CommandLine;

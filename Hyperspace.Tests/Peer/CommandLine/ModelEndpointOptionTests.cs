@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Common.Configuration;
 
 namespace Hyperspace.Tests.CommandLine;

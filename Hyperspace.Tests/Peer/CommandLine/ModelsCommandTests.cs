@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Tests.Host;
 using Microsoft.Extensions.DependencyInjection;
 

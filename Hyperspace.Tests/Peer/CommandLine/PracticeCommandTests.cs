@@ -110,7 +110,7 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
     {
         Skip.If(OperatingSystem.IsWindows(), "The commands need a POSIX shell.");
         Directory.CreateDirectory(Path.Combine(Project, ".git"));
-        var root = Actors.Access.GitRepository.Find(Project)!.Root;
+        var root = Actors.Network.Access.GitRepository.Find(Project)!.Root;
         var (app, lib) = (Directory.CreateDirectory(Path.Combine(root, "app")).FullName, Directory.CreateDirectory(Path.Combine(root, "lib")).FullName);
         Directory.CreateSymbolicLink(Path.Combine(app, "lib"), "../lib");
         var agent = new PracticeAgent("touch lib/a \"$(cat)\"; ls ../lib", "true", app, [], TimeSpan.FromMinutes(5));

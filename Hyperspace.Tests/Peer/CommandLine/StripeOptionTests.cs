@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Interop;

@@ -1,5 +1,5 @@
 using Akka.Actor;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Common;

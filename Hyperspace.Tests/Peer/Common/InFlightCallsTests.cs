@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Common;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Tests.Clusters;
 
 namespace Hyperspace.Tests.Common;

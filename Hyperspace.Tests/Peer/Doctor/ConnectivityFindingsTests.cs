@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Transport;
+using Hyperspace.Actors.Network.Transport;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.AutoNat;

@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Matrix;
-using Hyperspace.Actors.Models;
-using Hyperspace.Actors.Models.Embedding;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Models;
+using Hyperspace.Actors.Runtime.Models.Embedding;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Tests.Matrix;

@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 
 namespace Hyperspace.Tests.Embedding;
 

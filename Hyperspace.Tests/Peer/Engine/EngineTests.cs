@@ -6,12 +6,12 @@ using Akka.Cluster.Sharding;
 using Akka.Hosting;
 using Akka.Persistence;
 using Google.Protobuf.WellKnownTypes;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Engine;

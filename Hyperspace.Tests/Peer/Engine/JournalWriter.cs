@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Akka.Persistence;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 
 namespace Hyperspace.Tests.Engine;
 

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Persistence;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Tests.Engine;

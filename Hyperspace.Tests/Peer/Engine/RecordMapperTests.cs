@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Tasks.Journal;
+using Hyperspace.Actors.Recursive.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Tests.Engine;

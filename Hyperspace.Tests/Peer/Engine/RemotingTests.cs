@@ -5,8 +5,8 @@ using Akka.Actor.Setup;
 using Akka.Cluster;
 using Akka.Configuration;
 using Akka.Remote.Transport.DotNetty;
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Configuration;
 
 namespace Hyperspace.Tests.Engine;
 

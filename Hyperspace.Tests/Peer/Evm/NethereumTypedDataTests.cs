@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.IO.Compression;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Evm;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Tests.Interop;
 using Nethereum.Signer.EIP712;

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using FsCheck.Xunit;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 using Nethereum.Signer;
 using Org.BouncyCastle.Math;
 

@@ -1,5 +1,5 @@
 using System.Numerics;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Runtime.Evm;
 
 namespace Hyperspace.Tests.Evm;
 

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.X402;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;

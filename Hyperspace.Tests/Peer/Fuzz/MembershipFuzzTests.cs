@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;

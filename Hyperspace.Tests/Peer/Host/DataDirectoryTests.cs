@@ -1,5 +1,5 @@
 using System.Runtime.Versioning;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.Host;

@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Network.Indexing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;

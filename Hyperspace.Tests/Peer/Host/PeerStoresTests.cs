@@ -1,7 +1,7 @@
 using System.Reflection;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables;
 using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.Host;

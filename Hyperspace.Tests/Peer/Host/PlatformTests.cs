@@ -2,8 +2,8 @@ using System.ComponentModel;
 using System.Reflection;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.Host;

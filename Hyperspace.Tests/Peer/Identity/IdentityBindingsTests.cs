@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Keys;
 

@@ -1,6 +1,6 @@
 using System.Runtime.Versioning;
 using System.Text;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Identity;

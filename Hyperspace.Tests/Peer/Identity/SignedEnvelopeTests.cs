@@ -2,7 +2,7 @@ using System.Text;
 using FsCheck;
 using FsCheck.Xunit;
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Keys;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Network.Indexing;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p.Kademlia;
 using Hyperspace.Libp2p.Keys;

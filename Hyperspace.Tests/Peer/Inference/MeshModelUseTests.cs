@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Common;

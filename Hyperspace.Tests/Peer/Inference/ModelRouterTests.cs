@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Inference.Buying;
-using Hyperspace.Actors.Inference.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Tools.Inference.Buying;
+using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Contracts.Inference;
 using Microsoft.Extensions.Time.Testing;
 

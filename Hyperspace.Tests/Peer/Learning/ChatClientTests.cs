@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Models;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Models;
 using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Tests.Learning;

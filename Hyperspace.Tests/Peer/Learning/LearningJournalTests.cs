@@ -1,9 +1,9 @@
 using System.Collections.Frozen;
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Journal;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Tests.Learning.Trajectories;

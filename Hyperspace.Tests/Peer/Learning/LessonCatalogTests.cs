@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Host.Api.JsonRpc;

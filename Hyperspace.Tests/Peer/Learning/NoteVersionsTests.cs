@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;
 

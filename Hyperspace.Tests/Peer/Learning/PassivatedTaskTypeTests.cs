@@ -1,6 +1,6 @@
 using Akka.Actor;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;

@@ -1,6 +1,6 @@
 using Akka.Actor;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
@@ -120,7 +120,7 @@ public class RunClaimsTests
                 Runs.Repair(2, 1.0, "yamux", own),
             ]
         );
-        Assert.Equal([new Replay(Runs.Author(2).PeerId.ToString(), 0, 1)], Hyperspace.Actors.Reputation.AuthorAgreement.Compute(self, claims));
+        Assert.Equal([new Replay(Runs.Author(2).PeerId.ToString(), 0, 1)], Hyperspace.Actors.Network.Reputation.AuthorAgreement.Compute(self, claims));
     }
 
     [Fact]

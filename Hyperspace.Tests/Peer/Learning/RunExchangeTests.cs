@@ -1,8 +1,8 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Exchange;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Keys;

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Wire;

@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Matrix;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Tests.Matrix;

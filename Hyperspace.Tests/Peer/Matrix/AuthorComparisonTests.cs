@@ -1,8 +1,8 @@
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
-using Hyperspace.Actors.Reputation;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Runtime.Search;
 
 namespace Hyperspace.Tests.Matrix;
 

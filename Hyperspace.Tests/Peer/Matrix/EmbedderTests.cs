@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Search;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Tests.Embedding;

@@ -1,8 +1,8 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Keys;

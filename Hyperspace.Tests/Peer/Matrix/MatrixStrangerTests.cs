@@ -1,9 +1,9 @@
 using Akka.Event;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;

@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Matrix.Remote;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;

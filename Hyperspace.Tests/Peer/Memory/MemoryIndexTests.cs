@@ -2,7 +2,7 @@ using FsCheck;
 using FsCheck.Xunit;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Tests.Memory;

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Memory.Search;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Tests.Embedding;

@@ -1,9 +1,9 @@
 using System.Net;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Placement;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Tests.Engine;
 

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using FsCheck.Xunit;
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence.Sqlite;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;

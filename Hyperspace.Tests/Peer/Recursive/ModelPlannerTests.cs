@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Learning;
 using Hyperspace.Tests.Network;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 /// <summary>Tests planning with the user's model and the available workers. A plan runs only on explicit request.</summary>
 [ThoroughClass]

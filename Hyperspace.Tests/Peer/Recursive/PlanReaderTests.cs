@@ -1,9 +1,9 @@
 using System.Text.Json;
-using Hyperspace.Actors.Tasks.Plans;
+using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 /// <summary>Tests that a plan that cannot be executed is rejected before anything is spent, with an error that explains what to change.</summary>
 public class PlanReaderTests

@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Recursive;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Execution;
 using Hyperspace.Actors.State;
-using Hyperspace.Actors.Tasks;
-using Hyperspace.Actors.Tasks.Common;
-using Hyperspace.Actors.Tasks.Execution;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 /// <summary>
 /// Tests that the subtasks of a task tree never spend or reserve more than the root budget, regardless of how they are interleaved, retried after crashes and

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Loop;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 /// <summary>
 /// Kills the caller, the worker or an intermediate peer with kill -9 while a task tree runs. The tree must complete, and no finished step may be run or paid

@@ -1,13 +1,13 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Tasks.Common;
-using Hyperspace.Actors.Tasks.Execution;
-using Hyperspace.Actors.Tasks.Plans;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Execution;
+using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 /// <content>Tests questions, approvals, attempts and the limits of outputs.</content>
 public partial class TaskExecutionDecisionTests

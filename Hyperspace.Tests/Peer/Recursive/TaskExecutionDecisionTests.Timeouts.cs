@@ -1,11 +1,11 @@
-using Hyperspace.Actors.Tasks.Execution;
+using Hyperspace.Actors.Recursive.Execution;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 /// <content>Timeouts of steps and tasks, and the cost of an ended task.</content>
 public partial class TaskExecutionDecisionTests

@@ -1,6 +1,6 @@
 using FsCheck.Xunit;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Tasks.Execution;
+using Hyperspace.Actors.Recursive.Execution;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -8,7 +8,7 @@ using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 /// <summary>Tests the decisions of a task without actors, timers or a journal.</summary>
 public partial class TaskExecutionDecisionTests

@@ -6,7 +6,7 @@ using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 /// <summary>Tests questions, approvals, resumed tasks, files and large outputs, with paid workers on another peer.</summary>
 [ThoroughClass]

@@ -1,10 +1,10 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Tasks.Listing;
+using Hyperspace.Actors.Recursive.Listing;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Tests.Engine;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 public class TaskListActorTests() : LongTimeoutTestKit(UnreliableJournal.Settings)
 {

@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Tasks.Listing;
+using Hyperspace.Actors.Recursive.Listing;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 public class TaskListCursorTests
 {

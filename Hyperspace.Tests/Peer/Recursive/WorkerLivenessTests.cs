@@ -1,14 +1,14 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
-using Hyperspace.Actors.Tasks.Common;
-using Hyperspace.Actors.Tasks.Routing;
-using Hyperspace.Actors.Tasks.Workers;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Routing;
+using Hyperspace.Actors.Recursive.Workers;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Micropayments.Channels;
 using Microsoft.Extensions.Time.Testing;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 /// <summary>Tests heartbeats, bid waits and the offer budget under virtual time.</summary>
 public class WorkerLivenessTests

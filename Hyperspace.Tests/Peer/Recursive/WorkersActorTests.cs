@@ -1,14 +1,14 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Tasks.Common;
-using Hyperspace.Actors.Tasks.Workers;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Workers;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 public class WorkersActorTests : LongTimeoutTestKit
 {

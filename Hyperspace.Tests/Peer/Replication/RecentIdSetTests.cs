@@ -1,6 +1,6 @@
 using FsCheck;
 using FsCheck.Xunit;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Replication;
 
 namespace Hyperspace.Tests.Replication;
 

@@ -1,5 +1,5 @@
 using FsCheck.Xunit;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Reputation;
 

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Tests.Reputation;

@@ -1,12 +1,12 @@
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Google.Protobuf;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Ledger;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Reputation;

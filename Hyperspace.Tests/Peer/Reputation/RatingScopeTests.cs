@@ -1,7 +1,7 @@
 using FsCheck;
 using FsCheck.Xunit;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Tests.Identity;
 

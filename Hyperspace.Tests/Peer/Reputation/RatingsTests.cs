@@ -1,8 +1,8 @@
 using FsCheck;
 using FsCheck.Xunit;
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Reputation;

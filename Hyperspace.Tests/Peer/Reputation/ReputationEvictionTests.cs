@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Reputation;
 

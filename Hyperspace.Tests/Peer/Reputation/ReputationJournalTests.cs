@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Tests.Identity;
 

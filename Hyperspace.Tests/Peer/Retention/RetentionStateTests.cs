@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Retention;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Retention;
 
 namespace Hyperspace.Tests.Retention;
 

@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Ledger;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Persistence.Postgres;
-using Hyperspace.Actors.Persistence.Sqlite;
-using Hyperspace.Actors.Retention;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Postgres;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Retention;
 using Hyperspace.Actors.State;
 using Hyperspace.Client;
 using Hyperspace.Host.Api.Health;

@@ -1,7 +1,7 @@
 using System.Text.Json;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Contexts;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Benchmarks.Lessons;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Tests.Memory;
 
 namespace Hyperspace.Tests.Search;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Tests.Embedding;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -107,7 +107,7 @@ public sealed class VectorStoreTests : IAsyncLifetime
     public async Task Remote_server_gets_no_private_note_and_a_billed_one_nothing_from_a_token(string? apiKey, string? tokenId, string embedded)
     {
         var endpoint = new ModelEndpoint(ModelWire.Ollama, _model.Url, "stub", apiKey);
-        var generator = Actors.Models.ModelClients.CreateEmbeddingGenerator(endpoint, 1 << 20);
+        var generator = Actors.Runtime.Models.ModelClients.CreateEmbeddingGenerator(endpoint, 1 << 20);
         var model = new TextEmbedder(endpoint with { Url = new("http://models.example") }, _time, generator: generator);
         using var store = new VectorStore(model, _directory, _time, NullLogger.Instance);
         store.Put(VectorKind.Note, "private", ["secret"], Audience.Private);

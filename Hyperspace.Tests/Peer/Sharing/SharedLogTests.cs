@@ -1,7 +1,7 @@
 using System.Text;
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Sharing;
+using Hyperspace.Actors.Guard.Sharing;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Keys;

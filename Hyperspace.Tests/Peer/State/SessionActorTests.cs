@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.State;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;

@@ -250,7 +250,7 @@ public class SessionStateTests
         Assert.Null(session.Execute(new SessionCommands.Release(Id, "open0", Work())).Refusal);
         Assert.Equal(ErrorCodes.TooLarge, session.Execute(Reserve("one more", 0)).Refusal?.Code);
         var snapshot = SessionJournal.Format.ToBytes(session.State);
-        Assert.InRange(snapshot.Length, SessionLimits.MaxTraceTextBytes, Hyperspace.Actors.Cluster.Transport.ClusterLimits.MaxMessageBytes);
+        Assert.InRange(snapshot.Length, SessionLimits.MaxTraceTextBytes, Hyperspace.Actors.Runtime.Cluster.Transport.ClusterLimits.MaxMessageBytes);
 
         var busy = Begun(100);
         for (var i = 0; i < SessionLimits.MaxOpenReservations; i++)

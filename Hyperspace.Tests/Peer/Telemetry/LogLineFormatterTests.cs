@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Transport;
+using Hyperspace.Actors.Network.Transport;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Common.Logging;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
@@ -54,7 +54,7 @@ public class LogLineFormatterTests
             new("0", "numbered"),
             new("{OriginalFormat}", "…"),
         ];
-        var line = Write("Hyperspace.Actors.Tasks.TaskActor", LogLevel.Error, "a\nb", Thrown(), isJson: true, state);
+        var line = Write("Hyperspace.Actors.Recursive.TaskActor", LogLevel.Error, "a\nb", Thrown(), isJson: true, state);
         Assert.Single(line.Trim().Split('\n'));
         var json = JsonNode.Parse(line)!.AsObject();
         Assert.Equal(["time", "level", "area", "message", "error", "peer", "milliseconds"], json.Select(p => p.Key));
@@ -80,18 +80,10 @@ public class LogLineFormatterTests
                 part,
                 (string[])
                     [
-                        "Hyperspace.Actors.Cluster",
-                        "Hyperspace.Actors.Common",
-                        "Hyperspace.Actors.Configuration",
-                        "Hyperspace.Actors.Engine",
                         "Hyperspace.Actors.EngineExtensions",
-                        "Hyperspace.Actors.Identity",
                         "Hyperspace.Actors.ClusterMemberExtensions",
-                        "Hyperspace.Actors.Models",
                         "Hyperspace.Actors.PeerExtensions",
-                        "Hyperspace.Actors.Persistence",
-                        "Hyperspace.Actors.Retention",
-                        "Hyperspace.Actors.Telemetry",
+                        "Hyperspace.Actors.Runtime",
                     ]
             )
         );

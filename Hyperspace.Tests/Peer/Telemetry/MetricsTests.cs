@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Telemetry;
+using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Libp2p;
 using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Loop;

@@ -5,7 +5,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Tests.Host;
-using Hyperspace.Tests.Tasks;
+using Hyperspace.Tests.Recursive;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
@@ -37,7 +37,7 @@ public sealed class ScopedTokensTests : IAsyncLifetime
     public async Task Amount_that_the_payee_can_still_claim_is_not_returned(string payee, ulong spentMicro)
     {
         var channel = new Contracts.Micropayments.ChannelKey(payee, Currency.Usdc);
-        var actor = _engine.Services.GetRequiredService<Akka.Hosting.ActorRegistry>().Get<Actors.Engine.ActorKeys.Tokens>();
+        var actor = _engine.Services.GetRequiredService<Akka.Hosting.ActorRegistry>().Get<Actors.Runtime.Engine.ActorKeys.Tokens>();
         Assert.Null(await Tokens.ReserveAsync(_id, "r", Amount.MicroUsdc(5)));
         actor.Tell(new ScopedTokenCommand.Commit(_id, "r", Amount.MicroUsdc(3), channel), null);
         actor.Tell(new ScopedTokenCommand.Refund(_id, Amount.MicroUsdc(2), channel), null);

@@ -1,6 +1,6 @@
 using FsCheck.Xunit;
 using Google.Protobuf;
-using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 

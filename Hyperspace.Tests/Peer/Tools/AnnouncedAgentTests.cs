@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;

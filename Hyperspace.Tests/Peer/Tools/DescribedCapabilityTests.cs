@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;

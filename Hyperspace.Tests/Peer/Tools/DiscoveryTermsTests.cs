@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Network.Indexing;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
 using static Hyperspace.Tests.Tools.ToolRegistryStateTests;

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;

@@ -5,7 +5,7 @@ using FsCheck;
 using FsCheck.Fluent;
 using FsCheck.Xunit;
 using Google.Protobuf;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Runners;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Runners.Review;
 

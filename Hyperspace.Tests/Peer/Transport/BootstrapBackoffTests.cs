@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Transport;
+using Hyperspace.Actors.Network.Transport;
 
 namespace Hyperspace.Tests.Transport;
 

@@ -1,5 +1,5 @@
 using Akka.Actor;
-using Hyperspace.Actors.Transport;
+using Hyperspace.Actors.Network.Transport;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p.GossipSub;

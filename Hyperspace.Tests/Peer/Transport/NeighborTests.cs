@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Google.Protobuf;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Contracts;

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Transport;
+using Hyperspace.Actors.Network.Transport;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p.AutoNat;
 using Hyperspace.Libp2p.Kademlia;

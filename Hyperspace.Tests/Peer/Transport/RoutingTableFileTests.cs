@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Transport;
+using Hyperspace.Actors.Network.Transport;
 using Hyperspace.Libp2p.Kademlia;
 using Hyperspace.Tests.Libp2p.Switch;
 

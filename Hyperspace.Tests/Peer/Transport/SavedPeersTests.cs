@@ -1,6 +1,6 @@
 using FsCheck.Xunit;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Transport;
+using Hyperspace.Actors.Network.Transport;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.ContentRouting;

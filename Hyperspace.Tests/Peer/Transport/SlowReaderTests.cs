@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using Akka.Actor;
-using Hyperspace.Actors.Transport;
+using Hyperspace.Actors.Network.Transport;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.GossipSub;

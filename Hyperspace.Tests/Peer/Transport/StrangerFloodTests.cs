@@ -1,10 +1,10 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Inference.Selling;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
+using Hyperspace.Actors.Tools.Inference.Selling;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Hyperspace.Actors.Transport;
+using Hyperspace.Actors.Network.Transport;
 using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Libp2p.Relay;
 using Hyperspace.Libp2p.Rpc;

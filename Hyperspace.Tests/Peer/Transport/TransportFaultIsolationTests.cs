@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Transport;
+using Hyperspace.Actors.Network.Transport;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.GossipSub;

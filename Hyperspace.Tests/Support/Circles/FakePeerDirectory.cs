@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Tests.Circles;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using Hyperspace.Actors.Cluster.Membership;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Cluster.Membership;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Tests.Loop;
 using Npgsql;
 
@@ -55,7 +55,7 @@ public class LocalPostgres
     public static async Task<T> QueryAsync<T>(string url, string sql)
     {
         await using var connection = new NpgsqlConnection(
-            Hyperspace.Actors.Persistence.Postgres.PostgresConnection.BuildConnectionString(Parse(url), isPooled: false)
+            Hyperspace.Actors.Runtime.Persistence.Postgres.PostgresConnection.BuildConnectionString(Parse(url), isPooled: false)
         );
         await connection.OpenAsync();
         await using var command = new NpgsqlCommand(sql, connection);

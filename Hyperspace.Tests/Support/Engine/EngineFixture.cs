@@ -1,10 +1,10 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Quotas;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Tests.Circles;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,7 +1,7 @@
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Host.Common.Logging;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p.Multiformats;

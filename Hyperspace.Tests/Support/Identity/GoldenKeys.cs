@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Tests.Identity;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Tests.Indexing;

@@ -1,8 +1,8 @@
 using System.Numerics;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Evm;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Actors.Runtime.Identity;
 
 namespace Hyperspace.Tests.Interop;
 

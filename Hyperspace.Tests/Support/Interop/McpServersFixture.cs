@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Mcp.OAuth;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Network;

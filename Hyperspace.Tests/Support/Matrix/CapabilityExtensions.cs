@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Tests.Network;
 

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Identity;
 using Microsoft.Extensions.Time.Testing;

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Tests.Network;

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Memory;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 using Microsoft.Extensions.DependencyInjection;

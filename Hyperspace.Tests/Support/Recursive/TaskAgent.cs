@@ -4,7 +4,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Tests.Network;
 
-namespace Hyperspace.Tests.Tasks;
+namespace Hyperspace.Tests.Recursive;
 
 /// <summary>An agent that connects to a peer's WebSocket API and executes tasks, as a user's program would.</summary>
 internal sealed class TaskAgent : IAsyncDisposable

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Retention;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Retention;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;

@@ -3,7 +3,7 @@ using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
 using static Hyperspace.Contracts.Wire.CircleEntry.Types;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>Decides whom a ticket admits, and what a member that is not an admin may do with tickets. No rule here reads a clock.</summary>
 internal static class AdmissionRules

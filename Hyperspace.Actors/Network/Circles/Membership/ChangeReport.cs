@@ -1,6 +1,6 @@
 using Hyperspace.Contracts.Circles;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>Describes a change of roles by comparing the rosters before and after it, so that a command reports its actual effect.</summary>
 internal sealed class ChangeReport(string circle, Roster before, Roster after, CircleNames names, DateTimeOffset now)

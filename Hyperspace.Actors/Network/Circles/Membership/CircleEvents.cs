@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Circles;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>An event that changes <see cref="CirclesState"/> and is persisted to the journal.</summary>
 internal interface ICircleEvent;

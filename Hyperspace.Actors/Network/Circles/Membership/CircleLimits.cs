@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>The limits of circles.</summary>
 internal static class CircleLimits

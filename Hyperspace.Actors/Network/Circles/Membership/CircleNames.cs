@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>The unique names of a circle's current and former members. A member can rename itself only to a name that no other member has or wants.</summary>
 internal sealed class CircleNames(Roster roster, IEnumerable<(string PeerId, MemberProfile Profile)> profiles)

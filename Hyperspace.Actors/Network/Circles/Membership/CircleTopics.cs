@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rendezvous;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>
 /// Derives the rendezvous topics of a peer's circles. A member announces itself only under the current key, so a removed member cannot track its addresses.

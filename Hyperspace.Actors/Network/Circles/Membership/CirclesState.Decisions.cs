@@ -1,13 +1,13 @@
 using System.Text.RegularExpressions;
 using Google.Protobuf;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>Signs this peer's log entries and supplies their keys.</summary>
 /// <param name="Sign">Signs an entry.</param>

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Circles;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>A peer's circles and trust settings. This type is immutable and does no I/O.</summary>
 /// <param name="Self">This peer's ID.</param>

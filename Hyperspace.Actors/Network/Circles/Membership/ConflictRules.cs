@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Hyperspace.Contracts.Circles;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>Decides which concurrent entries of a membership log are void (docs/protocol.md, "Membership log").</summary>
 /// <remarks>

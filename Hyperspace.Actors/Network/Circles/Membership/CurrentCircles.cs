@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>Provides thread-safe access to the latest circle state, profiles and guests, and keeps the directory and the record store up to date.</summary>
 internal sealed class CurrentCircles(string self, PeerDirectory directory, RecordExchange records, TimeProvider time)

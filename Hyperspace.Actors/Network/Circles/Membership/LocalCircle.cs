@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>A circle's log and this peer's settings for it. This type is immutable.</summary>
 /// <param name="Name">The local name, which differs from the creator's choice if that name was already in use.</param>

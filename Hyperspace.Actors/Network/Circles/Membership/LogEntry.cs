@@ -1,10 +1,10 @@
 using System.Numerics;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 using static Hyperspace.Contracts.Wire.CircleEntry;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>An entry of a <see cref="MembershipLog"/>, with the meaning that its ancestors give it. This type is immutable.</summary>
 internal sealed class LogEntry

@@ -2,7 +2,7 @@ using Google.Protobuf;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Multiformats;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>Creates and reads the display names and addresses of members.</summary>
 internal static class MemberProfiles

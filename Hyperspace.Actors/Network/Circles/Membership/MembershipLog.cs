@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>
 /// A circle's membership log: a hash graph of signed entries. The <see cref="Roster"/> depends only on the set of entries, not on their order of arrival or on

@@ -1,9 +1,9 @@
 using System.Collections.Frozen;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Contracts.Circles;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>The content of a <see cref="PeerDirectory"/>, in a form that can be sent to the peer's other processes. It contains no keys.</summary>
 /// <param name="Circles">The circles of which this peer is a member, and the trusted and blocked peers.</param>

@@ -2,7 +2,7 @@ using Google.Protobuf;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>A request to join a circle. It admits only this peer and lacks the ticket's secret, so it can be stored.</summary>
 /// <param name="Ticket">The ticket without its secret.</param>

@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Circles;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>The effect that a command to change a role or to remove a member has.</summary>
 /// <param name="Role">The new role.</param>

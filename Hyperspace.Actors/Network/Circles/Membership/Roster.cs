@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>A current or former member of a circle.</summary>
 /// <param name="Admission">The content of the peer's latest admission.</param>

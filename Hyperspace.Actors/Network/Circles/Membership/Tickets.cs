@@ -6,7 +6,7 @@ using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
 
-namespace Hyperspace.Actors.Circles.Membership;
+namespace Hyperspace.Actors.Network.Circles.Membership;
 
 /// <summary>Converts tickets to and from text: a prefix, then the base64url form of the protobuf message and a checksum.</summary>
 public static class Tickets

@@ -5,7 +5,7 @@ using Google.Protobuf;
 using Hyperspace.Contracts.Wire;
 using NSec.Cryptography;
 
-namespace Hyperspace.Actors.Circles.Sync;
+namespace Hyperspace.Actors.Network.Circles.Sync;
 
 /// <summary>
 /// Encrypts a circle's messages with XChaCha20-Poly1305. The topic name and the encryption key are derived from the circle key with HKDF-SHA256 (RFC 5869).

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
-using Hyperspace.Actors.Circles.Membership;
+using Hyperspace.Actors.Network.Circles.Membership;
 using Hyperspace.Contracts.Circles;
 
-namespace Hyperspace.Actors.Circles.Sync;
+namespace Hyperspace.Actors.Network.Circles.Sync;
 
 /// <summary>Finds the problems of a circle, from its log and from what the exchanges of logs revealed. This type is thread-safe.</summary>
 internal sealed class CircleHealth(CurrentCircles circles, TimeProvider time)

@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Runtime.Identity;
 
-namespace Hyperspace.Actors.Circles.Sync;
+namespace Hyperspace.Actors.Network.Circles.Sync;
 
 /// <summary>The messages that pass other peers' requests and replies to the circles actor. The actor can reply to any of them with a refusal.</summary>
 internal static class CircleMessages

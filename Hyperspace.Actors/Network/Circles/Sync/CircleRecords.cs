@@ -1,17 +1,17 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Circles.Sync;
+namespace Hyperspace.Actors.Network.Circles.Sync;
 
 /// <summary>
 /// Sends circle records to members (<c>circle.push</c>) and fetches missed records from them (<c>circle.sync</c>). Records do not use GossipSub, because a

@@ -1,10 +1,10 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
@@ -14,7 +14,7 @@ using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Circles.Sync;
+namespace Hyperspace.Actors.Network.Circles.Sync;
 
 /// <summary>Both sides of <c>circle.join</c>, which redeems a ticket with any member of a circle.</summary>
 internal sealed class JoinRpc(

@@ -6,7 +6,7 @@ using Hyperspace.Libp2p.Keys;
 using NSec.Cryptography;
 using PublicKey = NSec.Cryptography.PublicKey;
 
-namespace Hyperspace.Actors.Circles.Sync;
+namespace Hyperspace.Actors.Network.Circles.Sync;
 
 /// <summary>
 /// Encrypts a circle key to members' identity keys, with an ephemeral X25519 key and HKDF-SHA256. A copy has no tag, because the message that the circle key

@@ -3,18 +3,18 @@ using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.Hosting;
 using Google.Protobuf;
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Circles.Sync;
+namespace Hyperspace.Actors.Network.Circles.Sync;
 
 /// <summary>Both sides of <c>circle.log</c>, which reconciles two membership logs.</summary>
 internal sealed class MembershipRpc(

@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Circles.Sync;
+namespace Hyperspace.Actors.Network.Circles.Sync;
 
 /// <summary>Reports a lack of contact with a circle: a stale sync, records that no other member has, and pending joins. This type is thread-safe.</summary>
 internal sealed class SyncHealth(CurrentCircles circles, SyncTimes syncs, RecordStore store, ISwitch network)

@@ -1,10 +1,10 @@
 using System.Globalization;
-using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Network.Circles.Membership;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Actors.Circles.Sync;
+namespace Hyperspace.Actors.Network.Circles.Sync;
 
 /// <summary>Each member's last exchange of records and last confirmed log entry. Both survive a restart. This type is thread-safe.</summary>
 internal sealed partial class SyncTimes(CurrentCircles circles, PeerOptions options, TimeProvider time, ILogger<SyncTimes> logger)

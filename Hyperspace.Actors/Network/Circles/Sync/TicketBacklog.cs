@@ -1,11 +1,11 @@
 using System.IO.Compression;
 using Google.Protobuf;
-using Hyperspace.Actors.Circles.Membership;
+using Hyperspace.Actors.Network.Circles.Membership;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Circles.Sync;
+namespace Hyperspace.Actors.Network.Circles.Sync;
 
 /// <summary>
 /// The end of a membership log, which a ticket carries to the members that were offline when it was issued. The entries hold keys and profiles, so they are

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence.Postgres;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.Postgres;
 using Npgsql;
 
-namespace Hyperspace.Actors.Cluster.Election;
+namespace Hyperspace.Actors.Runtime.Cluster.Election;
 
 /// <summary>
 /// Stores the leader's clock in the database, so that timestamps never go backward after a failover. Other peers keep only the version of a record that has the

@@ -1,14 +1,14 @@
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Persistence.Postgres;
-using Hyperspace.Actors.Persistence.SharedTables;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Postgres;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 using Npgsql;
 using NpgsqlTypes;
 
-namespace Hyperspace.Actors.Cluster.Election;
+namespace Hyperspace.Actors.Runtime.Cluster.Election;
 
 /// <summary>Atomically migrates a peer's journals from SQLite files to its PostgreSQL database.</summary>
 internal static class JournalMigration

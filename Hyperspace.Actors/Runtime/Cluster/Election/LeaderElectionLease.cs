@@ -1,15 +1,15 @@
 using System.Data.Common;
 using System.Globalization;
 using System.Text;
-using Hyperspace.Actors.Cluster.Membership;
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence.Postgres;
+using Hyperspace.Actors.Runtime.Cluster.Membership;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Postgres;
 using Hyperspace.Libp2p;
 using Npgsql;
 
-namespace Hyperspace.Actors.Cluster.Election;
+namespace Hyperspace.Actors.Runtime.Cluster.Election;
 
 /// <summary>
 /// Elects a leader among the processes that run one peer and share its database. The leader holds a PostgreSQL advisory lock, which is released when the

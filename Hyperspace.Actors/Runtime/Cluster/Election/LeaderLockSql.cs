@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Persistence.Postgres;
+using Hyperspace.Actors.Runtime.Persistence.Postgres;
 using Npgsql;
 
-namespace Hyperspace.Actors.Cluster.Election;
+namespace Hyperspace.Actors.Runtime.Cluster.Election;
 
 /// <summary>The PostgreSQL advisory lock that the leader holds on a dedicated connection.</summary>
 internal static class LeaderLockSql

@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence.Postgres;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.Postgres;
 using Npgsql;
 
-namespace Hyperspace.Actors.Cluster.Election;
+namespace Hyperspace.Actors.Runtime.Cluster.Election;
 
 /// <summary>
 /// Accesses the <c>hyperspace.peer</c> table. The table records which peer owns the database, which data formats have been written, and the current election

@@ -2,11 +2,11 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Cluster.Forwarding;
+namespace Hyperspace.Actors.Runtime.Cluster.Forwarding;
 
 /// <summary>
 /// Listens on the API port of a process that is not the leader, and forwards connections to the leader. Connections wait while there is no leader. If this

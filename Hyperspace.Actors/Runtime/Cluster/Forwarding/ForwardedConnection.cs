@@ -2,9 +2,9 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
-using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
 
-namespace Hyperspace.Actors.Cluster.Forwarding;
+namespace Hyperspace.Actors.Runtime.Cluster.Forwarding;
 
 /// <summary>
 /// Forwards a client's API connection from a follower process to the leader. Each client connection gets its own TLS connection, which the leader recognizes by

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Cluster.Forwarding;
+namespace Hyperspace.Actors.Runtime.Cluster.Forwarding;
 
 /// <summary>Limits on the API connections that a follower forwards to the leader.</summary>
 public static class ForwardingLimits

@@ -4,7 +4,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Cluster.Forwarding;
+namespace Hyperspace.Actors.Runtime.Cluster.Forwarding;
 
 /// <summary>The HTTP 503 response that a follower sends to API clients when no leader is available.</summary>
 internal static class LeaderUnavailableResponse

@@ -2,12 +2,12 @@ using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
 using Akka.Remote;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 
-namespace Hyperspace.Actors.Cluster.Membership;
+namespace Hyperspace.Actors.Runtime.Cluster.Membership;
 
 /// <summary>
 /// Removes failed processes from the cluster, in place of Akka's split-brain resolver. In a network partition, the side that contains the leader survives,

@@ -4,7 +4,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote;
 
-namespace Hyperspace.Actors.Cluster.Membership;
+namespace Hyperspace.Actors.Runtime.Cluster.Membership;
 
 /// <summary>
 /// A failure detector that marks a process unreachable as soon as its connection is lost, or when its heartbeats time out. Fast detection speeds up

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Persistence.Postgres;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence.Postgres;
 using Npgsql;
 
-namespace Hyperspace.Actors.Cluster.Membership;
+namespace Hyperspace.Actors.Runtime.Cluster.Membership;
 
 /// <summary>
 /// Accesses the <c>hyperspace.processes</c> table, in which each process of a peer records its heartbeats. Leadership is decided by

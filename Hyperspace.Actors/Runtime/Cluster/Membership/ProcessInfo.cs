@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence.Postgres;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Postgres;
 using Npgsql;
 
-namespace Hyperspace.Actors.Cluster.Membership;
+namespace Hyperspace.Actors.Runtime.Cluster.Membership;
 
 /// <summary>Information about a leader or follower process of a peer.</summary>
 /// <param name="Host">The name of the machine that the process runs on.</param>

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence.Postgres;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Postgres;
 using Npgsql;
 
-namespace Hyperspace.Actors.Cluster.Membership;
+namespace Hyperspace.Actors.Runtime.Cluster.Membership;
 
 /// <summary>Accesses the <c>hyperspace.settings</c> table, which holds the settings that all processes of a cluster share.</summary>
 public static class SettingsTable

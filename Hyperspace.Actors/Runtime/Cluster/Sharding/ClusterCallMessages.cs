@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Cluster.Sharding;
+namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
 /// <summary>A message from <see cref="OutboundCalls"/> to another process's <see cref="InboundCalls"/>.</summary>
 internal interface ICallCommand : IInternalMessage;

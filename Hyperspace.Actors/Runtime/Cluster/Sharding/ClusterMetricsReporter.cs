@@ -1,12 +1,12 @@
 using Akka.Actor;
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Telemetry;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
 using Hyperspace.Contracts.Money;
 
-namespace Hyperspace.Actors.Cluster.Sharding;
+namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
 /// <summary>An event that reports that this peer received a payment.</summary>
 internal sealed record MoneyEarned(Amount Amount) : IInternalMessage;

@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Engine;
 
-namespace Hyperspace.Actors.Cluster.Sharding;
+namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
 /// <summary>
 /// Resends the messages that a shard region drops during a shard handoff. Akka drops them to preserve message order. Resending is safe here because each caller

@@ -2,12 +2,12 @@ using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.DependencyInjection;
 using Akka.Hosting;
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
 
-namespace Hyperspace.Actors.Cluster.Sharding;
+namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
 /// <summary>
 /// Extension methods that register entities (one actor per id) and local singletons. Sharded entities are distributed across the cluster (see

@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Engine;
 
-namespace Hyperspace.Actors.Cluster.Sharding;
+namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
 /// <summary>The commands that cluster members send to the leader process (the gateway).</summary>
 internal static class GatewayCommands

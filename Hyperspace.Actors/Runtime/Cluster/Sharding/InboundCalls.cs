@@ -2,12 +2,12 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Cluster.Sharding;
+namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
 /// <summary>Runs the calls that the peer's other processes make through <see cref="OutboundCalls"/>. This type is thread-safe.</summary>
 internal sealed class InboundCalls(TimeProvider time)

@@ -1,12 +1,12 @@
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.DistributedData;
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 using Bucket = Akka.DistributedData.LWWDictionary<int, byte[]>;
 
-namespace Hyperspace.Actors.Cluster.Sharding;
+namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
 /// <summary>
 /// A map that the leader writes and every member reads locally. The entries are spread over last-writer-wins maps in Akka.DistributedData, and a change sends

@@ -1,8 +1,8 @@
 using Akka.Actor;
-using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Engine;
 
-namespace Hyperspace.Actors.Cluster.Sharding;
+namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
 /// <summary>Renews a member's <see cref="SalesLease"/> periodically, and after each replicated change, which the renewal confirms to the leader.</summary>
 internal sealed class SalesLeaseActor : HandlerActor, IWithTimers

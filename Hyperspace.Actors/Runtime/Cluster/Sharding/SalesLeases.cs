@@ -1,7 +1,7 @@
 using Akka.Actor;
-using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
 
-namespace Hyperspace.Actors.Cluster.Sharding;
+namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
 /// <summary>The versions of the replicated state that decides who may buy a tool, and at what price.</summary>
 internal sealed record TermsVersion(long Tools, long Circles) : IInternalMessage

@@ -2,10 +2,10 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Cluster.Sharding;
-using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Allocations = System.Collections.Immutable.IImmutableDictionary<Akka.Actor.IActorRef, System.Collections.Immutable.IImmutableList<string>>;
 
-namespace Hyperspace.Actors.Cluster.Sharding;
+namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
 /// <summary>Spreads a region's shards evenly, and keeps them off the leader if there are enough members. Runs in the leader.</summary>
 /// <param name="rebalances">Whether shards move to new members. If false, a shard moves only when its process leaves.</param>

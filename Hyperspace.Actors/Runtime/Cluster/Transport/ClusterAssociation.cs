@@ -6,7 +6,7 @@ using Akka.Remote.Transport;
 using Google.Protobuf;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Cluster.Transport;
+namespace Hyperspace.Actors.Runtime.Cluster.Transport;
 
 /// <summary>A connection of the <see cref="ClusterTransport"/>. Each message has a four-byte little-endian length prefix, as in Akka's own transport.</summary>
 internal sealed class ClusterAssociation(Address local, Address remote, SslStream tls) : AssociationHandle(local, remote)

@@ -3,7 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Hyperspace.Actors.Cluster.Transport;
+namespace Hyperspace.Actors.Runtime.Cluster.Transport;
 
 /// <summary>Opens connections between the processes of a peer. Both sides authenticate with the peer's <see cref="ClusterCertificate"/>.</summary>
 internal static class ClusterConnection

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Cluster.Transport;
+namespace Hyperspace.Actors.Runtime.Cluster.Transport;
 
 /// <summary>Limits and timeouts for the cluster of processes that share a peer's work.</summary>
 internal static class ClusterLimits

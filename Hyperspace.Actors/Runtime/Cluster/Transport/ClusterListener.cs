@@ -3,10 +3,10 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Akka.Event;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Cluster.Transport;
+namespace Hyperspace.Actors.Runtime.Cluster.Transport;
 
 /// <summary>
 /// Accepts connections from the other processes of a peer. Only clients that present the peer's <see cref="ClusterCertificate"/> complete the handshake.

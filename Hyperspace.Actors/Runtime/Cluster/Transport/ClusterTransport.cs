@@ -8,11 +8,11 @@ using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Remote.Transport;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Cluster.Transport;
+namespace Hyperspace.Actors.Runtime.Cluster.Transport;
 
 /// <summary>The endpoint and certificate of a <see cref="ClusterTransport"/>.</summary>
 internal sealed class ClusterTransportSetup(ClusterEndpoint endpoint, X509Certificate2 certificate, Func<SslStream, CancellationToken, Task> serveHttp) : Setup

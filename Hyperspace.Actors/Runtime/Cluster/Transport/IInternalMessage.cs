@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Cluster.Transport;
+namespace Hyperspace.Actors.Runtime.Cluster.Transport;
 
 /// <summary>
 /// Marks a record as a message that can be sent between the processes of a peer. Marked records are automatically included in <see cref="KnownTypes"/>. Records

@@ -5,7 +5,7 @@ using Hyperion;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Cluster.Transport;
+namespace Hyperspace.Actors.Runtime.Cluster.Transport;
 
 /// <summary>
 /// The allowlist of types that may be sent between the processes of a peer. The list contains the records, enums, value types and protobuf messages of

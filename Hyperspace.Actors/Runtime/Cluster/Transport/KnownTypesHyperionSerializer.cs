@@ -7,12 +7,12 @@ using Google.Protobuf;
 using Hyperion;
 using Hyperion.SerializerFactories;
 using Hyperion.ValueSerializers;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.State;
 using AkkaSerializer = Akka.Serialization.Serializer;
 
-namespace Hyperspace.Actors.Cluster.Transport;
+namespace Hyperspace.Actors.Runtime.Cluster.Transport;
 
 /// <summary>
 /// Serializes messages between the processes of a peer with Hyperion and rejects all types outside <see cref="KnownTypes"/>. Do not use it for journals or for

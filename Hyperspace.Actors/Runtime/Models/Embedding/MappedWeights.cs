@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using Google.Protobuf;
 
-namespace Hyperspace.Actors.Models.Embedding;
+namespace Hyperspace.Actors.Runtime.Models.Embedding;
 
 /// <summary>
 /// Reads an ONNX model without its large tensors, which become "external data" at their positions in the same file. ONNX Runtime maps external data instead of

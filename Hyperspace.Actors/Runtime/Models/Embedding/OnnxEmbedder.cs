@@ -1,12 +1,12 @@
 using System.Numerics.Tensors;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Microsoft.Extensions.AI;
 using Microsoft.ML.OnnxRuntime;
 using Microsoft.ML.OnnxRuntime.Tensors;
 using Microsoft.ML.Tokenizers;
 
-namespace Hyperspace.Actors.Models.Embedding;
+namespace Hyperspace.Actors.Runtime.Models.Embedding;
 
 /// <summary>
 /// Runs a BERT-style sentence encoder. The model is loaded on first use and released when idle. Texts take turns, so a query waits for at most one text of

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.ML.OnnxRuntime;
 
-namespace Hyperspace.Actors.Models.Embedding;
+namespace Hyperspace.Actors.Runtime.Models.Embedding;
 
 /// <summary>Loads the native ONNX Runtime library, once per process, with its telemetry turned off.</summary>
 internal static partial class OnnxLibrary

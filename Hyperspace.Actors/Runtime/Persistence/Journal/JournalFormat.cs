@@ -3,7 +3,7 @@ using Akka.Hosting;
 using Akka.Serialization;
 using Google.Protobuf;
 
-namespace Hyperspace.Actors.Persistence.Journal;
+namespace Hyperspace.Actors.Runtime.Persistence.Journal;
 
 /// <summary>
 /// Maps a component's event and snapshot records to protobuf messages. Each record type has a versioned serializer manifest, such as <c>session-begun:1</c>. A

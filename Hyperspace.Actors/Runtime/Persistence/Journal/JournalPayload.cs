@@ -1,7 +1,7 @@
 using System.Data.Common;
 using Akka.Serialization;
 
-namespace Hyperspace.Actors.Persistence.Journal;
+namespace Hyperspace.Actors.Runtime.Persistence.Journal;
 
 /// <summary>A serialized event or snapshot as stored in a database: the bytes, the manifest and the serializer id.</summary>
 internal readonly record struct JournalPayload(byte[] Bytes, string Manifest, int SerializerId)

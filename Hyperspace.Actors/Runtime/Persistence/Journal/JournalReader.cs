@@ -1,6 +1,6 @@
 using System.Data.Common;
 
-namespace Hyperspace.Actors.Persistence.Journal;
+namespace Hyperspace.Actors.Runtime.Persistence.Journal;
 
 /// <summary>A serialized event as stored in a journal.</summary>
 /// <param name="Ordering">The position of the event among all events in the journal. Positions increase but may have gaps.</param>

@@ -1,7 +1,7 @@
 using System.Data.Common;
 using Akka.Serialization;
 
-namespace Hyperspace.Actors.Persistence.Journal;
+namespace Hyperspace.Actors.Runtime.Persistence.Journal;
 
 /// <summary>The sequence numbers that retention needs for a persistence id with old events.</summary>
 /// <param name="PersistenceId">The persistence id.</param>

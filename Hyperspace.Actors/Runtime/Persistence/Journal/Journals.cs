@@ -1,6 +1,6 @@
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Persistence.Journal;
+namespace Hyperspace.Actors.Runtime.Persistence.Journal;
 
 /// <summary>
 /// The plugin ids of the journals and snapshot stores. Payments have a separate journal, which flushes each commit to disk before acknowledging it (SQLite

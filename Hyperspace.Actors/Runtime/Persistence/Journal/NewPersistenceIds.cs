@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 
-namespace Hyperspace.Actors.Persistence.Journal;
+namespace Hyperspace.Actors.Runtime.Persistence.Journal;
 
 /// <summary>
 /// Tracks persistence ids that this process has just generated. Such an id cannot have any events yet, so its actor can skip recovery. Recovery is skipped only

@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Actor.Setup;
 using Hyperspace.Contracts.Micropayments;
 
-namespace Hyperspace.Actors.Persistence.Journal;
+namespace Hyperspace.Actors.Runtime.Persistence.Journal;
 
 /// <summary>
 /// An event in the payments journal that carries the results of paid calls. The results are stored separately from the event, but are written in the same

@@ -7,7 +7,7 @@ using Google.Protobuf;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 
-namespace Hyperspace.Actors.Persistence.Journal;
+namespace Hyperspace.Actors.Runtime.Persistence.Journal;
 
 /// <summary>
 /// Copies records to and from protobuf messages by name. Every settable property needs a field of its own, so a new property cannot be lost silently.

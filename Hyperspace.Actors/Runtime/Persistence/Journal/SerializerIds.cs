@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Persistence.Journal;
+namespace Hyperspace.Actors.Runtime.Persistence.Journal;
 
 /// <summary>The ids of this project's Akka serializers. The ids are stored in journals and must never be reused.</summary>
 public static class SerializerIds

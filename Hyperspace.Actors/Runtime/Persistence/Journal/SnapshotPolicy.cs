@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Persistence.Journal;
+namespace Hyperspace.Actors.Runtime.Persistence.Journal;
 
 /// <summary>
 /// Decides when to take a snapshot of a large state. A snapshot is due when a minimum number of events have been written since the previous snapshot. Together,

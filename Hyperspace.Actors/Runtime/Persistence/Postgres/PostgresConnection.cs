@@ -1,9 +1,9 @@
 using System.Net.Sockets;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Libp2p;
 using Npgsql;
 
-namespace Hyperspace.Actors.Persistence.Postgres;
+namespace Hyperspace.Actors.Runtime.Persistence.Postgres;
 
 /// <summary>Opens connections to a peer's PostgreSQL database and classifies their failures.</summary>
 internal static class PostgresConnection

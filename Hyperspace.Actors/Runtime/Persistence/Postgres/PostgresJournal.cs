@@ -3,12 +3,12 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Sql.Journal;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Libp2p;
 using Npgsql;
-using static Hyperspace.Actors.Persistence.Postgres.PostgresConnection;
+using static Hyperspace.Actors.Runtime.Persistence.Postgres.PostgresConnection;
 
-namespace Hyperspace.Actors.Persistence.Postgres;
+namespace Hyperspace.Actors.Runtime.Persistence.Postgres;
 
 /// <summary>
 /// The journal of Akka.Persistence.Sql, with retries during a short database outage. The triggers in <see cref="PostgresSchema"/> skip an event that an earlier

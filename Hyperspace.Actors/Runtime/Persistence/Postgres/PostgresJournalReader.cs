@@ -1,8 +1,8 @@
 using System.Data.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 
-namespace Hyperspace.Actors.Persistence.Postgres;
+namespace Hyperspace.Actors.Runtime.Persistence.Postgres;
 
 /// <summary>
 /// Reads all events of a PostgreSQL journal in order of position. Several processes commit independently, so an event can become visible later than events with

@@ -1,10 +1,10 @@
 using System.Data.Common;
 using Akka.Actor;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Npgsql;
 
-namespace Hyperspace.Actors.Persistence.Postgres;
+namespace Hyperspace.Actors.Runtime.Persistence.Postgres;
 
 /// <summary>Reads and deletes the rows of a PostgreSQL journal for retention.</summary>
 internal sealed class PostgresJournalTables(ActorSystem system, string journal, DatabaseOptions database)

@@ -4,14 +4,14 @@ using Akka.Actor.Setup;
 using Akka.Hosting;
 using Akka.Persistence;
 using Akka.Persistence.Sql.Config;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using LinqToDB;
 using LinqToDB.DataProvider.PostgreSQL;
 using Npgsql;
 
-namespace Hyperspace.Actors.Persistence.Postgres;
+namespace Hyperspace.Actors.Runtime.Persistence.Postgres;
 
 /// <summary>Configures Akka.Persistence.Sql as the journals and snapshot stores listed in <see cref="Journals"/>.</summary>
 internal static class PostgresJournals

@@ -1,10 +1,10 @@
 using System.Text;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 
-namespace Hyperspace.Actors.Persistence.Postgres;
+namespace Hyperspace.Actors.Runtime.Persistence.Postgres;
 
 /// <summary>
 /// Stores the outcomes of paid calls in the same commit as their journal event. Akka.Persistence.Sql cannot add statements to its transaction, so each outcome

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Npgsql;
 
-namespace Hyperspace.Actors.Persistence.Postgres;
+namespace Hyperspace.Actors.Runtime.Persistence.Postgres;
 
 /// <summary>
 /// Creates the tables of a peer's database. The tables are in a dedicated PostgreSQL schema. The journal and snapshot tables are created here

@@ -2,7 +2,7 @@ using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Sql.Snapshot;
 
-namespace Hyperspace.Actors.Persistence.Postgres;
+namespace Hyperspace.Actors.Runtime.Persistence.Postgres;
 
 /// <summary>
 /// The snapshot store of Akka.Persistence.Sql, with retries during a short database outage. It ignores the lower bounds of selection criteria

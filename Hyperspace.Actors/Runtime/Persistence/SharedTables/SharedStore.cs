@@ -1,8 +1,8 @@
 using Akka.Event;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Microsoft.Data.Sqlite;
 
-namespace Hyperspace.Actors.Persistence.SharedTables;
+namespace Hyperspace.Actors.Runtime.Persistence.SharedTables;
 
 /// <summary>
 /// A store that keeps its data in tables instead of an event journal. If the peer uses PostgreSQL, the store's rows are kept there. Each process then has a

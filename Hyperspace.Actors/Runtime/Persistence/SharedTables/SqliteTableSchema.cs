@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
 using Google.Protobuf;
-using Hyperspace.Actors.Persistence.SharedTables.Wire;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables.Wire;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 
-namespace Hyperspace.Actors.Persistence.SharedTables;
+namespace Hyperspace.Actors.Runtime.Persistence.SharedTables;
 
 /// <summary>Describes the columns of a SQLite table, and converts the table's rows to and from the form that is stored in PostgreSQL.</summary>
 /// <param name="Name">The name of the table.</param>

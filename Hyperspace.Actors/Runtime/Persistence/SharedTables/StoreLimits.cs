@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Persistence.SharedTables;
+namespace Hyperspace.Actors.Runtime.Persistence.SharedTables;
 
 /// <summary>Limits on how a store's local changes are buffered and sent to PostgreSQL.</summary>
 internal static class StoreLimits

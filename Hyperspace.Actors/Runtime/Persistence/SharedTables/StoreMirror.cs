@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Persistence.SharedTables.Wire;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables.Wire;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 
-namespace Hyperspace.Actors.Persistence.SharedTables;
+namespace Hyperspace.Actors.Runtime.Persistence.SharedTables;
 
 /// <summary>A position in the commit history of a store.</summary>
 /// <param name="Writer">

@@ -1,11 +1,11 @@
 using System.Data.Common;
 using System.Globalization;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Libp2p;
 using Microsoft.Data.Sqlite;
 
-namespace Hyperspace.Actors.Persistence.SharedTables;
+namespace Hyperspace.Actors.Runtime.Persistence.SharedTables;
 
 /// <summary>Manages the local copies (mirrors) of all of a peer's stores while this process is not the leader. This type is not thread-safe.</summary>
 public sealed class StoreMirrorSet

@@ -1,11 +1,11 @@
 using System.Data.Common;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence.Postgres;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Postgres;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Libp2p;
 using Microsoft.Data.Sqlite;
 
-namespace Hyperspace.Actors.Persistence.SharedTables;
+namespace Hyperspace.Actors.Runtime.Persistence.SharedTables;
 
 /// <summary>
 /// Copies changes from the local SQLite file of a <see cref="SharedStore"/> to PostgreSQL. Changes are written immediately if a caller is waiting, and

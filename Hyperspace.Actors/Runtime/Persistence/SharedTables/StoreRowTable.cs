@@ -1,11 +1,11 @@
 using System.Data;
 using Google.Protobuf;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence.Postgres;
-using Hyperspace.Actors.Persistence.SharedTables.Wire;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Postgres;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables.Wire;
 using Npgsql;
 
-namespace Hyperspace.Actors.Persistence.SharedTables;
+namespace Hyperspace.Actors.Runtime.Persistence.SharedTables;
 
 /// <summary>
 /// The rows of one store in PostgreSQL. Commits are numbered by a counter in the <c>store_writers</c> table, and each commit locks the counter's row. The

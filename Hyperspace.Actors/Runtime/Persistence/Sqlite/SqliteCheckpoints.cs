@@ -1,6 +1,6 @@
 using Microsoft.Data.Sqlite;
 
-namespace Hyperspace.Actors.Persistence.Sqlite;
+namespace Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 /// <summary>
 /// Checkpoints a SQLite file's write-ahead log in the background. By default, SQLite runs a checkpoint as part of the commit that fills the log, and a

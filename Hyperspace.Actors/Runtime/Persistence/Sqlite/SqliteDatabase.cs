@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Libp2p;
 using Microsoft.Data.Sqlite;
 
-namespace Hyperspace.Actors.Persistence.Sqlite;
+namespace Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 /// <summary>Copies the changes of a <see cref="SqliteDatabase"/> to PostgreSQL.</summary>
 internal interface IDatabaseMirror : IDisposable

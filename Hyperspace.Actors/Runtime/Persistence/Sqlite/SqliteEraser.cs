@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Libp2p;
 using Microsoft.Data.Sqlite;
 
-namespace Hyperspace.Actors.Persistence.Sqlite;
+namespace Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 /// <summary>
 /// Removes residual data of deleted rows from a SQLite file, in the background. The file's writer must set <c>secure_delete</c>, which overwrites a deleted

@@ -1,9 +1,9 @@
 using System.Globalization;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Libp2p;
 using Microsoft.Data.Sqlite;
 
-namespace Hyperspace.Actors.Persistence.Sqlite;
+namespace Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 /// <summary>Opens, moves and deletes SQLite files. Stores use <see cref="SqliteDatabase"/>.</summary>
 internal static class SqliteFile

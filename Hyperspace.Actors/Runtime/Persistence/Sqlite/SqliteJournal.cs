@@ -4,10 +4,10 @@ using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Serialization;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 
-namespace Hyperspace.Actors.Persistence.Sqlite;
+namespace Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 /// <summary>
 /// The Akka.Persistence journal for SQLite. It replaces Akka.Persistence.Sql and uses the same tables (ADR-0049). When an actor's events are deleted, the last

@@ -1,7 +1,7 @@
 using System.Data.Common;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 
-namespace Hyperspace.Actors.Persistence.Sqlite;
+namespace Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 /// <summary>
 /// Reads all events of a SQLite journal in the order they were written, one page at a time. SQLite allows only one write transaction at a time, so a new event

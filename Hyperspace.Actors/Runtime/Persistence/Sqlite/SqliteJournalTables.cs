@@ -1,8 +1,8 @@
 using System.Data.Common;
 using Akka.Actor;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 
-namespace Hyperspace.Actors.Persistence.Sqlite;
+namespace Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 /// <summary>Reads and deletes the rows of a SQLite journal for retention.</summary>
 internal sealed class SqliteJournalTables(ActorSystem system, string journal) : JournalTables(system.Serialization, "journal", "snapshot", "x''")

@@ -1,11 +1,11 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Hosting;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Microsoft.Data.Sqlite;
 
-namespace Hyperspace.Actors.Persistence.Sqlite;
+namespace Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 /// <summary>Implements the journals and snapshot stores of <see cref="Journals"/> with SQLite files in the data directory.</summary>
 internal static class SqliteJournals

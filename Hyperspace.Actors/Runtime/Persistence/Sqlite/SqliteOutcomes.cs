@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 
-namespace Hyperspace.Actors.Persistence.Sqlite;
+namespace Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 /// <summary>
 /// Stores the outcomes of paid calls in the payments journal's file. Each row also holds a running total of the bytes written so far. These totals are used to

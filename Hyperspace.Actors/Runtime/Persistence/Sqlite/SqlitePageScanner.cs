@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 
-namespace Hyperspace.Actors.Persistence.Sqlite;
+namespace Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 /// <summary>
 /// Reads rows directly from the leaf pages of a damaged file (sqlite.org/fileformat2.html). SQL cannot salvage them: without the schema or a table's root

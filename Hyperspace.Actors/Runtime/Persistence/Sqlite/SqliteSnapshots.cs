@@ -2,9 +2,9 @@ using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Snapshot;
 using Akka.Serialization;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 
-namespace Hyperspace.Actors.Persistence.Sqlite;
+namespace Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 /// <summary>
 /// The Akka.Persistence snapshot store for SQLite. Snapshots are stored in the same file as the journal, in the same table that Akka.Persistence.Sql uses.

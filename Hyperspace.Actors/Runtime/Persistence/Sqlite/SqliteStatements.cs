@@ -1,6 +1,6 @@
 using Microsoft.Data.Sqlite;
 
-namespace Hyperspace.Actors.Persistence.Sqlite;
+namespace Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 /// <summary>A SQLite connection that caches its prepared statements. This type is not thread-safe.</summary>
 internal sealed class SqliteStatements(SqliteConnection connection) : IDisposable

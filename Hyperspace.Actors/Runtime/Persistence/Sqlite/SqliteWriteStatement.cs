@@ -2,7 +2,7 @@ using System.Text;
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
 
-namespace Hyperspace.Actors.Persistence.Sqlite;
+namespace Hyperspace.Actors.Runtime.Persistence.Sqlite;
 
 /// <summary>
 /// A prepared statement that returns no rows and runs through SQLite's native API. It avoids the overhead of <see cref="SqliteCommand"/>, which looks up each

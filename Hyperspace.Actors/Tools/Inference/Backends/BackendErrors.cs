@@ -1,9 +1,9 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Inference;
 
-namespace Hyperspace.Actors.Inference.Backends;
+namespace Hyperspace.Actors.Tools.Inference.Backends;
 
 /// <summary>Converts a model server's errors to errors for the buyer.</summary>
 internal static partial class BackendErrors

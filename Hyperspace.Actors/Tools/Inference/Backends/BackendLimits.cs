@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Inference.Backends;
+namespace Hyperspace.Actors.Tools.Inference.Backends;
 
 /// <summary>Limits for the responses of model servers.</summary>
 internal static class BackendLimits

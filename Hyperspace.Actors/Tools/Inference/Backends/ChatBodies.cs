@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 
-namespace Hyperspace.Actors.Inference.Backends;
+namespace Hyperspace.Actors.Tools.Inference.Backends;
 
 /// <summary>Builds the body that a backend receives from a buyer's untrusted request.</summary>
 internal static class ChatBodies

@@ -2,7 +2,7 @@ using System.Text.Json;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 
-namespace Hyperspace.Actors.Inference.Backends;
+namespace Hyperspace.Actors.Tools.Inference.Backends;
 
 /// <summary>Converts the lines of a chat completions stream, or of Ollama's <c>/api/chat</c> stream, to events. It does no I/O.</summary>
 /// <param name="estimatedInputTokens">The input count to report if the server reports none.</param>

@@ -4,13 +4,13 @@ using System.Net.Http.Headers;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Inference.Backends;
+namespace Hyperspace.Actors.Tools.Inference.Backends;
 
 /// <summary>The client of a model server. Microsoft.Extensions.AI is not used here, because it drops running token counts and unknown fields.</summary>
 internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time, HttpRunner.Connector? connect = null) : IModelBackend

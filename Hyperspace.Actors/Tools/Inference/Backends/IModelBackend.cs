@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Inference;
 
-namespace Hyperspace.Actors.Inference.Backends;
+namespace Hyperspace.Actors.Tools.Inference.Backends;
 
 /// <summary>A client of one model server. It hides the differences between servers. Failures are returned, not thrown.</summary>
 internal interface IModelBackend : IDisposable

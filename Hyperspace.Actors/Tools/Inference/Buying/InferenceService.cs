@@ -1,17 +1,17 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Akka.Event;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Inference.Common;
-using Hyperspace.Actors.Inference.Selling;
-using Hyperspace.Actors.Reputation;
-using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Tools.Inference.Common;
+using Hyperspace.Actors.Tools.Inference.Selling;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Money;
 
-namespace Hyperspace.Actors.Inference.Buying;
+namespace Hyperspace.Actors.Tools.Inference.Buying;
 
 /// <summary>Routes each request to the best seller, and fails over to the next one until the first output. Later, text would repeat or change.</summary>
 internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, ScopedTokens tokens, ITrust trust, TimeProvider time) : IInference

@@ -2,12 +2,12 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
-using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Inference.Common;
-using Hyperspace.Actors.Inference.Selling;
+using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Micropayments.Quotas;
-using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Tools.Inference.Common;
+using Hyperspace.Actors.Tools.Inference.Selling;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
@@ -18,7 +18,7 @@ using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Inference.Buying;
+namespace Hyperspace.Actors.Tools.Inference.Buying;
 
 /// <summary>
 /// One attempt of a request, within the limits of its session and its scoped token. Vouchers stay at most one batch ahead of the output, and never exceed the

@@ -1,10 +1,10 @@
-using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 
-namespace Hyperspace.Actors.Inference.Buying;
+namespace Hyperspace.Actors.Tools.Inference.Buying;
 
 /// <summary>One seller's offer of a model.</summary>
 /// <param name="Id">The seller's peer ID.</param>

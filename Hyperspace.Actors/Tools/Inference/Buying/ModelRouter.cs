@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Inference.Common;
+using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Contracts.Inference;
 
-namespace Hyperspace.Actors.Inference.Buying;
+namespace Hyperspace.Actors.Tools.Inference.Buying;
 
 /// <summary>Ranks the sellers of a model, and learns from each request. This type is thread-safe and does no I/O.</summary>
 /// <param name="getReputation">A function that returns a peer's reputation, from 0 to 1.</param>

@@ -1,11 +1,11 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Inference.Common;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Money;
 
-namespace Hyperspace.Actors.Inference.Buying;
+namespace Hyperspace.Actors.Tools.Inference.Buying;
 
 /// <summary>Selects the sellers that may receive a request, or explains why there is none.</summary>
 internal static class SellerFilter

@@ -1,11 +1,11 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using Google.Protobuf;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Inference.Common;
+namespace Hyperspace.Actors.Tools.Inference.Common;
 
 /// <summary>Converts the events of a model request to and from the frames of <c>model.request</c>.</summary>
 internal static class ModelFrames

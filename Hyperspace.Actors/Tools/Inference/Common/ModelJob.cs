@@ -6,7 +6,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Inference.Common;
+namespace Hyperspace.Actors.Tools.Inference.Common;
 
 /// <summary>One vector of an embedding response. Embeddings are streamed like a chat, so that both share routing and payment.</summary>
 internal sealed record EmbeddingVector(float[] Values) : ChatEvent.Output;

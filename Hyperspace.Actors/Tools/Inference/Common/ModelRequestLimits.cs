@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Inference.Common;
+namespace Hyperspace.Actors.Tools.Inference.Common;
 
 /// <summary>Limits for selling, routing and paying for model requests.</summary>
 internal static class ModelRequestLimits

@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Inference.Sales;
+namespace Hyperspace.Actors.Tools.Inference.Sales;
 
 /// <summary>The limits on chat completions that are sold over HTTP 402.</summary>
 internal static class ChatSaleLimits

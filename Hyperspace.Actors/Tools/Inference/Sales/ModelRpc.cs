@@ -1,11 +1,12 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Inference.Common;
-using Hyperspace.Actors.Inference.Selling;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Metering;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Inference.Common;
+using Hyperspace.Actors.Tools.Inference.Selling;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
@@ -14,7 +15,7 @@ using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Inference.Sales;
+namespace Hyperspace.Actors.Tools.Inference.Sales;
 
 /// <summary>
 /// Serves <c>model.request</c>. A complete response costs its usage, a canceled one costs its estimated usage, and a failed one costs only the batches that
@@ -73,7 +74,7 @@ internal sealed class ModelRpc(Seller seller, IModelHost host)
     // A buyer outside the audience gets the same refusal as for a missing model.
     private Refusal? Validate(PayerId buyer, SoldModel? model, ModelRequest request)
     {
-        if (model is null || Peer.Options.Profile != Configuration.PeerProfile.Full || !Peer.Directory.IsInAudience(buyer.Value, model.Offer.Audience))
+        if (model is null || Peer.Options.Profile != PeerProfile.Full || !Peer.Directory.IsInAudience(buyer.Value, model.Offer.Audience))
         {
             return new Refusal(ErrorCodes.NotFound, "The seller no longer offers this model. Nothing was paid.");
         }

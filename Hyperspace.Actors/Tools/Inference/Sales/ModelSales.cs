@@ -1,16 +1,16 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Inference.Common;
-using Hyperspace.Actors.Inference.Selling;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.Sessions;
 using Hyperspace.Actors.Micropayments.X402;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Tools.Inference.Common;
+using Hyperspace.Actors.Tools.Inference.Selling;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
@@ -18,7 +18,7 @@ using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Inference.Sales;
+namespace Hyperspace.Actors.Tools.Inference.Sales;
 
 /// <summary>A chat request and its HTTP client.</summary>
 /// <param name="Request">The request.</param>

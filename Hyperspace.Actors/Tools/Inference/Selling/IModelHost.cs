@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Inference.Common;
+using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Contracts.Inference;
 
-namespace Hyperspace.Actors.Inference.Selling;
+namespace Hyperspace.Actors.Tools.Inference.Selling;
 
 /// <summary>Runs requests on this peer's backends, and shares each backend's slots fairly between buyers. It handles no payments.</summary>
 internal interface IModelHost

@@ -1,14 +1,14 @@
 using System.Runtime.CompilerServices;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Inference.Backends;
-using Hyperspace.Actors.Inference.Common;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Tools.Inference.Backends;
+using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Actors.Inference.Selling;
+namespace Hyperspace.Actors.Tools.Inference.Selling;
 
 /// <inheritdoc cref="IModelHost"/>
 internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRunner.Connector? connect = null) : IModelHost, IDisposable

@@ -1,13 +1,13 @@
 using Akka.Actor;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Inference.Backends;
-using Hyperspace.Actors.Inference.Common;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Tools.Inference.Backends;
+using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 
-namespace Hyperspace.Actors.Inference.Selling;
+namespace Hyperspace.Actors.Tools.Inference.Selling;
 
 /// <summary>Handles <see cref="ModelCommands"/>. It asks the backends for their models, and the tool registry persists and announces them.</summary>
 internal sealed class ModelsActor : HandlerActor

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using ModelContextProtocol.Authentication;

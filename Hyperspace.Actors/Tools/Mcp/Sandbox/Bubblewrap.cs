@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.ComponentModel;
 using System.Diagnostics;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 
 namespace Hyperspace.Actors.Tools.Mcp.Sandbox;
 

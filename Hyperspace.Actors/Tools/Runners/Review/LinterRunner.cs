@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 
 namespace Hyperspace.Actors.Tools.Runners.Review;

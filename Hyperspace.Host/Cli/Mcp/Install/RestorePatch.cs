@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Mcp.Install;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
-using Hyperspace.Tests.Tasks;
+using Hyperspace.Tests.Recursive;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc;

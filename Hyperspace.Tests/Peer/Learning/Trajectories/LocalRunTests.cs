@@ -1,5 +1,5 @@
 using Hyperspace.Actors.Learning.Trajectories;
-using Hyperspace.Actors.Search;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
@@ -108,7 +108,7 @@ public class LocalRunTests
             kept,
             attempts ?? GoalAttempts.Empty,
             Runs.Author(1),
-            new Hyperspace.Actors.Identity.HybridTime((ulong)Runs.Now.ToUnixTimeMilliseconds(), 0),
+            new Hyperspace.Actors.Runtime.Identity.HybridTime((ulong)Runs.Now.ToUnixTimeMilliseconds(), 0),
             Runs.Now,
             out refusal
         );

@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Trajectories;
-using Hyperspace.Actors.Persistence.Sqlite;
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Tests.Circles;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,7 +1,7 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Keys;

@@ -1,7 +1,7 @@
 using FsCheck;
 using FsCheck.Xunit;
 using Google.Protobuf;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Replication;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Tests.Learning.Trajectories;

@@ -1,7 +1,7 @@
 using FsCheck;
 using FsCheck.Xunit;
 using Hyperspace.Actors.Learning.Trajectories;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Network.Replication;
 
 namespace Hyperspace.Tests.Learning.Trajectories;
 

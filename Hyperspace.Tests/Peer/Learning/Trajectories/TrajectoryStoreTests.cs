@@ -1,9 +1,9 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Trajectories;
-using Hyperspace.Actors.Persistence;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;

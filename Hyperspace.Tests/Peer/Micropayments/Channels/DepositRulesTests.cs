@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;

@@ -1,8 +1,8 @@
 using Akka.Actor;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.State;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;

@@ -1,10 +1,10 @@
 using Akka.Actor;
 using Google.Protobuf;
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;

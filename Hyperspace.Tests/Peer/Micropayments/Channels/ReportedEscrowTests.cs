@@ -1,10 +1,10 @@
 using Akka.Actor;
 using Google.Protobuf;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;

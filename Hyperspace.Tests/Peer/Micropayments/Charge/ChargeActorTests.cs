@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Akka.Actor.Dsl;
 using Akka.Hosting;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Charge;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Chain;
 using Hyperspace.Contracts.Micropayments;

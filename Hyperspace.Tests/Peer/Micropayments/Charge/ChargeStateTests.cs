@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using FsCheck.Xunit;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Charge;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Chain;
 using Hyperspace.Contracts.Micropayments;

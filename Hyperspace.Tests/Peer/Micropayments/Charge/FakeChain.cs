@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Numerics;
 using Akka.Actor;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Chain;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts.Chain;
 
 namespace Hyperspace.Tests.Micropayments.Charge;

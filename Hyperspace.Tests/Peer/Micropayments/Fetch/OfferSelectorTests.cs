@@ -1,7 +1,7 @@
 using System.Globalization;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Fetch;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 

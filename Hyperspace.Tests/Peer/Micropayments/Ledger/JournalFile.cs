@@ -1,8 +1,8 @@
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Ledger;
-using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Tests.Micropayments.Ledger;

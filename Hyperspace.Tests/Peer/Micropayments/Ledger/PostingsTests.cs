@@ -2,14 +2,14 @@ using System.Numerics;
 using System.Reflection;
 using FsCheck.Xunit;
 using Google.Protobuf;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Micropayments.Quotas;
-using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -279,13 +279,7 @@ public class PostingsTests
     {
         var formats = typeof(LedgerProjection)
             .Assembly.GetTypes()
-            .Where(type =>
-                type.Namespace is { } ns
-                && (
-                    ns.StartsWith("Hyperspace.Actors.Micropayments", StringComparison.Ordinal)
-                    || ns.StartsWith("Hyperspace.Actors.Chain", StringComparison.Ordinal)
-                )
-            )
+            .Where(type => type.Namespace?.StartsWith("Hyperspace.Actors.Micropayments", StringComparison.Ordinal) == true)
             .SelectMany(type => type.GetProperties(BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic))
             .Where(property => property.PropertyType == typeof(JournalFormat))
             .Select(property => (JournalFormat)property.GetValue(null)!)

@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Google.Protobuf;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Metering;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Micropayments;

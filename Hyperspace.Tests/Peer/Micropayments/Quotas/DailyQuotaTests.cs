@@ -1,8 +1,8 @@
 using System.Globalization;
 using Akka.Actor;
 using Akka.Hosting;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Tests.Engine;

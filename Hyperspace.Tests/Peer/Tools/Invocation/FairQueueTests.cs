@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Inference.Common;
-using Hyperspace.Actors.Inference.Selling;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Tools.Inference.Common;
+using Hyperspace.Actors.Tools.Inference.Selling;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 

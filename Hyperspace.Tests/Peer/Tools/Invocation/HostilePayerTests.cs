@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Rpc;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Network.Records;
 
 namespace Hyperspace.Tests.Network.Workloads;
 

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Tasks.Routing;
+using Hyperspace.Actors.Recursive.Routing;
 using Hyperspace.Client.Api;
-using Hyperspace.Tests.Tasks;
+using Hyperspace.Tests.Recursive;
 
 namespace Hyperspace.Tests.Network.Workloads;
 

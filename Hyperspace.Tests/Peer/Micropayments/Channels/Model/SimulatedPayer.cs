@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 
