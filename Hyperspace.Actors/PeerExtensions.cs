@@ -4,6 +4,8 @@ using Hyperspace.Actors.Guard.Sharing;
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Remote;
+using Hyperspace.Actors.Memory;
+using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Micropayments;
 using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Charge;
@@ -94,7 +96,7 @@ public static class PeerExtensions
         services.AddCircles();
         services.AddTrust();
         services.AddSingleton<PeerSearch>().AddSingleton<ApiSearch>();
-        RecordKind[] kinds = [ProviderIndex.Kind, MatrixRecords.Kind, Ratings.Kind, SettlementRecords.Kind, .. module.RecordKinds];
+        RecordKind[] kinds = [ProviderIndex.Kind, MatrixRecords.Kind, Ratings.Kind, SettlementRecords.Kind, RingRecords.Kind, .. module.RecordKinds];
         services.AddNetwork(time =>
         {
             var gossiped = kinds.Where(kind => kind.TopicPrefix is not null);
@@ -127,7 +129,7 @@ public static class PeerExtensions
                     .WithTools()
                     .WithInference();
                 module.AddActors(builder);
-                builder.WithTasks().WithRetention().WithBootstrap().WithPublicExchange();
+                builder.WithMemory().WithTasks().WithRetention().WithBootstrap().WithPublicExchange();
             })
             .AddPublicExchange(kinds);
     }

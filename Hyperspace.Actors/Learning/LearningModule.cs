@@ -3,18 +3,16 @@ using Akka.Hosting;
 using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Skills;
-using Hyperspace.Actors.Memory;
-using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Search;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>Adds lessons, runs, notes and skills to a peer.</summary>
+/// <summary>Adds lessons, runs and skills to a peer.</summary>
 public sealed class LearningModule : PeerModule
 {
-    internal override IEnumerable<RecordKind> RecordKinds => [TaskTypeRecords.Kind, RingRecords.Kind];
+    internal override IEnumerable<RecordKind> RecordKinds => [TaskTypeRecords.Kind];
 
     internal override void AddServices(IServiceCollection services)
     {
@@ -24,7 +22,7 @@ public sealed class LearningModule : PeerModule
     }
 
     internal override void AddActors(AkkaConfigurationBuilder builder) =>
-        builder.WithActors((_, _, resolver) => StartSearch(resolver)).WithLearning().WithSkills().WithMemory();
+        builder.WithActors((_, _, resolver) => StartSearch(resolver)).WithLearning().WithSkills();
 
     // The search follows the catalog from the start, so that embeddings are computed and erased without a query.
     private static void StartSearch(IDependencyResolver resolver)
