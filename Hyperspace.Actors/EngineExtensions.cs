@@ -61,7 +61,7 @@ public static class EngineExtensions
             .WithCluster(options)
             .WithJournals(options)
             .WithKnownTypesOnly()
-            .WithActors((system, _) => system.StartChild(Primitive.Storage, ActorProps.Create(() => new JournalFailureActor()), "journal-failures"));
+            .WithActors((system, _) => system.StartChild(Component.Storage, ActorProps.Create(() => new JournalFailureActor()), "journal-failures"));
 
     private static AkkaConfigurationBuilder WithJournals(this AkkaConfigurationBuilder builder, PeerOptions options) =>
         options.Database is { } database

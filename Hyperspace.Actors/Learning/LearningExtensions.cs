@@ -45,7 +45,7 @@ public static class LearningExtensions
         return builder
             .WithJournalFormat("hyperspace-learning", SerializerIds.Learning, LearningJournal.Format)
             .WithEntities<TaskTypes>(
-                Primitive.Learning,
+                Component.Learning,
                 "task-types",
                 (system, registry, resolver) =>
                 {
@@ -87,7 +87,7 @@ public static class LearningExtensions
                     var runEntries = new RunEntries(trajectories, catalog, log);
                     catalog.SetUpdaters(lessons.WaitAsync, () => runEntries.UpdateAsync());
                     var workingSets = system.StartChild(
-                        Primitive.Learning,
+                        Component.Learning,
                         ActorProps.Create(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)),
                         "working-sets"
                     );
@@ -108,7 +108,7 @@ public static class LearningExtensions
                 EntityExtensions.CreateIdExtractor<ITaskTypeMessage>(message => message.TaskType)
             )
             .WithEntities<FollowedTaskTypes>(
-                Primitive.Learning,
+                Component.Learning,
                 "followed-task-types",
                 (_, registry, resolver) =>
                     _ =>
@@ -123,10 +123,10 @@ public static class LearningExtensions
                     var taskTypes = registry.Get<TaskTypes>();
                     var followed = registry.Get<FollowedTaskTypes>();
                     var model = services!.Options.ReflectionModel is { } chosen ? ModelClients.CreateChatClient(chosen, resolver.GetService<IInference>) : null;
-                    var reflector = system.StartChild(Primitive.Learning, ActorProps.Create(() => new ReflectorActor(taskTypes, services, model)), "reflector");
+                    var reflector = system.StartChild(Component.Learning, ActorProps.Create(() => new ReflectorActor(taskTypes, services, model)), "reflector");
                     registry.Register<ReflectorActor>(reflector);
                     registry.Register<ActorKeys.Learning>(
-                        system.StartChild(Primitive.Learning, ActorProps.Create(() => new LearningActor(taskTypes, followed, reflector, services!)), "learning")
+                        system.StartChild(Component.Learning, ActorProps.Create(() => new LearningActor(taskTypes, followed, reflector, services!)), "learning")
                     );
                 }
             );

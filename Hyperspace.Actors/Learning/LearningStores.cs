@@ -9,7 +9,7 @@ public static class LearningStores
 {
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
-        new(new DataFile(ExperienceFile.FileName, DataFileUses.None, DataFileKind.Database) { Owner = Primitive.Learning })
+        new(new DataFile(ExperienceFile.FileName, DataFileUses.None, DataFileKind.Database) { Owner = Component.Learning })
         {
             JournalFormats = [("learning", () => LearningJournal.Format)],
         };

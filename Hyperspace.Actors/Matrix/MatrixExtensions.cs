@@ -38,7 +38,7 @@ public static class MatrixExtensions
                     RowWriterFactory = MatrixStore.Shared.GetWriterFactory(resolver.GetService<PeerOptions>(), Logging.GetLogger(system, typeof(MatrixStore))),
                 };
                 var matrix = system.StartChild(
-                    Primitive.Matrix,
+                    Component.Matrix,
                     Supervision.RestartAfterStop(
                         system,
                         ActorProps.Create(() => new MatrixActor(services, registry)),

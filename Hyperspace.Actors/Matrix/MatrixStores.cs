@@ -9,6 +9,6 @@ public static class MatrixStores
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
         new(
-            new DataFile(MatrixStore.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Primitive.Matrix, SharedTables = () => MatrixStore.Shared }
+            new DataFile(MatrixStore.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Component.Matrix, SharedTables = () => MatrixStore.Shared }
         );
 }

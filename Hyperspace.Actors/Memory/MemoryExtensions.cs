@@ -80,11 +80,11 @@ public static class MemoryExtensions
                     store.Dispose();
                     secret.Dispose();
                 });
-                var replicaHost = system.StartChild(Primitive.Memory, ActorProps.Create(() => new ReplicaHostActor(services)), "replicas");
+                var replicaHost = system.StartChild(Component.Memory, ActorProps.Create(() => new ReplicaHostActor(services)), "replicas");
                 registry.Register<ActorKeys.MemoryHolder>(replicaHost);
                 var notes = ActorProps.Create(() => new MemoryActor(services, replicaHost));
                 var supervisor = Supervision.RestartAfterStop(system, notes, "notes", MemoryActor.WriteFailedRefusal);
-                registry.Register<ActorKeys.Memory>(system.StartChild(Primitive.Memory, supervisor, "memory"));
+                registry.Register<ActorKeys.Memory>(system.StartChild(Component.Memory, supervisor, "memory"));
                 Serve(rpc, services, replicaHost);
                 if (hostsReplicas)
                 {

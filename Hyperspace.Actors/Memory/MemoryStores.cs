@@ -10,7 +10,7 @@ public static class MemoryStores
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
         new(
-            new DataFile(NoteStore.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Primitive.Memory, SharedTables = () => NoteStore.Shared },
+            new DataFile(NoteStore.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Component.Memory, SharedTables = () => NoteStore.Shared },
             new DataFile(NoteEncryption.FileName, DataFileUses.Backup | DataFileUses.Export)
             {
                 EnsureCreated = directory => NoteEncryption.LoadOrCreate(directory).Dispose(),

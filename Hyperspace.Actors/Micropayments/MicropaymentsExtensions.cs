@@ -39,7 +39,7 @@ public static class MicropaymentsExtensions
                 return (peer, method, payload, deadline) => rpc.CallUnaryAsync(peer, method, payload, deadline);
             })
             .WithEntities<ActorKeys.Channels>(
-                Primitive.Payments,
+                Component.Payments,
                 "channel-list",
                 (_, registry, resolver) =>
                     _ => ActorProps.Create(() => new ChannelListActor(registry, resolver.GetService<PeerOptions>(), resolver.GetService<DailyQuotas>())),
@@ -90,7 +90,7 @@ public static class MicropaymentsExtensions
         builder
             .WithJournalFormat("hyperspace-micropayments", SerializerIds.Micropayments, ChannelJournal.Format)
             .WithShardedEntities<ActorKeys.PayerChannels>(
-                Primitive.Payments,
+                Component.Payments,
                 "payer-channels",
                 (system, registry, resolver) =>
                 {
@@ -117,7 +117,7 @@ public static class MicropaymentsExtensions
                 rebalances: false
             )
             .WithShardedEntities<ActorKeys.PayeeChannels>(
-                Primitive.Payments,
+                Component.Payments,
                 "payee-channels",
                 (system, registry, resolver) =>
                 {

@@ -19,7 +19,7 @@ public static class MicropaymentsStores
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
         new(
-            new DataFile(LedgerFile.FileName, DataFileUses.None, DataFileKind.Database) { Owner = Primitive.Payments, SharedTables = () => LedgerFile.Shared },
+            new DataFile(LedgerFile.FileName, DataFileUses.None, DataFileKind.Database) { Owner = Component.Payments, SharedTables = () => LedgerFile.Shared },
             new DataFile(LedgerAuditor.FileName, DataFileUses.None, DataFileKind.Database) { Owner = null },
             new DataFile(LedgerCompaction.FileName, DataFileUses.None, DataFileKind.Database) { Owner = null },
             new DataFile(ChallengeKey.FileName, DataFileUses.Backup | DataFileUses.Export) { EnsureCreated = directory => ChallengeKey.LoadOrCreate(directory) }

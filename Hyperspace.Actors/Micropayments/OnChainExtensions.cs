@@ -28,7 +28,7 @@ public static class OnChainExtensions
     internal static AkkaConfigurationBuilder WithChannelsOnChain(this AkkaConfigurationBuilder builder, ChannelClaimPolicy watch)
     {
         builder.WithJournalFormat("hyperspace-bridge", SerializerIds.Bridge, TransferJournal.Format);
-        return builder.WithLocalSingleton<ActorKeys.ChannelWatch>(Primitive.Payments, "channel-watch", (_, registry, resolver) =>
+        return builder.WithLocalSingleton<ActorKeys.ChannelWatch>(Component.Payments, "channel-watch", (_, registry, resolver) =>
         {
             var identity = resolver.GetService<PeerIdentity>();
             var escrows = Escrows.Get(resolver);

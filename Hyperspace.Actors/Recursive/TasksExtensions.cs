@@ -40,13 +40,13 @@ public static class TasksExtensions
         return builder
             .WithJournalFormat("hyperspace-tasks", SerializerIds.Tasks, TasksJournal.Format)
             .WithEntities<TaskActorKeys.TaskLists>(
-                Primitive.Tasks,
+                Component.Tasks,
                 "task-lists",
                 (_, registry, _) => _ => ActorProps.Create(() => new TaskListActor(registry)),
                 _ => TaskListActor.EntityId
             )
             .WithEntities<TaskActorKeys.TaskRegion>(
-                Primitive.Tasks,
+                Component.Tasks,
                 "tasks",
                 (_, registry, resolver) =>
                 {
@@ -90,10 +90,10 @@ public static class TasksExtensions
                         )
                         : null;
                     registry.Register<ActorKeys.Tasks>(
-                        system.StartChild(Primitive.Tasks, ActorProps.Create(() => new TasksActor(tasks, list, planner)), "tasks")
+                        system.StartChild(Component.Tasks, ActorProps.Create(() => new TasksActor(tasks, list, planner)), "tasks")
                     );
                     registry.Register<ActorKeys.Workers>(
-                        system.StartChild(Primitive.Tasks, ActorProps.Create(() => new WorkersActor(services, network!, Random.Shared)), "workers")
+                        system.StartChild(Component.Tasks, ActorProps.Create(() => new WorkersActor(services, network!, Random.Shared)), "workers")
                     );
                     network!.RegisterHandlers();
                 }

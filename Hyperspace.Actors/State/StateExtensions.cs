@@ -30,7 +30,7 @@ public static class StateExtensions
         builder
             .WithJournalFormat("hyperspace-state", SerializerIds.State, SessionJournal.Format)
             .WithShardedEntities<ActorKeys.Sessions>(
-                Primitive.Sessions,
+                Component.Sessions,
                 "sessions",
                 (_, registry, services) =>
                 {

@@ -209,13 +209,13 @@ public static class ToolsExtensions
             peer.Options.Profile != PeerProfile.Full
                 ? null
                 : system.StartChild(
-                    Primitive.Tools,
+                    Component.Tools,
                     ActorProps.Create(() => new CapabilityPublisherActor(peer, localRecord, followers, exchange)),
                     "publisher"
                 );
         var providers = new ProviderSearch(peer, store, fetcher, follower.IsCurrent, traffic, BitConverter.ToUInt32(RandomNumberGenerator.GetBytes(4)));
         var search = new ToolDiscovery(peer, catalog, store, follower, providers, matrix);
-        var discovery = system.StartChild(Primitive.Tools, ActorProps.Create(() => new DiscoveryActor(search, peer, follower, prices)), "discovery");
+        var discovery = system.StartChild(Component.Tools, ActorProps.Create(() => new DiscoveryActor(search, peer, follower, prices)), "discovery");
         var projections = new RegistryProjections(catalog, cluster?.Tools.Publish(system, () => ReplicatedTools.ToEntries(catalog.State)), feed, publisher);
         var tools = Supervision.RestartAfterStop(
             system,
@@ -223,15 +223,15 @@ public static class ToolsExtensions
             "tools",
             ToolRegistryActor.JournalFailed
         );
-        var toolRegistry = system.StartChild(Primitive.Tools, tools, "registry");
+        var toolRegistry = system.StartChild(Component.Tools, tools, "registry");
         var cards = new AgentCardResolver(peer, catalog, fetcher, store);
         registry.Register<ActorKeys.Tools>(
-            system.StartChild(Primitive.Tools, ActorProps.Create(() => new ToolsActor(services, toolRegistry, discovery, cards)), "calls")
+            system.StartChild(Component.Tools, ActorProps.Create(() => new ToolsActor(services, toolRegistry, discovery, cards)), "calls")
         );
 
         var historyFile = Path.Combine(peer.Options.DataDirectory, CallHistoryStore.FileName);
         var history = ActorProps.Create(() => new CallHistoryActor(historyFile, peer.Options.Retention.Traces, peer.Directory, peer.Time));
-        registry.Register<ActorKeys.CallHistory>(system.StartChild(Primitive.Tools, history, "call-history"));
+        registry.Register<ActorKeys.CallHistory>(system.StartChild(Component.Tools, history, "call-history"));
         system.EventStream.Subscribe<CallServed>(registry.Get<ActorKeys.CallHistory>());
 
         var handler = new ToolRpc(seller);

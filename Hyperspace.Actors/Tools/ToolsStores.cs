@@ -14,8 +14,8 @@ public static class ToolsStores
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
         new(
-            new DataFile(PriceQuotes.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Primitive.Tools, SharedTables = () => PriceQuotes.Shared },
-            new DataFile(CallHistoryStore.FileName, Kind: DataFileKind.Database) { Owner = Primitive.Tools },
+            new DataFile(PriceQuotes.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Component.Tools, SharedTables = () => PriceQuotes.Shared },
+            new DataFile(CallHistoryStore.FileName, Kind: DataFileKind.Database) { Owner = Component.Tools },
             new DataFile(McpLoginStore.FileName, DataFileUses.Backup | DataFileUses.Failover)
         )
         {

@@ -14,7 +14,7 @@ using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.Network;
 
-/// <summary>Tests that each primitive's root supervises its actors, and reports their health and that of its stores.</summary>
+/// <summary>Tests that each component's root supervises its actors, and reports their health and that of its stores.</summary>
 public sealed partial class ActorTreeTests : VirtualTimeTest
 {
     private const string Secret = "a user's text";
@@ -27,7 +27,7 @@ public sealed partial class ActorTreeTests : VirtualTimeTest
         var peer = await Network.StartAsync("alice");
         Assert.Empty(await ListUnhealthyAsync(peer));
         var roots = GetChildren(((ExtendedActorSystem)peer.Get<ActorSystem>()).Guardian);
-        Assert.Equal(peer.Options.GetPrimitives().Select(primitive => primitive.GetName()).Order(), roots.Select(root => root.Path.Name));
+        Assert.Equal(peer.Options.GetComponents().Select(component => component.GetName()).Order(), roots.Select(root => root.Path.Name));
 
         var tree = string.Concat(roots.SelectMany(Describe).Select(line => line.TrimEnd() + "\n"));
         if (Environment.GetEnvironmentVariable("HYPERSPACE_UPDATE_DOCS") is not null)
@@ -61,15 +61,15 @@ public sealed partial class ActorTreeTests : VirtualTimeTest
     {
         var peer = await Network.StartAsync("alice");
         await peer.CallAsync(new LessonsAdd("Set TZ=UTC for jest."));
-        foreach (var primitive in peer.Options.GetPrimitives())
+        foreach (var component in peer.Options.GetComponents())
         {
-            var children = GetChildren(peer.Get<ActorSystem>().GetRoot(primitive));
+            var children = GetChildren(peer.Get<ActorSystem>().GetRoot(component));
             Assert.NotEmpty(children);
             foreach (var child in children)
             {
                 child.Tell(Kill.Instance);
                 var (name, health) = Assert.Single(await ListUnhealthyAsync(peer));
-                Assert.Equal(primitive.GetName(), name);
+                Assert.Equal(component.GetName(), name);
                 Assert.Equal(new PartHealth("degraded", $"{child.Path.Name}: An actor crashed with ActorKilledException in the last minute."), health);
             }
 
@@ -88,11 +88,11 @@ public sealed partial class ActorTreeTests : VirtualTimeTest
     {
         var peer = await Network.StartAsync("alice");
         var system = peer.Get<ActorSystem>();
-        system.StartChild(Primitive.Tools, Stub.Create(() => new HealthProbeResult("Two servers are lost.")), "impaired");
-        system.StartChild(Primitive.Payments, Stub.Create(() => new Refusal(ErrorCodes.JournalFailed, "The journal failed.")), "restarting");
-        system.StartChild(Primitive.Matrix, Stub.Create(() => null), "stuck");
-        system.StartChild(Primitive.Tasks, ActorProps.Create<Stub>(() => throw new IOException(Secret)), "stopped");
-        system.StartChild(Primitive.Memory, Supervision.RestartAfterStop(system, Stub.Create(() => throw new IOException(Secret)), "inner", null), "outer");
+        system.StartChild(Component.Tools, Stub.Create(() => new HealthProbeResult("Two servers are lost.")), "impaired");
+        system.StartChild(Component.Payments, Stub.Create(() => new Refusal(ErrorCodes.JournalFailed, "The journal failed.")), "restarting");
+        system.StartChild(Component.Matrix, Stub.Create(() => null), "stuck");
+        system.StartChild(Component.Tasks, ActorProps.Create<Stub>(() => throw new IOException(Secret)), "stopped");
+        system.StartChild(Component.Memory, Supervision.RestartAfterStop(system, Stub.Create(() => throw new IOException(Secret)), "inner", null), "outer");
         await ListUnhealthyAsync(peer);
 
         Assert.Equal(
@@ -112,7 +112,7 @@ public sealed partial class ActorTreeTests : VirtualTimeTest
     {
         var peer = await Network.StartAsync("alice");
         var probes = 0;
-        peer.Get<ActorSystem>().StartChild(Primitive.Tools, Stub.Create(() => ++probes), "counter");
+        peer.Get<ActorSystem>().StartChild(Component.Tools, Stub.Create(() => ++probes), "counter");
         await Network.RunAsync(Task.WhenAll(Enumerable.Range(0, 100).Select(_ => peer.Get<Hyperspace.Host.Api.Health.PeerHealth>().CheckAsync())));
         Assert.Equal(1, probes);
     }

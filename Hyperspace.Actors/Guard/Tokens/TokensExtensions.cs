@@ -13,7 +13,7 @@ internal static class TokensExtensions
     public static AkkaConfigurationBuilder WithScopedTokens(this AkkaConfigurationBuilder builder, Predicate<string> mayClaim) =>
         builder
             .WithJournalFormat("hyperspace-inference-keys", SerializerIds.ScopedTokens, TokensJournal.Format)
-            .WithLocalSingleton<ActorKeys.Tokens>(Primitive.Api, TokensActor.Id, (system, _, resolver) =>
+            .WithLocalSingleton<ActorKeys.Tokens>(Component.Api, TokensActor.Id, (system, _, resolver) =>
             {
                 var tokens = resolver.GetService<ScopedTokens>();
                 return Supervision.RestartAfterStop(

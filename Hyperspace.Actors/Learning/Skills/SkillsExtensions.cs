@@ -15,7 +15,7 @@ internal static class SkillsExtensions
                 // The library follows the store before the first update reads it, so that no change is missed.
                 resolver.GetService<SkillLibrary>().Start(() => system.EventStream.Publish(new SkillsActor.Changed()));
                 var skills = resolver.GetService<SkillService>();
-                system.StartChild(Primitive.Skills, ActorProps.Create(() => new SkillsActor(skills)), "updater");
+                system.StartChild(Component.Skills, ActorProps.Create(() => new SkillsActor(skills)), "updater");
             }
         );
 }

@@ -37,7 +37,7 @@ public static class ChainExtensions
     internal static AkkaConfigurationBuilder WithChains(this AkkaConfigurationBuilder builder, ChainPollingOptions times) =>
         builder
             .WithJournalFormat("hyperspace-chain", SerializerIds.Chain, ChainJournal.Format)
-            .WithLocalSingleton<ActorKeys.Chain>(Primitive.Payments, "chain", (system, _, resolver) =>
+            .WithLocalSingleton<ActorKeys.Chain>(Component.Payments, "chain", (system, _, resolver) =>
                 Supervision.RestartAfterStop(
                     system,
                     ActorProps.Create(() =>

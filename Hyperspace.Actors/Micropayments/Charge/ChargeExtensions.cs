@@ -30,13 +30,13 @@ public static class ChargeExtensions
         builder
             .WithJournalFormat("hyperspace-charge", SerializerIds.Charge, ChargeJournal.Format)
             .WithEntities<ActorKeys.ChargedPayers>(
-                Primitive.Payments,
+                Component.Payments,
                 "charged-payers",
                 (_, registry, _) => _ => ActorProps.Create(() => new ChargedPayersActor(registry)),
                 _ => ChargedPayersActor.EntityId
             )
             .WithEntities<ActorKeys.Charges>(
-                Primitive.Payments,
+                Component.Payments,
                 "charges",
                 (_, registry, resolver) =>
                 {

@@ -27,7 +27,7 @@ public static class FetchExtensions
         builder
             .WithJournalFormat("hyperspace-fetch", SerializerIds.Fetch, FetchJournal.Format)
             .WithEntities<ActorKeys.Fetches>(
-                Primitive.Payments,
+                Component.Payments,
                 "fetches",
                 (system, registry, resolver) =>
                 {

@@ -27,7 +27,7 @@ public static class LedgerExtensions
         builder
             .WithJournalFormat("hyperspace-ledger", SerializerIds.Ledger, LedgerJournal.Format)
             .WithEntities<ActorKeys.Ledger>(
-                Primitive.Payments,
+                Component.Payments,
                 "ledger",
                 (_, registry, resolver) =>
                 {
@@ -42,7 +42,7 @@ public static class LedgerExtensions
                     var ledger = registry.Get<ActorKeys.Ledger>();
                     var services = CreateServices(resolver);
                     services.Rpc.Handle(RpcMethods.SettlementPut, new SettlementReceiver(services, ledger).ServeAsync);
-                    system.StartChild(Primitive.Payments, ActorProps.Create(() => new LedgerTimer(ledger)), "ledger-waker");
+                    system.StartChild(Component.Payments, ActorProps.Create(() => new LedgerTimer(ledger)), "ledger-waker");
                 }
             );
 

@@ -15,7 +15,7 @@ internal static class QuotaExtensions
         builder
             .WithJournalFormat("hyperspace-quotas", SerializerIds.Quotas, QuotaState.Format)
             .WithEntities<ActorKeys.Quotas>(
-                Primitive.Payments,
+                Component.Payments,
                 "quotas",
                 (_, _, resolver) =>
                 {

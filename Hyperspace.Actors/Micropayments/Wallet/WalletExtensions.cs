@@ -18,7 +18,7 @@ internal static class WalletExtensions
     public static AkkaConfigurationBuilder WithTokenTransfers(this AkkaConfigurationBuilder builder) =>
         builder
             .WithJournalFormat("hyperspace-wallet", SerializerIds.Wallet, TokenTransferState.Format)
-            .WithLocalSingleton<ActorKeys.TokenTransfers>(Primitive.Payments, TokenTransferActor.Id, (system, registry, resolver) =>
+            .WithLocalSingleton<ActorKeys.TokenTransfers>(Component.Payments, TokenTransferActor.Id, (system, registry, resolver) =>
             {
                 var chains = resolver.GetService<IChains>();
                 var nodes = resolver.GetService<IEvmNodes>();

@@ -62,7 +62,7 @@ public static class CirclesExtensions
                     directory.Changed += PeerCluster.For(system)?.Circles.Publish(system, () => directory.Copy.ToEntries());
 
                     var props = Supervision.RestartAfterStop(system, ActorProps.Create(() => new CirclesActor(services)), "log", CirclesActor.JournalFailed);
-                    registry.Register<ActorKeys.Circles>(system.StartChild(Primitive.Circles, props, "circles"));
+                    registry.Register<ActorKeys.Circles>(system.StartChild(Component.Circles, props, "circles"));
                     await Supervision
                         .WaitForRecoveryAsync<ActorKeys.Circles>(system, registry, new CircleCommands.List(), "every peer is a stranger")
                         .ConfigureAwait(false);
@@ -76,7 +76,7 @@ public static class CirclesExtensions
                     services.Records.Serve();
                     // The actor reads the store when it starts, so immediate restarts would spin while the disk is full.
                     var sync = ActorProps.Create(() => new CircleSyncActor(services));
-                    system.StartChild(Primitive.Circles, Supervision.RestartAfterStop(system, sync, "sync", replyWhileStopped: null), "circle-sync");
+                    system.StartChild(Component.Circles, Supervision.RestartAfterStop(system, sync, "sync", replyWhileStopped: null), "circle-sync");
                     CoordinatedShutdown
                         .Get(system)
                         .AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "stop-circle-feeds", () =>

@@ -261,7 +261,7 @@ internal static class ExchangeExtensions
             {
                 var exchange = resolver.GetService<PublicExchange>();
                 var props = Supervision.RestartAfterStop(system, ActorProps.Create(() => new ExchangeActor(exchange)), "public", replyWhileStopped: null);
-                var actor = system.StartChild(Primitive.Records, props, "exchange");
+                var actor = system.StartChild(Component.Records, props, "exchange");
                 CoordinatedShutdown
                     .Get(system)
                     .AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "stop-exchange", async () =>

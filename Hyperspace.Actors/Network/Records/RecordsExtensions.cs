@@ -16,7 +16,7 @@ public static partial class RecordsExtensions
         new(
             new DataFile(RecordStore.FileName, DataFileUses.Backup, DataFileKind.Database)
             {
-                Owner = Primitive.Records,
+                Owner = Component.Records,
                 SharedTables = () => RecordTable.Shared,
                 Salvage = RecordTable.Salvage,
             },

@@ -50,7 +50,7 @@ public static class ReputationExtensions
                     );
                     registry.Register<ActorKeys.Reputation>(
                         system.StartChild(
-                            Primitive.Reputation,
+                            Component.Reputation,
                             Supervision.RestartAfterStop(system, actor, "peers", ReputationActor.JournalFailed),
                             "reputation"
                         )

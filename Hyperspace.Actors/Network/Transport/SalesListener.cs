@@ -67,7 +67,7 @@ internal sealed class SalesListener : IAsyncDisposable
         var cluster = PeerCluster.For(system)!;
         var listener = new SalesListener(resolver, sell, getOffers);
         await listener.StartAsync(system.Log).ConfigureAwait(false);
-        var lease = system.StartChild(Primitive.Cluster, ActorProps.Create(() => new SalesLeaseActor(cluster, listener.GetAddresses)), "sales-lease");
+        var lease = system.StartChild(Component.Cluster, ActorProps.Create(() => new SalesLeaseActor(cluster, listener.GetAddresses)), "sales-lease");
         CoordinatedShutdown
             .Get(system)
             .AddTask(CoordinatedShutdown.PhaseServiceStop, "stop-selling", () =>

@@ -88,7 +88,7 @@ public static class TransportExtensions
                 var network = resolver.GetService<ISwitch>();
                 var pubSub = resolver.GetService<IPubSub>();
                 PeerTelemetry.Peers.Add(system, () => network.ConnectedPeers.Count + network.LimitedPeers.Count);
-                registry.Register<ActorKeys.Gossip>(system.StartChild(Primitive.Transport, GossipActor.CreateProps(pubSub, loggers), "gossip"));
+                registry.Register<ActorKeys.Gossip>(system.StartChild(Component.Transport, GossipActor.CreateProps(pubSub, loggers), "gossip"));
                 if (PeerCluster.For(system) is { } cluster)
                 {
                     GatewayRpcProxy.Serve(cluster, resolver.GetService<IRpc>());
@@ -109,7 +109,7 @@ public static class TransportExtensions
                 var loggers = resolver.GetService<ILoggerFactory>();
                 var directory = resolver.GetService<IPeerDirectory>();
                 resolver.GetService<NetworkProtocols>().HandlersRegistered.TrySetResult();
-                system.StartChild(Primitive.Transport, ActorProps.Create(() => new BootstrapActor(network, options, directory, loggers)), "bootstrap");
+                system.StartChild(Component.Transport, ActorProps.Create(() => new BootstrapActor(network, options, directory, loggers)), "bootstrap");
                 resolver.GetService<PublicRendezvous>().Join();
                 resolver.GetService<NetworkProtocols>().Reachability.StartMdns();
             }

@@ -78,7 +78,7 @@ internal static class ClusterExtensions
     {
         await Task.Run(KnownTypesHyperionSerializer.WarmUp).ConfigureAwait(false);
         var cluster = PeerCluster.For(system)!;
-        var path = cluster.GatewayAddress!.GetChildPath(Primitive.Cluster, GatewayActor.Name);
+        var path = cluster.GatewayAddress!.GetChildPath(Component.Cluster, GatewayActor.Name);
         cluster.Gateway = await system.ActorSelection(path).ResolveOne(JoinTimeout).ConfigureAwait(false);
         foreach (var key in keys)
         {
@@ -94,12 +94,12 @@ internal static class ClusterExtensions
     {
         var akka = Akka.Cluster.Cluster.Get(system);
         var shutdown = CoordinatedShutdown.Get(system);
-        var members = system.StartChild(Primitive.Cluster, ActorProps.Create(() => new ClusterMembershipActor(cluster)), ClusterMembershipActor.Name);
+        var members = system.StartChild(Component.Cluster, ActorProps.Create(() => new ClusterMembershipActor(cluster)), ClusterMembershipActor.Name);
         cluster.Inbound.Log = Logging.GetLogger(system, typeof(InboundCalls));
         cluster.Outbound.Start(system, cluster.Inbound);
         if (!cluster.IsGateway)
         {
-            cluster.Reporter = system.StartChild(Primitive.Cluster, ActorProps.Create(() => new ReporterActor(cluster)), "reporter");
+            cluster.Reporter = system.StartChild(Component.Cluster, ActorProps.Create(() => new ReporterActor(cluster)), "reporter");
 
             // Drain calls before this member's shards are handed off.
             shutdown.AddTask(CoordinatedShutdown.PhaseServiceRequestsDone, "end-calls", async () =>
@@ -111,7 +111,7 @@ internal static class ClusterExtensions
             return;
         }
 
-        cluster.Gateway = system.StartChild(Primitive.Cluster, ActorProps.Create(() => new GatewayActor(cluster, registry)), GatewayActor.Name);
+        cluster.Gateway = system.StartChild(Component.Cluster, ActorProps.Create(() => new GatewayActor(cluster, registry)), GatewayActor.Name);
         akka.Join(akka.SelfAddress);
 
         // No process remains to receive the shards, so skip Akka's graceful leave, which would add a second of downtime.

@@ -5,15 +5,15 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Runtime.Engine;
 
 /// <summary>
-/// The parent of a primitive's actors. It supervises them, and answers <see cref="HealthProbe"/> with a <see cref="PrimitiveHealth"/> for them and the
-/// primitive's stores. It forwards no commands and runs no timer.
+/// The parent of a component's actors. It supervises them, and answers <see cref="HealthProbe"/> with a <see cref="RootHealth"/> for them and the
+/// component's stores. It forwards no commands and runs no timer.
 /// </summary>
 internal sealed class RootActor : HandlerActor
 {
     /// <summary>The time within which a child or a store must answer a health probe.</summary>
     public static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>The time for which a crash degrades the primitive's health, so that a monitor notices a crash loop.</summary>
+    /// <summary>The time for which a crash degrades the component's health, so that a monitor notices a crash loop.</summary>
     public static readonly TimeSpan CrashReportDuration = TimeSpan.FromMinutes(1);
 
     private readonly TimeProvider _time = Context.System.GetClock();
@@ -77,11 +77,11 @@ internal sealed class RootActor : HandlerActor
         _lastCrash = (fault, _time.GetTimestamp());
     }
 
-    private async Task<PrimitiveHealth> CheckAsync()
+    private async Task<RootHealth> CheckAsync()
     {
         var crash = _lastCrash is { } last && _time.GetElapsedTime(last.Timestamp) < CrashReportDuration ? last.Fault : null;
         var faults = await Task.WhenAll(_checks.Values.Select(check => check())).ConfigureAwait(false);
-        return new PrimitiveHealth([.. faults.Append(crash).OfType<HealthFault>()]);
+        return new RootHealth([.. faults.Append(crash).OfType<HealthFault>()]);
     }
 }
 

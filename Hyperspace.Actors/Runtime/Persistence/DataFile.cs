@@ -75,8 +75,8 @@ public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None
     /// <summary>The size above which a log file is rotated, in bytes, or 0 if the file is not a log. One previous file is kept.</summary>
     public long MaxLogBytes { get; init; }
 
-    /// <summary>The primitive whose health includes this database, or null for a scratch file, which its only user keeps locked.</summary>
-    public Primitive? Owner { get; init; } = Primitive.Storage;
+    /// <summary>The component whose health includes this database, or null for a scratch file, which its only user keeps locked.</summary>
+    public Component? Owner { get; init; } = Component.Storage;
 
     /// <summary>Whether the entry is a SQLite database.</summary>
     public bool IsSqlite => Kind is DataFileKind.Database or DataFileKind.Journal;

@@ -43,7 +43,7 @@ public static class JournalAccess
     internal static IReadOnlyList<(string Name, long Bytes)> MeasureDatabase(PeerOptions options) =>
         options.Database is { } database ? PostgresJournals.MeasureTables(database) : [];
 
-    private static Primitive GetOwner(string journal) => journal == Journals.Payments ? Primitive.Payments : Primitive.Storage;
+    private static Component GetOwner(string journal) => journal == Journals.Payments ? Component.Payments : Component.Storage;
 
     private static string GetFilePath(PeerOptions options, string journal) =>
         Path.Combine(options.DataDirectory, journal == Journals.Payments ? SqliteJournals.PaymentsFile : SqliteJournals.DefaultFile);

@@ -23,7 +23,7 @@ public static class RetentionExtensions
         builder
             .WithJournalFormat("hyperspace-retention", SerializerIds.Retention, Format)
             .WithEntities<RetentionActor>(
-                Primitive.Storage,
+                Component.Storage,
                 "retention",
                 (_, registry, resolver) =>
                 {

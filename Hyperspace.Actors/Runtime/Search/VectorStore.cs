@@ -69,7 +69,7 @@ public sealed class VectorStore : IDisposable
     }
 
     /// <inheritdoc cref="StoreManifest"/>
-    public static StoreManifest Manifest => new(new DataFile(FileName, DataFileUses.None, DataFileKind.Database) { Owner = Primitive.Matrix });
+    public static StoreManifest Manifest => new(new DataFile(FileName, DataFileUses.None, DataFileKind.Database) { Owner = Component.Matrix });
 
     internal TextEmbedder Model { get; }
 

@@ -38,7 +38,7 @@ internal static class InferenceExtensions
             {
                 var tools = registry.Get<ActorKeys.Tools>();
                 var time = resolver.GetService<TimeProvider>();
-                registry.Register<ActorKeys.Models>(system.StartChild(Primitive.Models, ActorProps.Create(() => new ModelsActor(tools, time)), "models"));
+                registry.Register<ActorKeys.Models>(system.StartChild(Component.Models, ActorProps.Create(() => new ModelsActor(tools, time)), "models"));
                 var handler = new Lazy<ModelRpc>(() => new(resolver.GetService<ToolsRuntime>().Components.Seller, resolver.GetService<ModelHost>()));
                 resolver.GetService<IRpc>().Handle(RpcMethods.ModelRequest, (call, cancellationToken) => handler.Value.ServeAsync(call, cancellationToken));
             }

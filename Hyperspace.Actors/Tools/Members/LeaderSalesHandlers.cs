@@ -20,7 +20,7 @@ internal static class LeaderSalesHandlers
         if (shop is not null)
         {
             BorrowedLocks.Lend(system, shop.Locks);
-            var recorder = system.StartChild(Primitive.Tools, ActorProps.Create(() => new RecorderActor(shop, traffic)), "member-sales");
+            var recorder = system.StartChild(Component.Tools, ActorProps.Create(() => new RecorderActor(shop, traffic)), "member-sales");
             system.EventStream.Subscribe(recorder, typeof(HttpResponseSent));
             system.EventStream.Subscribe(recorder, typeof(VoucherCharged));
         }

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Hyperspace.Host.Api.Health;
 
-/// <summary>Registers the health checks of a peer: one for each primitive's root, the disk and the neighbors.</summary>
+/// <summary>Registers the health checks of a peer: one for each component's root, the disk and the neighbors.</summary>
 internal static class HealthChecks
 {
     // Longer than a root waits for its children, so that the report can name the child that is stuck.
@@ -23,9 +23,9 @@ internal static class HealthChecks
         var checks = services
             .AddHealthChecks()
             .Add(CreateCheck("disk", (s, _) => Task.FromResult(CheckDisk(s.GetRequiredService<FreeSpaceProvider>()(options.DataDirectory)))));
-        foreach (var primitive in options.GetPrimitives())
+        foreach (var component in options.GetComponents())
         {
-            checks.Add(CreateCheck(primitive.GetName(), (s, stop) => CheckRootAsync(s.GetRequiredService<ActorSystem>().GetRoot(primitive), stop)));
+            checks.Add(CreateCheck(component.GetName(), (s, stop) => CheckRootAsync(s.GetRequiredService<ActorSystem>().GetRoot(component), stop)));
         }
 
         if (options.JoinsNetwork)
@@ -41,14 +41,14 @@ internal static class HealthChecks
 
     private static async Task<HealthCheckResult> CheckRootAsync(IActorRef root, CancellationToken stop)
     {
-        var health = await root.AskAsync<PrimitiveHealth>(new HealthProbe(), CheckTimeout, stop);
+        var health = await root.AskAsync<RootHealth>(new HealthProbe(), CheckTimeout, stop);
         if (health.Faults.Count == 0)
         {
             return HealthCheckResult.Healthy();
         }
 
         var status = health.Faults.Any(fault => fault.IsDown) ? HealthStatus.Unhealthy : HealthStatus.Degraded;
-        return new HealthCheckResult(status, string.Join(' ', health.Faults), data: new Dictionary<string, object> { [nameof(PrimitiveHealth)] = health });
+        return new HealthCheckResult(status, string.Join(' ', health.Faults), data: new Dictionary<string, object> { [nameof(RootHealth)] = health });
     }
 
     /// <summary>

@@ -70,7 +70,7 @@ internal sealed class PeerHealth(IServiceProvider services, TimeProvider time)
     }
 
     private static IReadOnlyList<HealthFault> GetFaults(string component, HealthReportEntry entry) =>
-        entry.Data.GetValueOrDefault(nameof(PrimitiveHealth)) is PrimitiveHealth health
+        entry.Data.GetValueOrDefault(nameof(RootHealth)) is RootHealth health
             ? health.Faults
             : [new HealthFault(component, entry.Description ?? "", IsDown: entry.Status == HealthStatus.Unhealthy)];
 

@@ -16,7 +16,7 @@ internal sealed class ActivityMethods(ActorSystem system, ISwitch network, TimeP
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     // Recording starts now, so that the first watcher also sees earlier events.
-    private readonly IActorRef _activity = system.StartChild(Primitive.Api, ActorProps.Create(() => new ActivityActor(network, time)), "activity");
+    private readonly IActorRef _activity = system.StartChild(Component.Api, ActorProps.Create(() => new ActivityActor(network, time)), "activity");
 
     public IEnumerable<ApiMethod> All() => [ApiMethod.Create((Dto.NodeWatch _, INotificationSink? client, CancellationToken ct) => WatchAsync(client, ct))];
 

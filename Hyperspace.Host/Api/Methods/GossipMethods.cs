@@ -50,7 +50,7 @@ internal static class GossipMethods
     {
         var subscribed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var relay = new RelayHandle(
-            system.StartTemporaryChild(Primitive.Api, ActorProps.Create(() => new GossipRelayActor(gossip, topic, client, subscribed))),
+            system.StartTemporaryChild(Component.Api, ActorProps.Create(() => new GossipRelayActor(gossip, topic, client, subscribed))),
             client.Closed
         );
         try

@@ -363,7 +363,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         var tasks = await actors.GetAsync<ActorKeys.Tasks>(cancellationToken);
         var watcher = client is null
             ? null
-            : system.StartTemporaryChild(Primitive.Api, ActorProps.Create(() => new TaskProgressRelay(tasks, taskId, client, ToApi)));
+            : system.StartTemporaryChild(Component.Api, ActorProps.Create(() => new TaskProgressRelay(tasks, taskId, client, ToApi)));
         try
         {
             // The task enforces its deadline. A timer of similar length would expire first if this process is suspended, and hide the paid result.

@@ -46,7 +46,7 @@ internal static class TaskWorkers
         await client.Subscriptions.AddAsync(topic, async () =>
         {
             var relay = new RelayHandle(
-                system.StartTemporaryChild(Primitive.Api, ActorProps.Create(() => new WorkerRelay(workers, serve, client, lessons, served))),
+                system.StartTemporaryChild(Component.Api, ActorProps.Create(() => new WorkerRelay(workers, serve, client, lessons, served))),
                 client.Closed
             );
             try

@@ -37,7 +37,7 @@ internal static class ToolStreams
         var ended = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
         var tools = await actors.GetAsync<ActorKeys.Tools>(cancellationToken);
         Func<StreamedTokens, Task<bool>> onTokens = OnTokensAsync;
-        var receiver = system.StartTemporaryChild(Primitive.Api, ActorProps.Create(() => new StreamReceiverActor(tools, stream, onTokens, ended)));
+        var receiver = system.StartTemporaryChild(Component.Api, ActorProps.Create(() => new StreamReceiverActor(tools, stream, onTokens, ended)));
         try
         {
             var outcome = await ended.Task.WaitAsync(stream.Timeout + TimeoutMargin, system.GetClock(), cancellationToken);

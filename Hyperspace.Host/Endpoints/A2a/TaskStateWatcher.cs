@@ -25,7 +25,7 @@ internal sealed class TaskStateWatcher(PeerActors actors, ActorSystem system)
         var watch = actors.Outside.Watch();
         var tasks = await actors.GetAsync<ActorKeys.Tasks>(cancellationToken);
         var views = Channel.CreateBounded<TaskView>(new BoundedChannelOptions(MaxBufferedUpdates) { FullMode = BoundedChannelFullMode.DropOldest });
-        var relay = system.StartTemporaryChild(Primitive.Api, ActorProps.Create(() => new Relay(tasks, id, views.Writer)));
+        var relay = system.StartTemporaryChild(Component.Api, ActorProps.Create(() => new Relay(tasks, id, views.Writer)));
         try
         {
             await foreach (var view in views.Reader.ReadAllAsync(cancellationToken))

@@ -194,11 +194,11 @@ public class ClusterMemberTests(PostgresServer server)
         await using var cluster = await LocalCluster.StartAsync(server);
         var member = await cluster.JoinAsync();
         foreach (
-            var root in Enum.GetValues<Primitive>()
-                .SelectMany(primitive => new[] { cluster.Gateway.System.GetRoot(primitive), member.System.GetRoot(primitive) })
+            var root in Enum.GetValues<Component>()
+                .SelectMany(component => new[] { cluster.Gateway.System.GetRoot(component), member.System.GetRoot(component) })
         )
         {
-            await Eventually.PollAsync(() => root.Ask<PrimitiveHealth>(new HealthProbe(), HangGuard.Timeout), health => health.Faults.Count == 0);
+            await Eventually.PollAsync(() => root.Ask<RootHealth>(new HealthProbe(), HangGuard.Timeout), health => health.Faults.Count == 0);
         }
     }
 

@@ -150,7 +150,7 @@ public class EngineTests(ITestOutputHelper output)
                 new JournalFormat().Map<Added, Int64Value>("added:1", e => new Int64Value { Value = e.By }, m => new Added(m.Value))
             )
             .WithShardedEntities<Counters>(
-                Primitive.Sessions,
+                Component.Sessions,
                 "counters",
                 (_, _, _) => id => Props.Create(() => new Counter(id)),
                 EntityExtensions.CreateIdExtractor<ICounterMessage>(m => m.Id)

@@ -51,7 +51,7 @@ internal sealed class EngineFixture : IAsyncDisposable
     public IServiceProvider Services => _host.Services;
 
     /// <summary>
-    /// Starts the engine with the primitives that <paramref name="configure"/> adds and with <paramref name="services"/>. <c>TimeProvider</c> and
+    /// Starts the engine with the components that <paramref name="configure"/> adds and with <paramref name="services"/>. <c>TimeProvider</c> and
     /// <c>PeerOptions</c> are registered by default.
     /// </summary>
     public static async Task<EngineFixture> StartAsync(
@@ -65,7 +65,7 @@ internal sealed class EngineFixture : IAsyncDisposable
         return fixture;
     }
 
-    /// <summary>Returns the actor that a primitive registered under the key.</summary>
+    /// <summary>Returns the actor that a component registered under the key.</summary>
     public IActorRef Get<TKey>() => Services.GetRequiredService<ActorRegistry>().Get<TKey>();
 
     /// <summary>Stops the host gracefully and starts a new host on the same data directory.</summary>

@@ -136,7 +136,7 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
         {
             _log.Info("Cluster member {0} joined", process.HostPort());
             _resolving.Add(process);
-            Context.ActorSelection(process.GetChildPath(Primitive.Cluster, OutboundCalls.WorkerName)).Tell(new Identify(null));
+            Context.ActorSelection(process.GetChildPath(Component.Cluster, OutboundCalls.WorkerName)).Tell(new Identify(null));
         }
         else if (!_cluster.IsGateway && process == _akka.SelfAddress)
         {
@@ -180,7 +180,7 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
         Task[] others =
         [
             .. members.Select(member =>
-                system.ActorSelection(member.GetChildPath(Primitive.Cluster, Name)).AskAsync<object>(new Shutdown(), ShutdownTimeout * 2)
+                system.ActorSelection(member.GetChildPath(Component.Cluster, Name)).AskAsync<object>(new Shutdown(), ShutdownTimeout * 2)
             ),
         ];
         if (!_cluster.IsGateway)

@@ -22,19 +22,19 @@ internal static class EntityExtensions
     /// not passivated automatically. When an entity can safely stop, it requests passivation with <c>Passivate(StopEntity.Instance)</c>.
     /// </summary>
     /// <param name="builder">The actor system's configuration builder.</param>
-    /// <param name="primitive">The primitive whose root supervises the region.</param>
+    /// <param name="component">The component whose root supervises the region.</param>
     /// <param name="name">The name of the region.</param>
     /// <param name="createProps">Creates the function that returns the props for an entity id.</param>
     /// <param name="getEntityId">Returns the id of the entity that a message is addressed to. Messages without an id are dropped.</param>
     public static AkkaConfigurationBuilder WithEntities<TKey>(
         this AkkaConfigurationBuilder builder,
-        Primitive primitive,
+        Component component,
         string name,
         Func<ActorSystem, IActorRegistry, IDependencyResolver, Func<string, Props>> createProps,
         Func<object, string?> getEntityId
     ) =>
         builder.WithActors(
-            (system, registry, resolver) => registry.Register<TKey>(StartLocal(system, primitive, name, createProps(system, registry, resolver), getEntityId))
+            (system, registry, resolver) => registry.Register<TKey>(StartLocal(system, component, name, createProps(system, registry, resolver), getEntityId))
         );
 
     /// <summary>
@@ -44,7 +44,7 @@ internal static class EntityExtensions
     /// </summary>
     public static AkkaConfigurationBuilder WithShardedEntities<TKey>(
         this AkkaConfigurationBuilder builder,
-        Primitive primitive,
+        Component component,
         string name,
         Func<ActorSystem, IActorRegistry, IDependencyResolver, Func<string, Props>> createProps,
         Func<object, string?> getEntityId,
@@ -56,25 +56,25 @@ internal static class EntityExtensions
                 var entityProps = createProps(system, registry, resolver);
                 if (PeerCluster.For(system) is not { } cluster)
                 {
-                    registry.Register<TKey>(StartLocal(system, primitive, name, entityProps, getEntityId));
+                    registry.Register<TKey>(StartLocal(system, component, name, entityProps, getEntityId));
                     return;
                 }
 
                 var placement = new ShardPlacement(rebalances);
                 cluster.Placements[typeof(TKey)] = placement;
-                registry.Register<TKey>(StartSharded(system, primitive, name, entityProps, getEntityId, placement));
+                registry.Register<TKey>(StartSharded(system, component, name, entityProps, getEntityId, placement));
             }
         );
 
     /// <summary>Starts a single actor in this process and registers it under <typeparamref name="TKey"/>.</summary>
     public static AkkaConfigurationBuilder WithLocalSingleton<TKey>(
         this AkkaConfigurationBuilder builder,
-        Primitive primitive,
+        Component component,
         string name,
         Func<ActorSystem, IActorRegistry, IDependencyResolver, Props> createProps
     ) =>
         builder.WithActors(
-            (system, registry, resolver) => registry.Register<TKey>(StartLocal(system, primitive, name, createProps(system, registry, resolver)))
+            (system, registry, resolver) => registry.Register<TKey>(StartLocal(system, component, name, createProps(system, registry, resolver)))
         );
 
     /// <summary>Creates an entity id extractor that returns the id for messages of one type and null for all other messages.</summary>
@@ -83,14 +83,14 @@ internal static class EntityExtensions
 
     private static IActorRef StartLocal(
         ActorSystem system,
-        Primitive primitive,
+        Component component,
         string name,
         Func<string, Props> entityProps,
         Func<object, string?> getEntityId
     )
     {
         var props = ActorProps.Create(() => new EntityRegion(entityProps, getEntityId)).WithDispatcher(SenderThreadExecutor.DispatcherId);
-        var region = system.StartChild(primitive, props, EntityRegion.NamePrefix + name);
+        var region = system.StartChild(component, props, EntityRegion.NamePrefix + name);
         CoordinatedShutdown
             .Get(system)
             .AddTask(CoordinatedShutdown.PhaseClusterShardingShutdownRegion, region.Path.Name, () =>
@@ -99,9 +99,9 @@ internal static class EntityExtensions
         return region;
     }
 
-    private static IActorRef StartLocal(ActorSystem system, Primitive primitive, string name, Props props)
+    private static IActorRef StartLocal(ActorSystem system, Component component, string name, Props props)
     {
-        var singleton = system.StartChild(primitive, props, name);
+        var singleton = system.StartChild(component, props, name);
         CoordinatedShutdown
             .Get(system)
             .AddTask(CoordinatedShutdown.PhaseClusterExiting, name, async () =>
@@ -115,7 +115,7 @@ internal static class EntityExtensions
 
     private static IActorRef StartSharded(
         ActorSystem system,
-        Primitive primitive,
+        Component component,
         string name,
         Func<string, Props> entityProps,
         Func<object, string?> getEntityId,
@@ -126,10 +126,10 @@ internal static class EntityExtensions
         var settings = ClusterShardingSettings.Create(system);
         var extractor = HashCodeMessageExtractor.Create(ClusterLimits.ShardCount, getEntityId, message => message);
         var region = sharding.Start(name, entityProps, settings, extractor, placement, StopEntity.Instance);
-        system.StartChild(primitive, ActorProps.Create(() => new DroppedMessagesActor(region, getEntityId)), $"dropped-{name}");
+        system.StartChild(component, ActorProps.Create(() => new DroppedMessagesActor(region, getEntityId)), $"dropped-{name}");
 
         // Akka supervises shard regions under /system. The probe reaches no entity, because the peer does not depend on any one member.
-        system.GetRoot(primitive).Tell(new RootActor.Monitor(region, GetCurrentRegions.Instance));
+        system.GetRoot(component).Tell(new RootActor.Monitor(region, GetCurrentRegions.Instance));
         return region;
     }
 }

@@ -33,7 +33,7 @@ internal sealed class OutboundCalls
 
     /// <summary>Starts this process's worker actor.</summary>
     public void Start(ActorSystem system, InboundCalls inbound) =>
-        Self = system.StartChild(Primitive.Cluster, ActorProps.Create(() => new WorkerActor(this, inbound)), WorkerName);
+        Self = system.StartChild(Component.Cluster, ActorProps.Create(() => new WorkerActor(this, inbound)), WorkerName);
 
     /// <summary>Adds the worker actor of a member that has joined.</summary>
     public void AddMember(IActorRef worker) => ImmutableInterlocked.Update(ref _members, members => members.Add(worker));

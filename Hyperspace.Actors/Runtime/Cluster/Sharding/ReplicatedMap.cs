@@ -30,13 +30,13 @@ internal sealed class ReplicatedMap(string name, TimeSpan batchDelay)
     /// <param name="getEntries">Returns the current entries. Must be thread-safe. Keys must be unique, and values must be known types.</param>
     public Action Publish(ActorSystem system, Func<IEnumerable<(string Key, object Value)>> getEntries)
     {
-        var writer = system.StartChild(Primitive.Cluster, ActorProps.Create(() => new WriterActor(this, batchDelay, getEntries)), $"replicated-{name}");
+        var writer = system.StartChild(Component.Cluster, ActorProps.Create(() => new WriterActor(this, batchDelay, getEntries)), $"replicated-{name}");
         return () => writer.Tell(new Modified(Interlocked.Increment(ref _version)), ActorRefs.NoSender);
     }
 
     /// <summary>Starts replication in a member. <paramref name="apply"/> receives all values after each change, and is never called concurrently.</summary>
     public void Subscribe(ActorSystem system, Action<IReadOnlyList<object>> apply) =>
-        system.StartChild(Primitive.Cluster, ActorProps.Create(() => new ReaderActor(this, apply)), $"replicated-{name}");
+        system.StartChild(Component.Cluster, ActorProps.Create(() => new ReaderActor(this, apply)), $"replicated-{name}");
 
     private LWWDictionaryKey<int, byte[]>[] CreateKeys() => [.. Enumerable.Range(0, Header + 1).Select(i => new LWWDictionaryKey<int, byte[]>($"{name}-{i}"))];
 

@@ -96,7 +96,7 @@ internal static class JournalFormatExtensions
     /// <param name="builder">The actor system's configuration builder.</param>
     /// <param name="name">The name of the serializer, for example <c>hyperspace-state</c>.</param>
     /// <param name="identifier">The serializer's id from <see cref="SerializerIds"/>.</param>
-    /// <param name="format">The primitive's journal format.</param>
+    /// <param name="format">The component's journal format.</param>
     public static AkkaConfigurationBuilder WithJournalFormat(this AkkaConfigurationBuilder builder, string name, int identifier, JournalFormat format) =>
         builder.WithCustomSerializer(name, format.Types, system => new JournalSerializer(system, identifier, format));
 }

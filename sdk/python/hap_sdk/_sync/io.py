@@ -1,4 +1,4 @@
-"""I/O primitives that differ between the async and sync clients: connections, sleeping, background tasks and the user's handlers."""
+"""I/O operations that differ between the async and sync clients: connections, sleeping, background tasks and the user's handlers."""
 
 from __future__ import annotations
 

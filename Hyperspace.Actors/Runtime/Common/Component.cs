@@ -1,9 +1,9 @@
 namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>A part of the peer that has its own actor hierarchy, at <c>/user/NAME</c>, and its own line in the health report.</summary>
-public enum Primitive
+public enum Component
 {
-    /// <summary>The journal that the primitives share, and the retention of old data.</summary>
+    /// <summary>The journal that the components share, and the retention of old data.</summary>
     Storage,
 
     /// <summary>The membership and messaging of a peer's processes. A single-process peer has no such root.</summary>
@@ -52,9 +52,9 @@ public enum Primitive
     Api,
 }
 
-/// <summary>Extension methods for <see cref="Primitive"/>.</summary>
-public static class PrimitiveExtensions
+/// <summary>Extension methods for <see cref="Component"/>.</summary>
+public static class ComponentExtensions
 {
-    /// <summary>Returns the name that identifies a primitive in actor paths and in the health report.</summary>
-    public static string GetName(this Primitive primitive) => primitive.ToString().ToLowerInvariant();
+    /// <summary>Returns the name that identifies a component in actor paths and in the health report.</summary>
+    public static string GetName(this Component component) => component.ToString().ToLowerInvariant();
 }
