@@ -19,6 +19,8 @@ let run (command: string) (arguments: string list) =
 
 let dotnet arguments = run "dotnet" arguments
 let solution = "Hyperspace.sln"
+let solidity = "Hyperspace.Actors/Micropayments/solidity"
+let dashboard = "Hyperspace.Host/dashboard"
 let release = [ "-c"; "Release" ]
 
 let runtime =
@@ -59,14 +61,14 @@ let targets: (string * string * string list * (unit -> unit)) list =
                dotnet ([ "run"; "--project"; "Hyperspace.Benchmarks" ] @ release @ [ "--"; scenario ])
       "fuzz", "Fuzz each decoder for ten minutes.", [],
       fun () -> dotnet ([ "run"; "--project"; "Hyperspace.Tests/Fuzz" ] @ release @ [ "--"; "--all"; "--minimise" ])
-      "contracts", "Compile contracts/src into contracts/compiled with the pinned solc.", [],
+      "contracts", "Compile the Solidity contracts with the pinned solc.", [],
       fun () ->
-          run "npm" [ "--prefix"; "contracts"; "ci"; "--no-audit"; "--no-fund"; "--ignore-scripts" ]
-          run "node" [ Path.Combine("contracts", "compile.mjs") ]
-      "dashboard", "Build dashboard/ into the static files that the peer serves.", [],
+          run "npm" [ "--prefix"; solidity; "ci"; "--no-audit"; "--no-fund"; "--ignore-scripts" ]
+          run "node" [ Path.Combine(solidity, "compile.mjs") ]
+      "dashboard", "Build the dashboard into the static files that the peer serves.", [],
       fun () ->
-          run "npm" [ "--prefix"; "dashboard"; "ci"; "--no-audit"; "--no-fund"; "--ignore-scripts" ]
-          run "npm" [ "--prefix"; "dashboard"; "run"; "build" ]
+          run "npm" [ "--prefix"; dashboard; "ci"; "--no-audit"; "--no-fund"; "--ignore-scripts" ]
+          run "npm" [ "--prefix"; dashboard; "run"; "build" ]
       "docs", "Generate docs/api.md, sdk/openrpc.json and the SDK types from the code.", [ "build" ],
       fun () ->
           dotnet [ "run"; "--project"; "Hyperspace.Host"; "--no-build"; "--"; "api-docs"; "." ]

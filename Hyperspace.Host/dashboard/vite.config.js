@@ -4,7 +4,7 @@ import { defineConfig } from 'vite'
 export default defineConfig({
   base: '/',
   build: {
-    outDir: process.env.DASHBOARD_OUT ?? '../Hyperspace.Host/Endpoints/Dashboard/files',
+    outDir: process.env.DASHBOARD_OUT ?? '../Endpoints/Dashboard/files',
     emptyOutDir: true,
     target: 'es2022',
     assetsInlineLimit: 0,

@@ -18,7 +18,7 @@ public sealed class DashboardTests : RealTimeTest
     [ThoroughFact]
     public async Task Served_files_match_a_fresh_build_of_the_sources()
     {
-        const string source = "../../../../dashboard";
+        const string source = "../../../../Hyperspace.Host/dashboard";
         var missing = await NpmFolder.InstallAsync(source);
         Skip.If(missing is not null, missing);
         var built = Directory.CreateTempSubdirectory("hyperspace-dashboard-");
@@ -30,7 +30,7 @@ public sealed class DashboardTests : RealTimeTest
             var output = await build.StandardOutput.ReadToEndAsync();
             await build.WaitForExitAsync();
             Assert.True(build.ExitCode == 0, output);
-            Assert.Equal(FilesIn(Path.Combine(NpmFolder.PathOf(source), "../Hyperspace.Host/Endpoints/Dashboard/files")), FilesIn(built.FullName));
+            Assert.Equal(FilesIn(Path.Combine(NpmFolder.PathOf(source), "../Endpoints/Dashboard/files")), FilesIn(built.FullName));
         }
         finally
         {

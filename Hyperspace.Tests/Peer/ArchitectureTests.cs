@@ -307,8 +307,9 @@ public partial class ArchitectureTests
     private static IEnumerable<string> FolderAndDescendants(string folder) =>
         SubfoldersOf(folder).SelectMany(child => FolderAndDescendants($"{folder}.{child}")).Prepend(folder);
 
+    // A folder with a lowercase name holds no C# source.
     private static IEnumerable<string> SubfoldersOf(string folder) =>
-        new DirectoryInfo(PathOf(folder)).EnumerateDirectories().Select(directory => directory.Name).Where(name => name is not ("bin" or "obj"));
+        new DirectoryInfo(PathOf(folder)).EnumerateDirectories().Select(directory => directory.Name).Where(name => char.IsUpper(name[0]));
 
     private static string PathOf(string folder)
     {

@@ -6,7 +6,7 @@ import { delimiter, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
-const usage = `Usage: node lab/run.mjs [CASE…] [OPTION…]
+const usage = `Usage: node Hyperspace.Tests/lab/run.mjs [CASE…] [OPTION…]
 
   --list        List the cases.
   --runs N      Repeat each case N times (default: 1).
@@ -43,7 +43,7 @@ function parseCommandLine() {
       timeout: text('90'),
       log: text('Information'),
       logs: { type: 'string' },
-      build: text(here('../Hyperspace.Host/bin/Debug/net10.0')),
+      build: text(here('../../Hyperspace.Host/bin/Debug/net10.0')),
     },
   });
   for (const name of ['runs', 'sleep', 'timeout']) {

@@ -3,7 +3,7 @@ using Hyperspace.Actors.Runtime.Evm;
 namespace Hyperspace.Actors.Micropayments.Chain;
 
 /// <summary>
-/// Encodes calls to the escrow contract (<c>contracts/src/PaymentEscrow.sol</c>) and decodes its return data. Addresses are 20 bytes, IDs and salts are 32
+/// Encodes calls to the escrow contract (<c>solidity/src/PaymentEscrow.sol</c>) and decodes its return data. Addresses are 20 bytes, IDs and salts are 32
 /// bytes, amounts are in token units, and signatures are 65 bytes (<c>r ‖ s ‖ v</c>).
 /// </summary>
 internal static class EscrowCalls

@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// This project's escrow contract, <c>contracts/src/PaymentEscrow.sol</c>. The wallet sends every transaction and pays its gas. The ID and call data of each
+/// This project's escrow contract, <c>solidity/src/PaymentEscrow.sol</c>. The wallet sends every transaction and pays its gas. The ID and call data of each
 /// transaction are derived from the channel, so retrying after a crash does not send a second transaction.
 /// </summary>
 internal sealed class NativeEscrow(IChainReader reader, ChannelDomain domain, ReadOnlyMemory<byte> address, EscrowServices services) : IEscrow

@@ -1,6 +1,6 @@
 import { batch, signal } from '@preact/signals'
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
-import type { PeerEvent, PeerEvents } from '../../sdk/typescript/src/api'
+import type { PeerEvent, PeerEvents } from '../../../sdk/typescript/src/api'
 import { CallError, generation, listen, peer } from './peer'
 
 /** The state of a query: its result or its error. */

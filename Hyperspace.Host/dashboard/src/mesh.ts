@@ -1,4 +1,4 @@
-import type { Neighbour, PeerEvent } from '../../sdk/typescript/src/api'
+import type { Neighbour, PeerEvent } from '../../../sdk/typescript/src/api'
 import { names } from './data'
 import { shortPeer } from './format'
 import type { RenderRequest, RenderResult } from './mesh-worker'

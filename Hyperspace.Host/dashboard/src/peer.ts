@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals'
-import type { Api, PeerEvents } from '../../sdk/typescript/src/api'
+import type { Api, PeerEvents } from '../../../sdk/typescript/src/api'
 import { provenToken } from './auth'
 
 /** The connection state. A lost connection is retried automatically. An ended session requires a new sign-in. */

@@ -280,7 +280,7 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
         );
     }
 
-    private static string GetDashboardSources() => Repository.PathOf("dashboard/src");
+    private static string GetDashboardSources() => Repository.PathOf("Hyperspace.Host/dashboard/src");
 
     private static async Task<JsonNode> CallAsync(WebSocket socket, object call)
     {

@@ -14,7 +14,7 @@ using Hyperspace.Actors.Runtime.Identity;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>
-/// A private anvil chain with the test token and both escrows from <c>contracts/</c>, deployed by our own client. The contract addresses are the same for every
+/// A private anvil chain with the test token and both escrows from <c>solidity/</c>, deployed by our own client. The contract addresses are the same for every
 /// chain id. Disposing the chain kills its anvil process.
 /// </summary>
 internal sealed partial class LocalChain : IAsyncDisposable

@@ -9,7 +9,7 @@ import { exec, labFolder } from './system.mjs';
 async function assertNoRouteOut() {
   const links = JSON.parse(await exec(['ip', '-json', 'link']));
   const usable = links.filter((link) => link.flags.includes('UP') || link.link_type === 'ether');
-  assert.deepEqual(usable.map((link) => link.ifname), [], 'The lab must start in an empty network namespace. Use lab/run.mjs.');
+  assert.deepEqual(usable.map((link) => link.ifname), [], 'The lab must start in an empty network namespace. Use Hyperspace.Tests/lab/run.mjs.');
   for (const family of ['-4', '-6']) assert.equal(await exec(['ip', family, 'route']), '', 'The lab must have no route out.');
 }
 

@@ -8,7 +8,7 @@ import { createTestClient, decodeFunctionData, encodeAbiParameters, http, parseA
 
 const root = new URL('../../../', import.meta.url)
 const anvil = fileURLToPath(new URL('Hyperspace.Tests/Support/Interop/js/anvil/node_modules/@foundry-rs/anvil-linux-amd64/bin/anvil', root))
-const { abi, bytecode } = JSON.parse(readFileSync(new URL('contracts/compiled/TestCctp.json', root)))
+const { abi, bytecode } = JSON.parse(readFileSync(new URL('Hyperspace.Actors/Micropayments/solidity/compiled/TestCctp.json', root)))
 
 async function start(chain) {
   const child = spawn(anvil, ['--host', '127.0.0.1', '--port', '0', '--chain-id', chain.chainId], { stdio: ['ignore', 'pipe', 'inherit'] })

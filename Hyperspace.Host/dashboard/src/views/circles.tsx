@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Circle, CircleMember, OpenTicket } from '../../../sdk/typescript/src/api'
+import type { Circle, CircleMember, OpenTicket } from '../../../../sdk/typescript/src/api'
 import { Card, Commands, Confirm, Dialog, type DialogProps, Empty, Field, Form, Peer, QueryResult, Status, When } from '../components'
 import { refreshNames, useQuery } from '../data'
 import { peer } from '../peer'

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { ErrorTrend, EvidenceCounts, LessonStatistics } from '../../../sdk/typescript/src/api'
+import type { ErrorTrend, EvidenceCounts, LessonStatistics } from '../../../../sdk/typescript/src/api'
 import { Card, Empty, Figure, LessonText, Peer } from '../components'
 import type { Query } from '../data'
 import { compact, count, day, number } from '../format'

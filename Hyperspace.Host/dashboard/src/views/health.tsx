@@ -1,4 +1,4 @@
-import type { Finding } from '../../../sdk/typescript/src/api'
+import type { Finding } from '../../../../sdk/typescript/src/api'
 import { useQuery } from '../data'
 import { bytes, duration, number } from '../format'
 import { QueryResult, Bar, Card, Empty } from '../components'

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { ErrorTrend, Lesson, LessonEvent, LessonsEventsParams } from '../../../sdk/typescript/src/api'
+import type { ErrorTrend, Lesson, LessonEvent, LessonsEventsParams } from '../../../../sdk/typescript/src/api'
 import { Audience, Card, Empty, LessonText, Peer, QueryResult, Status, When } from '../components'
 import { useQuery } from '../data'
 import { count, day, number } from '../format'

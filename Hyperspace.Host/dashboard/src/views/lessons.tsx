@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Circle, Lesson, LessonsListParams, LessonTrigger, PendingRecord } from '../../../sdk/typescript/src/api'
+import type { Circle, Lesson, LessonsListParams, LessonTrigger, PendingRecord } from '../../../../sdk/typescript/src/api'
 import { Audience, Card, Confirm, Dialog, type DialogProps, Empty, Field, Form, LessonText, Peer, QueryResult, Status, When } from '../components'
 import { names, useQuery } from '../data'
 import { count, number, toolName } from '../format'

@@ -1,4 +1,4 @@
-import type { AvailableModel, Income, OfferedModel } from '../../../sdk/typescript/src/api'
+import type { AvailableModel, Income, OfferedModel } from '../../../../sdk/typescript/src/api'
 import { useQuery } from '../data'
 import { Audience, Card, Empty, Money, Peer, QueryResult } from '../components'
 import { peer } from '../peer'

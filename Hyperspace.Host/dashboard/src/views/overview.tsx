@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import type { Neighbour, PeerEvent } from '../../../sdk/typescript/src/api'
+import type { Neighbour, PeerEvent } from '../../../../sdk/typescript/src/api'
 import { callsPerMinute, events, names, useQuery } from '../data'
 import { count, duration, number, time, toolName } from '../format'
 import { Mesh, getRating } from '../mesh'

@@ -1,5 +1,5 @@
 import { useEffect } from 'preact/hooks'
-import type { Run } from '../../../sdk/typescript/src/api'
+import type { Run } from '../../../../sdk/typescript/src/api'
 import { Audience, Card, Empty, Peer, QueryResult, When } from '../components'
 import { useQuery } from '../data'
 import { duration, number, pretty, toolName } from '../format'

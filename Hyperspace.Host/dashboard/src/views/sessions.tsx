@@ -1,4 +1,4 @@
-import type { ListedSession, Session } from '../../../sdk/typescript/src/api'
+import type { ListedSession, Session } from '../../../../sdk/typescript/src/api'
 import { useQuery } from '../data'
 import { duration, number, pretty, time, toolName } from '../format'
 import { QueryResult, Bar, Card, Empty, Money, Status, When } from '../components'

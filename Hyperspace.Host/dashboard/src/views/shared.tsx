@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { SharedItem, SharedListParams } from '../../../sdk/typescript/src/api'
+import type { SharedItem, SharedListParams } from '../../../../sdk/typescript/src/api'
 import { Audience, Card, Empty, Peer, QueryResult, When } from '../components'
 import { useQuery } from '../data'
 import { date, number } from '../format'

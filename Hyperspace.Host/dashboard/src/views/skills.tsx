@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { SkillInfo } from '../../../sdk/typescript/src/api'
+import type { SkillInfo } from '../../../../sdk/typescript/src/api'
 import { Audience, Card, Confirm, Dialog, Empty, Peer, QueryResult } from '../components'
 import { useQuery } from '../data'
 import { peer } from '../peer'

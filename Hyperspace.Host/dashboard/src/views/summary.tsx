@@ -1,4 +1,4 @@
-import type { AccountBalance } from '../../../sdk/typescript/src/api'
+import type { AccountBalance } from '../../../../sdk/typescript/src/api'
 import { Card, Figure, Money, Status } from '../components'
 import { type Query, useQuery } from '../data'
 import { amount, count, today } from '../format'

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { ListedTask, OpenQuestion, TaskAttempt, TaskResult, TaskStepResult } from '../../../sdk/typescript/src/api'
+import type { ListedTask, OpenQuestion, TaskAttempt, TaskResult, TaskStepResult } from '../../../../sdk/typescript/src/api'
 import { useQuery } from '../data'
 import { amount, duration, pretty, toolName } from '../format'
 import { QueryResult, Card, Confirm, Dialog, Empty, Field, Form, Peer, Status, When } from '../components'

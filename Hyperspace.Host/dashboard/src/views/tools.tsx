@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Income, IncomingCall, Tool } from '../../../sdk/typescript/src/api'
+import type { Income, IncomingCall, Tool } from '../../../../sdk/typescript/src/api'
 import { type Query, useQuery } from '../data'
 import { amount, count, day, number } from '../format'
 import { Audience, QueryResult, Card, Commands, Dialog, Empty, Field, Form, Money, Peer, When } from '../components'

@@ -1,4 +1,4 @@
-import type { LessonTrigger } from '../../../sdk/typescript/src/api'
+import type { LessonTrigger } from '../../../../sdk/typescript/src/api'
 import { Field } from '../components'
 
 const maxTriggers = 8

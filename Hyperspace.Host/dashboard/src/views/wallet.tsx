@@ -1,4 +1,4 @@
-import type { WalletChain } from '../../../sdk/typescript/src/api'
+import type { WalletChain } from '../../../../sdk/typescript/src/api'
 import { Card, Empty, Money, QueryResult } from '../components'
 import { useQuery } from '../data'
 import { peer } from '../peer'
