@@ -1,24 +1,18 @@
 using System.CommandLine;
 using BenchmarkDotNet.Running;
 using Hyperspace.Benchmarks;
-using Hyperspace.Benchmarks.Circles;
 using Hyperspace.Benchmarks.Clusters;
 using Hyperspace.Benchmarks.Compare;
-using Hyperspace.Benchmarks.Distance;
 using Hyperspace.Benchmarks.Footprint;
-using Hyperspace.Benchmarks.Inference;
 using Hyperspace.Benchmarks.Learn;
 using Hyperspace.Benchmarks.Lessons;
 using Hyperspace.Benchmarks.Libp2p;
 using Hyperspace.Benchmarks.Loop;
-using Hyperspace.Benchmarks.Memory;
 using Hyperspace.Benchmarks.Payments;
 using Hyperspace.Benchmarks.Profiles;
 using Hyperspace.Benchmarks.Scale;
 using Hyperspace.Benchmarks.Soak;
 using Hyperspace.Benchmarks.Speed;
-using Hyperspace.Benchmarks.Strangers;
-using Hyperspace.Benchmarks.Tasks;
 using Hyperspace.Benchmarks.Workloads;
 
 BenchmarkCircle.LiftDailyLimits();
@@ -109,22 +103,16 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
     CompareCommand.Create(json, seconds),
     FootprintCommand.Create(json),
     SpeedCommand.Create(json),
-    DistanceCommand.Create(json),
     ProfileCommand.Create(json),
     libp2p,
     payments,
-    InferenceCommand.Create(json),
     LearnCommand.Create(json),
     LessonsCommand.Create(json),
-    CircleCommand.Create(json),
     SoakCommand.Create(json),
     WorkloadCommand.Create(json),
     ClusterCommand.Create(json, minutes),
     ScaleCommand.Create(json),
     functions,
-    MemoryCommand.Create(json),
-    TasksCommand.Create(json),
-    StrangersCommand.Create(json),
     SimCommand.Create(json),
 };
 root.Options.Add(json);

@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Memory.Search;
 /// <summary>
 /// A thread-safe full-text index of the notes in many storage partitions (vnodes). A note is scored mainly by its own words (BM25). The words of adjacent notes
 /// in the same session count less, and those of the whole session count slightly. These surrounding notes supply context, such as what a pronoun refers to. If
-/// a note follows a question, the words of the question count as if they were in the note. The weights were tuned on the LoCoMo benchmark (docs/benchmarks.md).
+/// a note follows a question, the words of the question count as if they were in the note. The weights were tuned on the LoCoMo benchmark.
 /// </summary>
 internal sealed partial class MemoryIndex
 {

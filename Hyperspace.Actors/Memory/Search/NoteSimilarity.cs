@@ -18,7 +18,7 @@ internal static partial class NoteSimilarity
     private const int MaxChunks = 8;
 
     // The bonus for the most similar note and for each note in the most similar session, relative to the best keyword score. Halving or doubling these weights
-    // gives nearly the same results (measured with LoCoMo, docs/benchmarks.md).
+    // gives nearly the same results (measured with LoCoMo).
     private const double NoteWeight = 0.6;
     private const double SessionWeight = 0.4;
 
