@@ -125,7 +125,7 @@ internal static class ChannelIds
         WriteAddress(terms.Token.Span, encoded[160..]);
         BinaryPrimitives.WriteUInt32BigEndian(encoded[220..], terms.WithdrawDelaySeconds);
         terms.Salt.Span.CopyTo(encoded[224..]);
-        TypedData.WriteDigest(VoucherDomain.FromTerms(terms).Separator, encoded, id);
+        Eip712.WriteDigest(VoucherDomain.FromTerms(terms).Separator, encoded, id);
     }
 
     private static void WriteAddress(ReadOnlySpan<byte> address, Span<byte> word) => address.CopyTo(word[12..]);

@@ -75,7 +75,7 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
         _typeHash.CopyTo(encoded);
         channelId.CopyTo(encoded[Word..(2 * Word)]);
         BinaryPrimitives.WriteUInt128BigEndian(encoded[((3 * Word) - 16)..], cumulative);
-        TypedData.WriteDigest(_separator, encoded, digest);
+        Eip712.WriteDigest(_separator, encoded, digest);
     }
 
     /// <summary>Returns the EIP-712 name of a domain.</summary>

@@ -51,7 +51,7 @@ internal sealed record TransferAuthorization(
         BinaryPrimitives.WriteUInt64BigEndian(encoded[((6 * Word) - 8)..], ValidBefore);
         Nonce.Span.CopyTo(encoded[(6 * Word)..]);
         Span<byte> digest = stackalloc byte[Keccak256.Size];
-        TypedData.WriteDigest(token.Separator, encoded, digest);
+        Eip712.WriteDigest(token.Separator, encoded, digest);
         return To.Length == Secp256k1.AddressSize && Nonce.Length == Word && Secp256k1.Library.IsSignedBy(From.Span, digest, signature);
     }
 

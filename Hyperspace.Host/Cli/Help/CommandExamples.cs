@@ -131,7 +131,6 @@ internal static class CommandExamples
         "wallet send ADDRESS 2.50",
         "wallet export wallet.json",
         "wallet import wallet.json --data ./new-peer",
-        "wallet verify-typed --file vectors.json",
         "channel open PEER_ID 5",
         "channel pay CHANNEL_ID 0.003",
         "channel topup CHANNEL_ID 2",

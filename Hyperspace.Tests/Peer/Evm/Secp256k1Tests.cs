@@ -1,6 +1,9 @@
 using System.Security.Cryptography;
+using System.Text.Json.Nodes;
 using FsCheck.Xunit;
 using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Tests.Clusters;
+using Hyperspace.Tests.CommandLine;
 using Nethereum.Signer;
 using Org.BouncyCastle.Math;
 
@@ -32,6 +35,20 @@ public class Secp256k1Tests
     {
         Assert.Equal("NBitcoin", Secp256k1.Choose("nbitcoin").Name);
         Assert.Contains("'openssl'", Assert.Throws<InvalidDataException>(() => Secp256k1.Choose("openssl")).Message, StringComparison.Ordinal);
+    }
+
+    [ThoroughFact]
+    public async Task Wallet_command_prints_the_address_and_the_library()
+    {
+        using var directories = new TemporaryDirectories();
+        var data = directories.Next();
+        var result = await Cli.RunAsync(new Dictionary<string, string> { [Secp256k1.EnvironmentVariable] = "nbitcoin" }, "wallet", "--json", "--data", data);
+        var wallet = JsonNode.Parse(result.Output)!;
+        Assert.Matches("^0x[0-9a-f]{40}$", wallet["address"]!.GetValue<string>());
+        Assert.Equal("NBitcoin", wallet["secp256k1"]!.GetValue<string>());
+        var refused = await Cli.RunAsync(new Dictionary<string, string> { [Secp256k1.EnvironmentVariable] = "openssl" }, "wallet", "--data", data);
+        Assert.Equal(1, refused.ExitCode);
+        Assert.Contains(Secp256k1.EnvironmentVariable, refused.Errors, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -1,4 +1,3 @@
-using System.Numerics;
 using Hyperspace.Actors.Runtime.Evm;
 
 namespace Hyperspace.Tests.Evm;
@@ -16,39 +15,6 @@ public class TransferAuthorizationTests
         1_900_000_000,
         Filled(0x33, 32)
     );
-
-    [Fact]
-    public void Digest_matches_the_EIP_3009_typed_data()
-    {
-        var types = new TypedData(
-            new Dictionary<string, IReadOnlyList<TypedDataField>>
-            {
-                ["TransferWithAuthorization"] =
-                [
-                    new("from", "address"),
-                    new("to", "address"),
-                    new("value", "uint256"),
-                    new("validAfter", "uint256"),
-                    new("validBefore", "uint256"),
-                    new("nonce", "bytes32"),
-                ],
-            }
-        );
-        var expected = types.Digest(
-            new TypedDataDomain("USD Coin", "2", 8453, Token).ComputeSeparator(),
-            "TransferWithAuthorization",
-            new Dictionary<string, object>
-            {
-                ["from"] = Transfer.From.ToArray(),
-                ["to"] = Transfer.To.ToArray(),
-                ["value"] = (BigInteger)Transfer.Value,
-                ["validAfter"] = Transfer.ValidAfter,
-                ["validBefore"] = Transfer.ValidBefore,
-                ["nonce"] = Transfer.Nonce.ToArray(),
-            }
-        );
-        Assert.Equal(expected, Transfer.Digest(Domain));
-    }
 
     [Fact]
     public void Signature_is_invalid_if_any_field_or_the_domain_changes()

@@ -81,13 +81,7 @@ internal sealed record EscrowChannelFixture(
     public byte[] OpenCall(ulong deposit, byte[]? salt = null) => EscrowCalls.Open(Payee.Address.Span, Token.Span, deposit, salt ?? Salt, Signer.Span);
 
     public byte[] Digest(ulong cumulative, ulong? chainId = null, ReadOnlyMemory<byte>? escrow = null, string? domain = null, byte[]? id = null) =>
-        new TypedData(
-            new Dictionary<string, IReadOnlyList<TypedDataField>> { ["Voucher"] = [new("channelId", "bytes32"), new("cumulativeAmount", "uint128")] }
-        ).Digest(
-            new TypedDataDomain(domain ?? Domain, "1", chainId ?? Chain.Options.ChainId, (escrow ?? Escrow).ToArray()).ComputeSeparator(),
-            "Voucher",
-            new Dictionary<string, object> { ["channelId"] = id ?? Id, ["cumulativeAmount"] = cumulative }
-        );
+        new VoucherDomain(domain ?? Domain, chainId ?? Chain.Options.ChainId, (escrow ?? Escrow).Span).ComputeDigest(id ?? Id, cumulative);
 
     /// <summary>Returns the payer's signature for a cumulative amount.</summary>
     public byte[] Voucher(ulong cumulative, ulong? chainId = null, ReadOnlyMemory<byte>? escrow = null, string? domain = null, byte[]? id = null) =>

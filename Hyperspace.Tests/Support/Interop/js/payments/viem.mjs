@@ -32,14 +32,6 @@ const operations = {
     }
   },
 
-  async typed({ privateKey, rows }) {
-    const account = privateKeyToAccount(privateKey)
-    return {
-      address: account.address.toLowerCase(),
-      rows: await Promise.all(JSON.parse(rows).map(async (row) => ({ digest: hashTypedData(row), signature: await account.signTypedData(row) }))),
-    }
-  },
-
   async binding({ peerId, publicKey, wallet, issuedMs, peerSignature, walletSignature }) {
     const signed = Buffer.concat([sized(Buffer.from('hyperspace-identity-binding:1')), sized(bytes(publicKey)), sized(bytes(wallet)), number(issuedMs)])
     const recovered = await recoverTypedDataAddress({

@@ -1,17 +1,16 @@
-using System.Globalization;
-using System.IO.Compression;
 using System.Text.Json.Nodes;
+using FsCheck.Xunit;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Libp2p.Keys;
-using Hyperspace.Tests.Interop;
 using Nethereum.Signer.EIP712;
 
 namespace Hyperspace.Tests.Evm;
 
 /// <summary>Verifies this peer's EIP-712 signatures with the Nethereum.Signer.EIP712 package (ADR-0002).</summary>
-public class NethereumTypedDataTests
+public class Eip712Tests
 {
     private static readonly byte[] Key = Keccak256.Hash("cow"u8);
     private static readonly byte[] Contract = Convert.FromHexString("cccccccccccccccccccccccccccccccccccccccc");
@@ -23,19 +22,47 @@ public class NethereumTypedDataTests
         ("version", "string"),
         ("chainId", "uint256"),
         ("verifyingContract", "address"),
-        ("salt", "bytes32"),
     ];
 
-    [Theory]
-    [InlineData(VoucherDomain.Native, "0")]
-    [InlineData(VoucherDomain.Native, "1000000")]
-    [InlineData(VoucherDomain.TempoStream, "340282366920938463463374607431768211455")]
-    public void Nethereum_recovers_the_signer_of_a_voucher(string domain, string cumulative)
+    [Fact]
+    public void Mail_example_has_the_separator_digest_and_signature_of_the_EIP()
     {
-        var channel = Keccak256.Hash("a channel"u8);
-        var digest = new VoucherDomain(domain, 8453, Contract).ComputeDigest(channel, UInt128.Parse(cumulative, CultureInfo.InvariantCulture));
-        var data = Data(DomainOf(domain, "1"), "Voucher", [("channelId", "bytes32", Hex.Encode(channel)), ("cumulativeAmount", "uint128", cumulative)]);
-        Assert.Equal(Signer, SignerOf(data, Secp256k1.Library.Sign(Key, digest)));
+        var separator = new TypedDataDomain("Ether Mail", "1", 1, Contract).ComputeSeparator();
+        Assert.Equal("0xf2cee375fa42b42143804025fc449deafd50cc031ca257e0b194a650a912090f", Hex.Encode(separator));
+
+        var digest = new byte[Keccak256.Size];
+        byte[] mail =
+        [
+            .. Keccak256.Hash("Mail(Person from,Person to,string contents)Person(string name,address wallet)"u8),
+            .. HashPerson("Cow"u8, Signer),
+            .. HashPerson("Bob"u8, "0x" + new string('b', 40)),
+            .. Keccak256.Hash("Hello, Bob!"u8),
+        ];
+        Eip712.WriteDigest(separator, mail, digest);
+        Assert.Equal("0xbe609aee343fb3c4b28e1df9e632fca64fcfaede20f02e86244efddf30957bd2", Hex.Encode(digest));
+        Assert.Equal(
+            "4355c47d63924e8a72e509b65029052eb6c299d53a04e167c5775fd466751c9d07299936d304c153f6443dfa05f40ff007d72911b6f72307f996231605b915621c",
+            Convert.ToHexStringLower(Secp256k1.Library.Sign(Key, digest))
+        );
+
+        static byte[] HashPerson(ReadOnlySpan<byte> name, string wallet) =>
+            Keccak256.Hash([.. Keccak256.Hash("Person(string name,address wallet)"u8), .. Keccak256.Hash(name), .. new byte[12], .. Hex.Parse(wallet)]);
+    }
+
+    [Property]
+    public void Voucher_digest_equals_that_of_Nethereum(byte[] seed, ChannelDomain kind)
+    {
+        var channel = Keccak256.Hash(seed);
+        var escrow = Keccak256.Hash(channel)[..Secp256k1.AddressSize];
+        var chainId = BitConverter.ToUInt32(channel);
+        var name = VoucherDomain.GetName(kind);
+        var domain = new VoucherDomain(name, chainId, escrow);
+        var member = kind == ChannelDomain.Batch ? "maxClaimableAmount" : "cumulativeAmount";
+        foreach (var amount in (UInt128[])[0, 1_000_000, BitConverter.ToUInt128(channel), UInt128.MaxValue])
+        {
+            var data = Data(DomainOf(name, "1", chainId, escrow), "Voucher", [("channelId", "bytes32", Hex.Encode(channel)), (member, "uint128", $"{amount}")]);
+            Assert.Equal(Keccak256.Hash(Eip712TypedDataSigner.Current.EncodeTypedData(data)), domain.ComputeDigest(channel, amount));
+        }
     }
 
     [Theory]
@@ -48,7 +75,7 @@ public class NethereumTypedDataTests
         var token = new TokenDomain("USD Coin", "2", 8453, Contract);
         var digest = type.StartsWith('T') ? transfer.Digest(token) : transfer.ReceiveDigest(token);
         var data = Data(
-            DomainOf("USD Coin", "2"),
+            DomainOf("USD Coin", "2", 8453, Contract),
             type,
             [
                 ("from", "address", Signer),
@@ -75,56 +102,27 @@ public class NethereumTypedDataTests
         Assert.Equal(Signer, SignerOf(data, binding.WalletSignature.ToByteArray()));
     }
 
-    [ThoroughFact]
-    public async Task Nethereum_matches_ethers_on_943_of_1025_public_vectors_and_throws_on_the_rest()
-    {
-        var missing = await NpmFolder.InstallAsync("evm-vectors");
-        Skip.If(missing is not null, missing);
-        var path = Path.Combine(NpmFolder.PathOf("evm-vectors"), "node_modules", "@ethersproject", "testcases", "testcases", "eip712.json.gz");
-        await using var packed = new GZipStream(File.OpenRead(path), CompressionMode.Decompress);
-        var hashed = 0;
-        foreach (var vector in (await JsonNode.ParseAsync(packed))!.AsArray())
-        {
-            var data = Data(vector!["domain"]!.DeepClone().AsObject(), vector["types"]!.DeepClone().AsObject(), vector["primaryType"]!, vector["data"]!);
-            byte[] encoded = [];
-            if (Record.Exception(() => encoded = Eip712TypedDataSigner.Current.EncodeTypedData(data)) is null)
-            {
-                hashed++;
-                Assert.Equal(vector["digest"]!.GetValue<string>(), Hex.Encode(Keccak256.Hash(encoded)));
-            }
-        }
-
-        Assert.Equal(943, hashed);
-    }
-
-    private static JsonObject DomainOf(string name, string version) =>
+    private static JsonObject DomainOf(string name, string version, uint chainId, byte[] contract) =>
         new()
         {
             ["name"] = name,
             ["version"] = version,
-            ["chainId"] = 8453,
-            ["verifyingContract"] = Hex.Encode(Contract),
+            ["chainId"] = chainId,
+            ["verifyingContract"] = Hex.Encode(contract),
         };
 
     private static string Data(JsonObject domain, string type, (string Name, string Type, string Value)[] members) =>
-        Data(
-            domain,
-            new JsonObject { [type] = new JsonArray([.. members.Select(m => Field(m.Name, m.Type))]) },
-            type,
-            new JsonObject(members.Select(m => KeyValuePair.Create(m.Name, (JsonNode?)m.Value)))
-        );
-
-    private static string Data(JsonObject domain, JsonObject types, JsonNode primaryType, JsonNode message)
-    {
-        types["EIP712Domain"] = new JsonArray([.. Domain.Where(member => domain.ContainsKey(member.Name)).Select(member => Field(member.Name, member.Type))]);
-        return new JsonObject
+        new JsonObject
         {
-            ["types"] = types,
+            ["types"] = new JsonObject
+            {
+                ["EIP712Domain"] = new JsonArray([.. Domain.Where(m => domain.ContainsKey(m.Name)).Select(m => Field(m.Name, m.Type))]),
+                [type] = new JsonArray([.. members.Select(m => Field(m.Name, m.Type))]),
+            },
             ["domain"] = domain,
-            ["primaryType"] = primaryType.DeepClone(),
-            ["message"] = message.DeepClone(),
+            ["primaryType"] = type,
+            ["message"] = new JsonObject(members.Select(m => KeyValuePair.Create(m.Name, (JsonNode?)m.Value))),
         }.ToJsonString();
-    }
 
     private static JsonNode Field(string name, string type) => new JsonObject { ["name"] = name, ["type"] = type };
 
