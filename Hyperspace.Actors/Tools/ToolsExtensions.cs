@@ -167,7 +167,6 @@ public static class ToolsExtensions
             new DocsReadTool(folders),
             pages,
             new WebResearchTool(pages, local?.Search),
-            new TableQueryTool(files),
             new CodeReviewTool(files, pages),
             new MemoryStorageTool(registry, peer.Time),
         ]);

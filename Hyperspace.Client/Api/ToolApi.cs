@@ -40,10 +40,10 @@ public sealed record ToolRegister(
 /// <param name="Url">The URL to which the tool's parameters are posted. Applies to the "http" type.</param>
 /// <param name="Headers">HTTP headers to send with every request. Applies to the "http" type.</param>
 /// <param name="Tool">
-/// The built-in tool to run: "docs-search", "docs-read", "fetch-page", "web-research", "table-query", "code-review" or "memory-storage".
+/// The built-in tool to run: "docs-search", "docs-read", "fetch-page", "web-research", "code-review" or "memory-storage".
 /// </param>
 /// <param name="Folder">
-/// The folder whose files callers may read through docs-search, docs-read or table-query. For code-review, set a folder to let callers refer to files.
+/// The folder whose files callers may read through docs-search or docs-read. For code-review, set a folder to let callers refer to files.
 /// </param>
 /// <param name="AllowPrivate">Whether the tool may also fetch pages from private networks. Applies to fetch-page and code-review.</param>
 /// <param name="Megabytes">The storage that one call of memory-storage grants (default: 100).</param>

@@ -76,7 +76,26 @@ internal sealed class BuiltinRunner(IEnumerable<IBuiltinTool> tools) : IToolRunn
     public void OnOffered(string configuration)
     {
         using var document = StrictJson.Parse(configuration);
-        _tools[document.RootElement.GetStringOrNull("tool")!].OnOffered(document.RootElement);
+        _tools.GetValueOrDefault(document.RootElement.GetStringOrNull("tool")!)?.OnOffered(document.RootElement);
+    }
+
+    // A stored registration can name a tool that this build does not have.
+    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken)
+    {
+        using var document = StrictJson.Parse(configuration);
+        var name = document.RootElement.GetStringOrNull("tool")!;
+        if (_tools.ContainsKey(name))
+        {
+            return default;
+        }
+
+        return new(
+            new Refusal(
+                ErrorCodes.ToolNotFound,
+                $"The built-in tool '{name}' no longer exists. Nothing was charged. "
+                    + $"Its provider can withdraw the offer with 'hyperspace tools remove {definition.Name}'."
+            )
+        );
     }
 
     /// <summary>Returns the free tools that this peer's agents can call without registration, as defined by <see cref="IBuiltinTool.Local"/>.</summary>

@@ -12,8 +12,6 @@ namespace Hyperspace.Actors.Tools.Runners;
 /// <param name="isOffered">Whether other peers can call the tool. Errors then omit the paths of the folders.</param>
 internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDirectory, bool isOffered = false)
 {
-    private const int MaxListed = 20;
-
     // Skipped because it holds large amounts of third-party code.
     private const string PackagesFolder = "node_modules";
 
@@ -118,20 +116,6 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
                 ShouldIncludePredicate = (ref entry) => !entry.IsDirectory,
                 ShouldRecursePredicate = (ref entry) => entry.FileName is not PackagesFolder && !IsInDataDirectory(entry.ToFullPath()),
             };
-
-    /// <summary>Returns a sentence that lists some readable files with the given extensions, or an empty string if there are none.</summary>
-    public string SuggestFiles(IReadOnlySet<string> extensions)
-    {
-        var files = folders
-            .Where(Directory.Exists)
-            .SelectMany(EnumerateFiles)
-            .Take(10_000)
-            .Where(file => extensions.Contains(Path.GetExtension(file)))
-            .Take(MaxListed)
-            .Select(GetRelativeName)
-            .ToList();
-        return files.Count == 0 ? "" : $" Available files: {string.Join(", ", files)}.";
-    }
 
     private bool IsBlocked(string folder, string path)
     {

@@ -21,7 +21,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, caller)
 {
     // The text of these built-in tools is their structured result in a form for models.
-    private static readonly string[] ToolsWithReadableData = ["web-research", "web-fetch", "table-query", "docs-search", "docs-read", "code-review"];
+    private static readonly string[] ToolsWithReadableData = ["web-research", "web-fetch", "docs-search", "docs-read", "code-review"];
 
     public static readonly Tool Definition = Define(
         "call_tool",

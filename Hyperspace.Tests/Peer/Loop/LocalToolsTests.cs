@@ -17,7 +17,6 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
     [InlineData("""{"query":"web-research","minReputation":0.8}""", "web-research")]
     [InlineData("""{"query":"code-review"}""", "code-review")]
     [InlineData("""{"query":"read a web page","minReputation":1}""", "web-fetch")]
-    [InlineData("""{"query":"sum up a column of a csv file"}""", "table-query")]
     [InlineData("""{"query":"search my documents"}""", "docs-search")]
     public async Task Fresh_peer_discovers_the_local_tools_used_in_the_announcement(string discover, string name)
     {
@@ -53,13 +52,13 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
     public async Task Call_reads_the_callers_folder_and_the_recorded_trajectory_omits_the_data()
     {
         var folder = Directory.CreateTempSubdirectory("hyperspace-project-");
-        await File.WriteAllTextAsync(Path.Combine(folder.FullName, "sales.csv"), "city,amount\nRome,17\n");
+        await File.WriteAllTextAsync(Path.Combine(folder.FullName, "sales.md"), "Rome sold 17.");
         var session = (await CallAsync(Owner, "state.begin", """{"budget":{"max":1}}"""))["id"]!.GetValue<string>();
         var call = new JsonObject
         {
-            ["toolId"] = $"{Owner.Id}/table-query",
+            ["toolId"] = $"{Owner.Id}/docs-read",
             ["sessionId"] = session,
-            ["params"] = new JsonObject { ["file"] = "sales.csv", ["sql"] = "SELECT * FROM data" },
+            ["params"] = new JsonObject { ["file"] = "sales.md" },
             ["folder"] = folder.FullName,
         };
         Assert.Contains(
@@ -67,12 +66,13 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
             (await Owner.Api.CallAsync("tool.invoke", call.DeepClone().AsObject()))!["content"]!.GetValue<string>(),
             StringComparison.Ordinal
         );
-        folder.Delete(recursive: true);
+        call["params"]!["file"] = "missing.md";
         Assert.StartsWith(
-            "INVALID_PARAMS: 'sales.csv' was not found in ",
+            "INVALID_PARAMS: Document 'missing.md' was not found",
             (await Owner.Api.CallAsync("tool.invoke", call.DeepClone().AsObject()))!["error"]!.GetValue<string>(),
             StringComparison.Ordinal
         );
+        folder.Delete(recursive: true);
         call["folder"] = "sales";
         Assert.Equal("INVALID_PARAMS", await RefusalAsync(() => Owner.Api.CallAsync("tool.invoke", call)));
 
@@ -87,9 +87,9 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
         };
         await Owner.Api.CallAsync("selfImproving.recordTrajectory", run);
         var recorded = (await CallAsync(Owner, "selfImproving.query", """{"taskType":"sales"}"""))[0]!["steps"]![0]!;
-        Assert.Equal(("table-query", true), (recorded["name"]!.GetValue<string>(), recorded["ok"]!.GetValue<bool>()));
+        Assert.Equal(("docs-read", true), (recorded["name"]!.GetValue<string>(), recorded["ok"]!.GetValue<bool>()));
         Assert.DoesNotContain("Rome", recorded.ToJsonString(), StringComparison.Ordinal);
-        Assert.DoesNotContain("sales.csv", recorded.ToJsonString(), StringComparison.Ordinal);
+        Assert.DoesNotContain("sales.md", recorded.ToJsonString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -108,26 +108,26 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
         var offered = await FoundByOtherAsync("marker");
         Assert.Equal(["marker"], offered);
         Assert.Equal(["marker"], Names(await CallAsync(Owner, "tool.list", "{}")));
-        foreach (var query in (string[])["web-research", "code-review", "table-query", "web-fetch", "docs-search"])
+        foreach (var query in (string[])["web-research", "code-review", "docs-read", "web-fetch", "docs-search"])
         {
             Assert.DoesNotContain(query, Names(await CallAsync(Other, "tool.discover", $$"""{"query":"{{query}}"}""")));
             Assert.DoesNotContain(query, Names(await CallAsync(Other, "matrix.search", $$"""{"query":"{{query}}"}""")));
         }
 
-        var id = $"{Owner.Id}/table-query";
-        Assert.Equal("TOOL_NOT_FOUND", await RefusalAsync(() => InvokeAsync(Other, id, """{"file":"x.csv"}""")));
+        var id = $"{Owner.Id}/docs-read";
+        Assert.Equal("TOOL_NOT_FOUND", await RefusalAsync(() => InvokeAsync(Other, id, """{"file":"x.md"}""")));
         Assert.Equal("TOOL_NOT_FOUND", await RefusalAsync(() => StreamAsync(Other, id)));
 
         // Register one tool explicitly, with its own folder. The folders of the peer's own agents stay inaccessible.
-        await RegisterAsync("tables", "table-query", pair.Open);
-        Assert.Equal(["marker", "tables"], await FoundByOtherAsync("tables"));
-        Assert.Equal("TOOL_NOT_FOUND", await RefusalAsync(() => InvokeAsync(Other, id, """{"file":"x.csv"}""")));
-        id = $"{Owner.Id}/tables";
-        var answer = await InvokeAsync(Other, id, """{"file":"open.csv","sql":"SELECT sum(n) AS total FROM data"}""");
-        Assert.Equal(5, answer["structured"]!["rows"]![0]![0]!.GetValue<int>());
-        var closed = await InvokeAsync(Other, id, $$"""{"file":"{{Path.Combine(pair.Closed, "closed.csv")}}"}""");
+        await RegisterAsync("reader", "docs-read", pair.Open);
+        Assert.Equal(["marker", "reader"], await FoundByOtherAsync("reader"));
+        Assert.Equal("TOOL_NOT_FOUND", await RefusalAsync(() => InvokeAsync(Other, id, """{"file":"x.md"}""")));
+        id = $"{Owner.Id}/reader";
+        var answer = await InvokeAsync(Other, id, """{"file":"open.md"}""");
+        Assert.Equal("Open to all.", answer["content"]!.GetValue<string>());
+        var closed = await InvokeAsync(Other, id, $$"""{"file":"{{Path.Combine(pair.Closed, "closed.md")}}"}""");
         Assert.False(closed["ok"]!.GetValue<bool>());
-        Assert.True((await InvokeAsync(Owner, id, """{"file":"open.csv"}"""))["ok"]!.GetValue<bool>());
+        Assert.True((await InvokeAsync(Owner, id, """{"file":"open.md"}"""))["ok"]!.GetValue<bool>());
     }
 
     private static async Task<JsonNode> CallAsync(TestPeer peer, string method, string parameters) =>
@@ -198,8 +198,8 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
 
         public override async Task InitializeAsync()
         {
-            await File.WriteAllTextAsync(Path.Combine(Directory.CreateDirectory(Open).FullName, "open.csv"), "n\n2\n3\n");
-            await File.WriteAllTextAsync(Path.Combine(Directory.CreateDirectory(Closed).FullName, "closed.csv"), "n\n7\n");
+            await File.WriteAllTextAsync(Path.Combine(Directory.CreateDirectory(Open).FullName, "open.md"), "Open to all.");
+            await File.WriteAllTextAsync(Path.Combine(Directory.CreateDirectory(Closed).FullName, "closed.md"), "Only for the owner.");
             await File.WriteAllTextAsync(Path.Combine(Closed, "notes.md"), "# Animals\n\nA zebra has stripes.\n");
             _site = await LoopbackSite.StartAsync(site =>
             {

@@ -127,8 +127,8 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
     {
         using var directories = new TemporaryDirectories();
         var folder = Directory.CreateDirectory(directories.Next()).FullName;
-        await File.WriteAllTextAsync(Path.Combine(folder, "keys.csv"), "word\nmarmalade\n");
-        var (tool, arguments) = ($"{_peer.PeerId}/table-query", new { file = "keys.csv", sql = "SELECT * FROM data" });
+        await File.WriteAllTextAsync(Path.Combine(folder, "keys.md"), "word\nmarmalade\n");
+        var (tool, arguments) = ($"{_peer.PeerId}/docs-read", new { file = "keys.md" });
         foreach (var token in (string[])[_peer.Token, await CreateAsync(TokenScope.Agent)])
         {
             using var http = CreateClient(token);

@@ -27,5 +27,20 @@ public sealed class ToolFoldersTests : IDisposable
         Assert.Equal(["open.csv"], folders.EnumerateFiles(At(folder)).Select(folders.GetRelativeName));
     }
 
+    [Theory]
+    [InlineData("/etc/passwd", "outside the folders")]
+    [InlineData("../outside.md", "outside the folders")]
+    [InlineData(".ssh/hidden.md", "cannot read hidden files, links")]
+    [InlineData("link.md", "cannot read hidden files, links")]
+    public void Outside_hidden_and_linked_files_are_refused(string file, string reason)
+    {
+        _directory.CreateSubdirectory("work/.ssh");
+        File.WriteAllText(At("outside.md"), "");
+        File.WriteAllText(At("work/.ssh/hidden.md"), "");
+        File.CreateSymbolicLink(At("work/link.md"), At("outside.md"));
+
+        Assert.Contains(reason, new ToolFolders([At("work")], At("data")).Resolve(file).Refusal?.Message, StringComparison.Ordinal);
+    }
+
     private string At(string path) => Path.Combine(_directory.FullName, path);
 }

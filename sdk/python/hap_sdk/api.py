@@ -176,11 +176,10 @@ class ToolProvider(_ToolProviderRequired, total=False):
     headers: Mapping[str, str]
     """HTTP headers to send with every request. Applies to the "http" type."""
     tool: str
-    """The built-in tool to run: "docs-search", "docs-read", "fetch-page", "web-research", "table-query", "code-review" or
-    "memory-storage"."""
+    """The built-in tool to run: "docs-search", "docs-read", "fetch-page", "web-research", "code-review" or "memory-storage"."""
     folder: str
-    """The folder whose files callers may read through docs-search, docs-read or table-query. For code-review, set a folder to let
-    callers refer to files."""
+    """The folder whose files callers may read through docs-search or docs-read. For code-review, set a folder to let callers refer to
+    files."""
     allowPrivate: bool
     """Whether the tool may also fetch pages from private networks. Applies to fetch-page and code-review."""
     megabytes: int

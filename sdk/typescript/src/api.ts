@@ -2119,9 +2119,9 @@ export interface ToolProvider {
   url?: string | null | undefined
   /** HTTP headers to send with every request. Applies to the "http" type. */
   headers?: Record<string, string> | null | undefined
-  /** The built-in tool to run: "docs-search", "docs-read", "fetch-page", "web-research", "table-query", "code-review" or "memory-storage". */
+  /** The built-in tool to run: "docs-search", "docs-read", "fetch-page", "web-research", "code-review" or "memory-storage". */
   tool?: string | null | undefined
-  /** The folder whose files callers may read through docs-search, docs-read or table-query. For code-review, set a folder to let callers refer to files. */
+  /** The folder whose files callers may read through docs-search or docs-read. For code-review, set a folder to let callers refer to files. */
   folder?: string | null | undefined
   /** Whether the tool may also fetch pages from private networks. Applies to fetch-page and code-review. */
   allowPrivate?: boolean | null | undefined
