@@ -5,7 +5,7 @@ using Hyperspace.Host.Common;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>Runs the agents in <c>Interop/js/a2a</c>, which are built on the official A2A SDKs, in a separate process.</summary>
 public sealed class A2aAgentsFixture : IAsyncLifetime

@@ -7,7 +7,7 @@ using Hyperspace.Client;
 using Hyperspace.Tests.Network;
 using Hyperspace.Tests.Recursive;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>Tests a peer as an Agent Protocol server. An agent on another peer executes the runs.</summary>
 [ThoroughClass]

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Tests.Network;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>
 /// Sends each kind of content from each kind of provider on a seller through each interface of a buyer. The providers and clients in

@@ -5,7 +5,7 @@ using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Network;
 using Hyperspace.Tests.Recursive;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>Verifies that MCP with the Tasks extension, A2A and the Agent Protocol all operate on the same underlying task.</summary>
 [ThoroughClass]

@@ -1,4 +1,4 @@
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>The tests that share one <see cref="McpAccountFixture"/>.</summary>
 [CollectionDefinition(Name)]

@@ -10,7 +10,7 @@ using ModelContextProtocol.Client;
 using ModelContextProtocol.Protocol;
 using static Hyperspace.Tests.Interop.McpAccountFixture;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>Tests importing a stateful MCP server, and the isolation, progress and annotations that its buyers get.</summary>
 [Collection(McpAccountCollection.Name)]

@@ -5,7 +5,7 @@ using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Recursive;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>A peer that offers one tool to third-party MCP clients.</summary>
 public sealed class McpClientsFixture : IAsyncLifetime

@@ -4,7 +4,7 @@ using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>Tests the bridge against third-party MCP servers and a server that deliberately violates the protocol.</summary>
 public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServersFixture>

@@ -8,7 +8,7 @@ using Hyperspace.Host.Common;
 using Hyperspace.Tests.CommandLine;
 using static Hyperspace.Tests.Interop.McpAccountFixture;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>Tests logins and redirects against a server that is built on the official TypeScript SDK.</summary>
 [Collection(McpAccountCollection.Name)]

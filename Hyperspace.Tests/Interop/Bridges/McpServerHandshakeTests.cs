@@ -2,7 +2,7 @@ using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Contracts;
 using Microsoft.Extensions.Time.Testing;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>Tests the handshake with servers of every MCP revision, and the status that is reported while a server starts.</summary>
 public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<McpServersFixture>

@@ -11,7 +11,7 @@ using Hyperspace.Tests.Network;
 using ModelContextProtocol;
 using ModelContextProtocol.Client;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>Verifies that content from real MCP servers reaches a peer that buys the call from another peer.</summary>
 public sealed class PaidToolContentTests(McpServersFixture partner) : RealTimeTest, IClassFixture<McpServersFixture>

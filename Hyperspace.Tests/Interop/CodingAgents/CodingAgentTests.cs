@@ -18,7 +18,7 @@ using Hyperspace.Tests.Host.Hooks;
 using Hyperspace.Tests.Network;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.CodingAgents;
 
 /// <summary>
 /// Installs Hyperspace in the real coding agents and inspects their model requests. Starting an agent is expensive, so one session covers everything.

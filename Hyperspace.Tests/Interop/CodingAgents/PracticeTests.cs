@@ -2,7 +2,7 @@ using Hyperspace.Host.Process;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Host;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.CodingAgents;
 
 /// <summary>Runs <c>hyperspace practice</c> on the SQL example, with the real Claude Code on a scripted model.</summary>
 public sealed class PracticeTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>

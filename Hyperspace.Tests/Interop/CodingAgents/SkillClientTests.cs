@@ -7,7 +7,7 @@ using Hyperspace.Tests.Network;
 using ModelContextProtocol.Client;
 using ModelContextProtocol.Protocol;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.CodingAgents;
 
 /// <summary>Tests that real clients receive a circle's skill.</summary>
 public sealed class SkillClientTests : RealTimeTest

@@ -1,4 +1,4 @@
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Guides;
 
 /// <summary>Runs the programs in <c>examples</c> with their documented commands.</summary>
 [Collection(SdkCollection.Name)]

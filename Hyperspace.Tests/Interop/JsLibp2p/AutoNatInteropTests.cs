@@ -4,7 +4,7 @@ using Hyperspace.Libp2p.AutoNat;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Tests.Libp2p.Switch;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>
 /// Tests AutoNAT against js-libp2p 2 and 3. js-libp2p never dials back private addresses or requests a dial-back for its own, and this is not configurable, so

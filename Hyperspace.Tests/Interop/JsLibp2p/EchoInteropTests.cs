@@ -1,7 +1,7 @@
 using Hyperspace.Libp2p.Echo;
 using Hyperspace.Tests.Libp2p.Switch;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests echo with half-close against js-libp2p 2 and 3. The initiator compares the returned bytes and waits for the remote side to close.</summary>
 [Collection(JsLibp2pCollection.Name)]

@@ -1,7 +1,7 @@
 using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Tests.Libp2p.GossipSub;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests GossipSub against js-libp2p 2 and 3 in both directions.</summary>
 [Collection(JsLibp2pCollection.Name)]

@@ -2,7 +2,7 @@ using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Tests.Libp2p.GossipSub;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests GossipSub v1.1 and v1.2 features against js-libp2p 3.3: IDONTWANT, peer exchange, and many js peers connected to one local peer.</summary>
 [Collection(JsLibp2pCollection.Name)]

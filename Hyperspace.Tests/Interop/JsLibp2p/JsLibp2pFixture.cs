@@ -1,4 +1,4 @@
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>The collection of tests that need js-libp2p. The classes run one at a time, after the npm packages are installed.</summary>
 [CollectionDefinition(Name)]

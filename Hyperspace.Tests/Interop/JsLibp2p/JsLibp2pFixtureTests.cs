@@ -1,4 +1,4 @@
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests the harness itself: js-libp2p 2 and 3 both start and can communicate with each other.</summary>
 [Collection(JsLibp2pCollection.Name)]

@@ -5,7 +5,7 @@ using Hyperspace.Libp2p.Kademlia;
 using Hyperspace.Tests.Libp2p.Kademlia;
 using Hyperspace.Tests.Libp2p.Switch;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests the DHT against the kad-dht of js-libp2p 2 and 3: peers, providers and records, in both directions.</summary>
 [Collection(JsLibp2pCollection.Name)]

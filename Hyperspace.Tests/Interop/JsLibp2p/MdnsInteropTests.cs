@@ -2,7 +2,7 @@ using Hyperspace.Libp2p.MulticastDns;
 using Hyperspace.Tests.Libp2p.MulticastDns;
 using Hyperspace.Tests.Libp2p.Switch;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests multicast DNS discovery against js-libp2p 2 and 3 in both directions.</summary>
 [Collection(JsLibp2pCollection.Name)]

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Hyperspace.Tests.Host.Net;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Black-box tests of the <c>hyperspace net</c> process against js-libp2p 2 and 3.</summary>
 [Collection(JsLibp2pCollection.Name)]

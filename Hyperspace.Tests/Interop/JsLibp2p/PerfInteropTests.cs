@@ -1,7 +1,7 @@
 using Hyperspace.Libp2p.Perf;
 using Hyperspace.Tests.Libp2p.Switch;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests the perf protocol against js-libp2p 2 and 3, with each side as client and as server. The client counts the bytes that it receives.</summary>
 [Collection(JsLibp2pCollection.Name)]

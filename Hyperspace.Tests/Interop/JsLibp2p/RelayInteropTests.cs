@@ -5,7 +5,7 @@ using Hyperspace.Tests.Libp2p.Relay;
 using Hyperspace.Tests.Libp2p.Switch;
 using Microsoft.Extensions.Time.Testing;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests Circuit Relay v2 against js-libp2p 2 and 3, mixing the implementations in the roles of relay, listener and dialer.</summary>
 [Collection(JsLibp2pCollection.Name)]

@@ -1,6 +1,6 @@
 using Hyperspace.Tests.Libp2p.Switch;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests simultaneous dials between this implementation and js-libp2p 2 and 3.</summary>
 [Collection(JsLibp2pCollection.Name)]

@@ -3,7 +3,7 @@ using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Tests.Libp2p.Switch;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests the WebSocket transport against js-libp2p 2 and 3, dialing in both directions.</summary>
 [Collection(JsLibp2pCollection.Name)]

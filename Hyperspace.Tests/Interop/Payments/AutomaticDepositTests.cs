@@ -12,7 +12,7 @@ using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests when a buyer deposits by itself, with in-process peers on anvil. A call or a token costs 1,000 micro-units.</summary>
 public sealed class AutomaticDepositTests(BaseChainFixture fixture) : RealTimeTest, IClassFixture<BaseChainFixture>

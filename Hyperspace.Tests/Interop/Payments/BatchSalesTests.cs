@@ -9,9 +9,9 @@ using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts.Micropayments;
-using static Hyperspace.Tests.Interop.BatchShop;
+using static Hyperspace.Tests.Interop.Payments.BatchShop;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests x402 <c>batch-settlement</c> over HTTP against the unmodified client, server and facilitator, and against misbehaving clients.</summary>
 public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClassFixture<BatchShop>, IClassFixture<PayClients>

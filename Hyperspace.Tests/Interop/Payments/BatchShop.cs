@@ -19,7 +19,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>
 /// A peer that sells one tool over HTTP on a Base-like chain, shared by the tests of a class. The tool returns its run number and parameters, and fails if the

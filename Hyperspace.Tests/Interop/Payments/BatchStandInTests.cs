@@ -1,4 +1,4 @@
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Checks the batch-settlement stand-ins with the unmodified x402 client, server and facilitator, and no peer.</summary>
 public class BatchStandInTests(BaseChainFixture fixture) : IClassFixture<BaseChainFixture>

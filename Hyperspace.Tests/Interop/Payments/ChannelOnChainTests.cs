@@ -11,7 +11,7 @@ using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Micropayments.Channels;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests a channel between two peers whose deposit is held in escrow on a real EVM, from authorization to refund.</summary>
 public class ChannelOnChainTests

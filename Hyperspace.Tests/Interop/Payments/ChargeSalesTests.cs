@@ -12,9 +12,9 @@ using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Tests.Micropayments.Charge;
-using static Hyperspace.Tests.Interop.BatchShop;
+using static Hyperspace.Tests.Interop.Payments.BatchShop;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests x402 <c>upto</c>, and the settlement of charges to a payout address, against the unmodified clients and facilitator.</summary>
 public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClassFixture<BatchShop>, IClassFixture<PayClients>

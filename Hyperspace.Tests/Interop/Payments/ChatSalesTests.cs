@@ -9,10 +9,10 @@ using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Tests.Inference;
-using static Hyperspace.Tests.Interop.ChatShop;
+using static Hyperspace.Tests.Interop.Payments.ChatShop;
 using static Hyperspace.Tests.Interop.ScriptedModelHost;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests the sale of models over HTTP 402 with buyers that cheat and backends that fail.</summary>
 public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFixture<ChatShop>, IClassFixture<PayClients>

@@ -21,7 +21,7 @@ using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Micropayments.Charge;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>A peer that sells models over HTTP on a Base-like chain, shared by the tests of a class. Tests are isolated by separate payers.</summary>
 public sealed class ChatShop : IAsyncLifetime

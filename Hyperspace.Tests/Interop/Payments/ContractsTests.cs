@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Verifies that the checked-in compiled contracts match their sources.</summary>
 public class ContractsTests

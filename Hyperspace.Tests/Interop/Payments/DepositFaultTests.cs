@@ -5,7 +5,7 @@ using Hyperspace.Client.Api;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>
 /// Kills the buyer or the seller, as <c>kill -9</c> would, at the steps of a funded channel. Each test covers several crash points in one history, because

@@ -1,7 +1,7 @@
 using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Runtime.Evm;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>
 /// Tests channels funded by an EIP-3009 authorization that another party submits. An authorization can fund only the channel that it was signed for.

@@ -3,7 +3,7 @@ using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Runtime.Evm;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests fund transfers and access control of the escrow contract on anvil, for each supported chain id.</summary>
 public sealed class EscrowTests(AnvilFixture anvil) : IClassFixture<AnvilFixture>

@@ -16,7 +16,7 @@ using Hyperspace.Tests.Micropayments.Charge;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>
 /// The purchase table's rows for HTTP payment methods, on a local chain: the buyer ends with the whole result or the money. The rows for models are in

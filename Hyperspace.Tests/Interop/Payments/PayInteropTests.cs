@@ -14,7 +14,7 @@ using Hyperspace.Host.Process;
 using Hyperspace.Tests.Engine;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests that unmodified third-party clients can pay a running peer over HTTP and that the exact amount settles on chain.</summary>
 public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClients>, IAsyncLifetime

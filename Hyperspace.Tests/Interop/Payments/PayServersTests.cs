@@ -17,7 +17,7 @@ using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Micropayments.Channels;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests that a peer pays unmodified third-party servers the exact amount on chain.</summary>
 public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFixture>

@@ -7,7 +7,7 @@ using Hyperspace.Host.Common;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>
 /// Kills the buyer or the seller once, as with kill -9, at each step of an HTTP payment. After the restart, the call is retried with the same idempotency key.

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Extracts code samples verbatim from docs/payments.md.</summary>
 internal static partial class PaymentsPage

@@ -13,7 +13,7 @@ using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Micropayments.Channels;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>
 /// Tests that a peer pays an mppx server that charges cards through the Stripe client library. The project has no Stripe account, so the Stripe API is faked.

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>An HTTP tool endpoint that streams <c>token 1</c>, <c>token 2</c>, … as server-sent events.</summary>
 internal sealed class TokenProvider : IAsyncDisposable

@@ -6,7 +6,7 @@ using Hyperspace.Tests.Loop;
 using ModelContextProtocol.Client;
 using ModelContextProtocol.Protocol;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Follows docs/wallet.md with real processes: two strangers without gas, one command each, and the x402 facilitator.</summary>
 public sealed class UsdcJourneyTests : IDisposable

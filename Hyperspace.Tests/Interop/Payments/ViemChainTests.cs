@@ -5,7 +5,7 @@ using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Tests.Identity;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests that call data, transactions and addresses match viem's output for the same values and contract ABI.</summary>
 public sealed class ViemChainTests(ViemPartner viem) : IClassFixture<ViemPartner>

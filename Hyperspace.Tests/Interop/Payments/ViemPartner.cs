@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Runs viem on Node.js as an independent implementation of keccak256, secp256k1 and EIP-712 for cross-checking signatures.</summary>
 public sealed class ViemPartner : IAsyncLifetime

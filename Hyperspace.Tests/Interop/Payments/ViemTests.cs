@@ -6,7 +6,7 @@ using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Tests.Identity;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>
 /// Tests that viem and this implementation produce identical signatures and verify each other's, and that docs/protocol.md is sufficient to verify an envelope.

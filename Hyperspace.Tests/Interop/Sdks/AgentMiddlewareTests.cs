@@ -6,7 +6,7 @@ using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Sdks;
 
 /// <summary>Holds the three middlewares to one contract, with the real frameworks and real peers.</summary>
 [Collection(SdkCollection.Name)]

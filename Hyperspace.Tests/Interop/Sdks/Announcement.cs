@@ -1,4 +1,4 @@
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Sdks;
 
 /// <summary>Extracts code samples verbatim from the project's announcement (<c>announcement.txt</c>).</summary>
 internal static class Announcement

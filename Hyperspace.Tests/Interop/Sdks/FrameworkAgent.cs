@@ -7,7 +7,7 @@ using Hyperspace.Client.Agents;
 using Microsoft.Agents.AI;
 using Microsoft.Extensions.AI;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Sdks;
 
 /// <summary>
 /// The same agent in the AI SDK, LangChain and Microsoft Agent Framework. It runs its tasks concurrently. It leaves the stream of a task that ends with "abort"

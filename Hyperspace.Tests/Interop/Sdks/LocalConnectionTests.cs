@@ -8,7 +8,7 @@ using Hyperspace.Tests.CommandLine;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Sdks;
 
 /// <summary>Runs each of our clients against a real peer, and against an impostor at the address in its data directory.</summary>
 public sealed class LocalConnectionTests(TypeScriptSdk sdk) : IClassFixture<TypeScriptSdk>

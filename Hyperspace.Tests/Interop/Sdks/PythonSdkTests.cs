@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Sdks;
 
 /// <summary>Runs the tests in <c>sdk/python</c>. Tests that need real peers start the executable from this build.</summary>
 public class PythonSdkTests

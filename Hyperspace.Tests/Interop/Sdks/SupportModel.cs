@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Sdks;
 
 /// <summary>
 /// A scripted model behind the Chat Completions API. A task's first word names a tool, which the model calls in parallel for each number in the task. It

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Sdks;
 
 /// <summary>
 /// Runs each TypeScript sample from the announcement verbatim against real peers, using the SDK as npm installs it. A test only prepends definitions that the

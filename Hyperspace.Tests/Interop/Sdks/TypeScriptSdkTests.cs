@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Host.Process;
 using Hyperspace.Tests.Loop;
 
-namespace Hyperspace.Tests.Interop;
+namespace Hyperspace.Tests.Interop.Sdks;
 
 /// <summary>Tests TypeScript SDK features that the announcement's samples do not cover, against real peers. The SDK's own tests cover failing peers.</summary>
 [Collection(SdkCollection.Name)]
