@@ -27,6 +27,29 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
         await _server.DisposeAsync();
     }
 
+    [SkippableTheory]
+    [InlineData("csharp")]
+    [InlineData("typescript")]
+    public async Task Agent_that_recovers_from_a_failed_call_teaches_a_teammates_agent(string language)
+    {
+        if (language == "typescript")
+        {
+            sdk.SkipIfUnavailable();
+        }
+
+        var peers = await Network.StartCircleAsync(2);
+        var teacher = new FrameworkAgent(Url, peers[0].DataDirectory, "refund order 4711", "refund parcel 5822 soon") { Reflect = true };
+        Assert.Equal(["Done after 2 calls.", "Done after 2 calls."], (await teacher.RunAsync(language)).Answers);
+
+        await Network.PollAsync(
+            () => peers[1].CallAsync(new AgentStep(Tools: ["refund"])),
+            step => step.Instructions.Contains(SupportModel.GetLesson("refund"))
+        );
+
+        var teammate = new FrameworkAgent(Url, peers[1].DataDirectory, "refund order 9");
+        Assert.Equal(["Done after 1 calls."], (await teammate.RunAsync(language)).Answers);
+    }
+
     [ThoroughFact]
     public async Task Agent_in_each_language_teaches_the_other_two_across_peers()
     {

@@ -37,8 +37,7 @@ internal sealed record FrameworkAgent(Uri Url, string Data, params string[] Task
     /// <summary>Returns a program of the environment with Node.js 22 and LangChain, or skips the test.</summary>
     public static string FindProgram(string name)
     {
-        var cache = Environment.GetEnvironmentVariable("XDG_CACHE_HOME") ?? Path.Combine(PeerLocation.HomeDirectory, ".cache");
-        var program = Path.Combine(cache, "hyperspace", "agent-frameworks-1", "bin", name);
+        var program = GetProgramPath(name);
         Skip.IfNot(File.Exists(program), "Node.js 22 and LangChain are not installed. .ci/run installs them.");
         return program;
     }
@@ -52,11 +51,18 @@ internal sealed record FrameworkAgent(Uri Url, string Data, params string[] Task
 
         var folder = Path.Combine(TypeScriptSdk.Source, "..", language);
         var job = JsonSerializer.Serialize(this, Json);
+        var node = File.Exists(GetProgramPath("node")) ? GetProgramPath("node") : "node";
         var run =
             language == "python"
                 ? await TypeScriptSdk.RunAsync(folder, Data, FindProgram("python"), "-B", "-m", "tests.langchain_agent", job)
-                : await TypeScriptSdk.RunAsync(folder, Data, FindProgram("node"), "scripts/test-agent.mjs", job);
+                : await TypeScriptSdk.RunAsync(folder, Data, node, "scripts/test-agent.mjs", job);
         return JsonSerializer.Deserialize<Report>(TypeScriptSdk.AssertSuccess(run), Json)!;
+    }
+
+    private static string GetProgramPath(string name)
+    {
+        var cache = Environment.GetEnvironmentVariable("XDG_CACHE_HOME") ?? Path.Combine(PeerLocation.HomeDirectory, ".cache");
+        return Path.Combine(cache, "hyperspace", "agent-frameworks-1", "bin", name);
     }
 
     private static string HandleOrder(string order, string reason)

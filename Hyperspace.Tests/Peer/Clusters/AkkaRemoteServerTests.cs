@@ -25,7 +25,6 @@ using ErrorCodes = Hyperspace.Contracts.ErrorCodes;
 namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests a real peer through the client package.</summary>
-[ThoroughClass]
 public sealed class AkkaRemoteServerTests : RealTimeTest
 {
     [Fact]
@@ -50,7 +49,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
         Assert.Equal(["Count only once per order.", "Invoices go out on Fridays.", "Set TZ=UTC for jest."], (await Network.RunAsync(lessons)).Order());
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Canceled_call_is_stopped_and_refunded()
     {
         var (peer, seller, tool) = await Network.StartTradeAsync(payer: Listen);
@@ -65,7 +64,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
         await Network.PollAsync(seller.SumChannelsAsync, sums => sums is { Spent: 0, Refunds: Trading.Price });
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Replies_to_Tell_are_typed_and_correlated()
     {
         await using var app = await ConnectAsync(await Network.StartAsync("peer", Listen));
@@ -88,7 +87,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
         await Assert.ThrowsAsync<HyperspaceException>(() => app.Peer.Ask<object>("text", HangGuard.Timeout));
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Key_reaches_exactly_the_methods_of_an_agent_token_until_it_is_revoked()
     {
         var peer = await Network.StartAsync("peer", Listen);
@@ -131,7 +130,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
         }
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Key_is_bound_to_its_circle_and_revocation_ends_its_stream()
     {
         var peer = await Network.StartAsync("peer", Listen);
@@ -153,7 +152,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
         Assert.Equal(ErrorCodes.OperationDenied, (await Assert.ThrowsAsync<HyperspaceException>(() => Network.RunAsync(next))).Code);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Token_source_delivers_in_order_and_its_cancellation_ends_the_tool()
     {
         var (peer, seller, _) = await Network.StartTradeAsync(payer: Listen);
@@ -175,7 +174,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
             app.Peer.StreamTokens(new($"{seller.Id}/tell", session.Id, 0.3m, JsonSerializer.SerializeToElement(parameters))).SelectMany(batch => batch.Texts);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Notification_waits_while_the_client_has_no_demand()
     {
         var peer = await Network.StartAsync("peer");
@@ -191,7 +190,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
         Assert.True(await Network.RunAsync(blocked));
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Task_source_reports_progress_and_ends_with_the_result()
     {
         var peer = await Network.StartAsync("peer", Listen);
@@ -232,7 +231,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
         }
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Command_creates_a_key_that_cannot_spend_and_status_shows_the_address()
     {
         using var directories = new TemporaryDirectories();
@@ -259,7 +258,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
         Assert.False(ClientKey.Verify(forged, SHA256.HashData("secret"u8)));
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task Transport_has_no_serializer_that_creates_a_type_by_name()
     {
         using var certificate = new ClientKey("secret", "").CreateCertificate();

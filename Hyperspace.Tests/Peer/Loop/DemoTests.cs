@@ -4,7 +4,7 @@ namespace Hyperspace.Tests.Loop;
 
 public class DemoTests
 {
-    [ThoroughFact]
+    [Fact]
     public async Task Demo_discovers_runs_settles_learns_and_gossips_across_three_peers()
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-demo-test-");
