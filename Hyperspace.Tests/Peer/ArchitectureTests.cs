@@ -28,7 +28,7 @@ public partial class ArchitectureTests
         ["Hyperspace.Host"] = ["Hyperspace.Actors", "Hyperspace.Actors.Learning", "Hyperspace.Client", "Hyperspace.Client.Remoting"],
         ["Hyperspace.Fuzz"] = ["Hyperspace.Libp2p"],
         ["Hyperspace.Tests.Support"] = ["Hyperspace.Host"],
-        ["Hyperspace.Tests"] = ["Hyperspace.Tests.Support", "Hyperspace.Fuzz"],
+        ["Hyperspace.Tests"] = ["Hyperspace.Tests.Support", "Hyperspace.Fuzz", "Hyperspace.Benchmarks"],
         ["Hyperspace.Tests.Interop"] = ["Hyperspace.Tests.Support"],
         ["Hyperspace.Tests.Libp2p"] = ["Hyperspace.Fuzz"],
         ["Hyperspace.Tests.Network"] = ["Hyperspace.Tests.Support"],
@@ -104,6 +104,18 @@ public partial class ArchitectureTests
                 .Order(StringComparer.Ordinal);
             Assert.Equal(expected.Order(StringComparer.Ordinal), references);
         }
+    }
+
+    [Fact]
+    public void Projects_compile_only_their_own_folder_and_shared_test_helpers()
+    {
+        var linked =
+            from project in ProjectArrows.Keys
+            from item in XDocument.Load(Path.Combine(GetProjectFolder(project), project + ".csproj")).Descendants("Compile")
+            from path in item.Attribute("Include")?.Value.Split(';') ?? []
+            where !path.StartsWith("../Support/", StringComparison.Ordinal)
+            select $"{project}: {path}";
+        Assert.Empty(linked);
     }
 
     [Fact]
