@@ -4,13 +4,20 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
   workflow_call:
+    inputs:
+      scope:
+        description: The argument of .ci/run
+        type: string
+        required: true
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 env:
@@ -39,14 +46,20 @@ jobs:
       - run: dotnet test Hyperspace.sln --no-build
 
   gate:
-    name: Format and all tests
+    name: Gate
     runs-on: ubuntu-latest
     # The gate installs PostgreSQL and Chromium with apt-get, which needs root and Debian's package names.
-    container: node:20-bookworm
-    timeout-minutes: 60
+    container:
+      image: node:20-bookworm
+      # The lab and the sandbox tests create namespaces.
+      options: --privileged
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-dotnet@v4
         with:
           global-json-file: global.json
-      - run: bash .ci/run
+      - uses: mamba-org/setup-micromamba@v2
+      - run: bash .ci/run "$SCOPE"
+        env:
+          SCOPE: ${{ inputs.scope || (github.event_name == 'schedule' && 'all') || 'default' }}

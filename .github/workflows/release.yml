@@ -14,6 +14,8 @@ env:
 jobs:
   ci:
     uses: ./.github/workflows/ci.yml
+    with:
+      scope: all
 
   release:
     name: Publish the release

@@ -10,6 +10,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests the dashboard in Chromium with two real peers.</summary>
+[Nightly]
 public sealed class DashboardTests : RealTimeTest
 {
     private const string Folder = "dashboard";
@@ -47,6 +48,7 @@ public sealed class DashboardTests : RealTimeTest
     }
 
     [ThoroughFact]
+    [Partner("Chromium")]
     public async Task Seller_manages_a_tool_a_circle_lessons_a_task_and_notes_and_sees_a_sale()
     {
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);

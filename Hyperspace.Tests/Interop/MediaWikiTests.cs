@@ -6,6 +6,7 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests <c>web-research</c> against a real MediaWiki. Requires the Debian packages mediawiki, php-cli and php-sqlite3.</summary>
+[Nightly]
 public sealed class MediaWikiTests : IDisposable
 {
     private const string Program = "/usr/share/mediawiki";
@@ -14,6 +15,7 @@ public sealed class MediaWikiTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [ThoroughFact]
+    [Partner("MediaWiki")]
     public async Task Wiki_is_searched_read_and_cited()
     {
         Skip.IfNot(Directory.Exists(Program), $"MediaWiki is not installed in {Program}.");

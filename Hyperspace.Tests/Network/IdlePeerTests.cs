@@ -4,6 +4,7 @@ using Hyperspace.Client.Api;
 namespace Hyperspace.Tests.Network;
 
 [ThoroughClass]
+[Nightly]
 public sealed class IdlePeerTests : VirtualTimeTest
 {
     [Fact]

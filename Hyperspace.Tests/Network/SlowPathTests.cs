@@ -5,6 +5,7 @@ using Hyperspace.Libp2p.Switch;
 namespace Hyperspace.Tests.Network;
 
 [ThoroughClass]
+[Nightly]
 public sealed class SlowPathTests : VirtualTimeTest
 {
     // The mean, including the link's jitter.

@@ -8,6 +8,7 @@ namespace Hyperspace.Tests.Network;
 
 /// <summary>Tests the test network itself: its detection of idleness, and that each fault takes effect.</summary>
 [ThoroughClass]
+[Nightly]
 public sealed class TestNetworkTests : VirtualTimeTest
 {
     [Fact]

@@ -6,10 +6,16 @@ namespace Hyperspace.Tests.Network;
 [ThoroughClass]
 public sealed class WorkloadTests
 {
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Thorough.Of(8, 1))];
+    public static TheoryData<int> MoreSeeds => [.. Enumerable.Range(3, 6)];
+
+    [ThoroughTheory]
+    [Nightly]
+    [MemberData(nameof(MoreSeeds))]
+    public Task Peers_agree_with_the_models_for_more_seeds(int seed) => Peers_agree_with_the_models_after_random_faults(seed);
 
     [Theory]
-    [MemberData(nameof(Seeds))]
+    [InlineData(1)]
+    [InlineData(2)]
     public async Task Peers_agree_with_the_models_after_random_faults(int seed)
     {
         var result = await Workload.RunAsync(seed);

@@ -24,18 +24,18 @@ internal static class Thorough
 
 /// <summary>Leaves a class out of a plain <c>dotnet test</c>. It runs with <c>HYPERSPACE_TESTS=all</c>, or when <c>--filter</c> selects it.</summary>
 [AttributeUsage(AttributeTargets.Class)]
-[TraitDiscoverer("Hyperspace.Tests.ThoroughCategory", "Hyperspace.Tests.Support")]
+[TraitDiscoverer("Hyperspace.Tests.ThoroughCategory", TraitAssembly.Name)]
 public sealed class ThoroughClassAttribute : Attribute, ITraitAttribute;
 
 /// <summary>A skippable fact that runs only with <c>HYPERSPACE_TESTS=all</c>.</summary>
-[TraitDiscoverer("Hyperspace.Tests.ThoroughCategory", "Hyperspace.Tests.Support")]
+[TraitDiscoverer("Hyperspace.Tests.ThoroughCategory", TraitAssembly.Name)]
 public sealed class ThoroughFactAttribute : SkippableFactAttribute, ITraitAttribute
 {
     public ThoroughFactAttribute() => Skip = Thorough.Skip;
 }
 
 /// <summary>A skippable theory that runs only with <c>HYPERSPACE_TESTS=all</c>.</summary>
-[TraitDiscoverer("Hyperspace.Tests.ThoroughCategory", "Hyperspace.Tests.Support")]
+[TraitDiscoverer("Hyperspace.Tests.ThoroughCategory", TraitAssembly.Name)]
 public sealed class ThoroughTheoryAttribute : SkippableTheoryAttribute, ITraitAttribute
 {
     public ThoroughTheoryAttribute() => Skip = Thorough.Skip;

@@ -48,6 +48,7 @@ public sealed class A2aAgentsFixture : IAsyncLifetime
 }
 
 /// <summary>Tests unmodified A2A agents that are announced on one peer and are discovered, called and paid through another.</summary>
+[Nightly]
 public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, IClassFixture<A2aAgentsFixture>
 {
     private TestPeer _payer = null!;
@@ -60,6 +61,7 @@ public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, ICl
     [InlineData("asked for", """{"streaming":false}""")]
     [InlineData("HTTP+JSON", null)]
     [InlineData("0.3", null)]
+    [Partner("A2A servers")]
     public async Task Agent_is_called_and_paid_by_another_peer(string way, string? capabilities)
     {
         using var http = new HttpClient();
@@ -122,6 +124,7 @@ public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, ICl
     [InlineData("JSONRPC", true)]
     [InlineData("HTTP+JSON", true)]
     [InlineData("JSONRPC", false)]
+    [Partner("A2A client")]
     public async Task Official_client_completes_a_task_using_only_the_agent_card(string binding, bool isAnnouncedByAnother)
     {
         var id = await AnnounceAsync(partner.Url);

@@ -36,6 +36,7 @@ public sealed class AgentProtocolTests : RealTimeTest
     }
 
     [ThoroughFact]
+    [Partner("LangGraph SDK")]
     public async Task LangGraph_client_runs_threads_and_stores_items()
     {
         var missing = await NpmFolder.InstallAsync("agent-protocol");
@@ -77,6 +78,7 @@ public sealed class AgentProtocolTests : RealTimeTest
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task LangGraph_client_streams_thread_events()
     {
         var missing = await NpmFolder.InstallAsync("agent-protocol");
@@ -101,6 +103,7 @@ public sealed class AgentProtocolTests : RealTimeTest
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task RemoteGraph_keeps_messages_resumes_interrupts_and_receives_files()
     {
         var missing = await NpmFolder.InstallAsync("agent-protocol");

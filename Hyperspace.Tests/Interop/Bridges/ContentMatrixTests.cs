@@ -9,6 +9,7 @@ namespace Hyperspace.Tests.Interop.Bridges;
 /// Sends each kind of content from each kind of provider on a seller through each interface of a buyer. The providers and clients in
 /// <c>Interop/js/content-matrix</c> use the official SDKs.
 /// </summary>
+[Nightly]
 public sealed class ContentMatrixTests(TypeScriptSdk sdk) : RealTimeTest, IClassFixture<TypeScriptSdk>
 {
     private const decimal Price = 0.001m;

@@ -14,6 +14,7 @@ namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>Tests importing a stateful MCP server, and the isolation, progress and annotations that its buyers get.</summary>
 [Collection(McpAccountCollection.Name)]
+[Nightly]
 public sealed class McpBuyerTests(McpAccountFixture fixture)
 {
     [ThoroughFact]

@@ -79,6 +79,7 @@ public sealed class McpClientsFixture : IAsyncLifetime
 }
 
 /// <summary>Runs unmodified MCP clients of both protocol generations through the full cycle: find, call, report and recall.</summary>
+[Nightly]
 public class McpClientsTests(McpClientsFixture partner) : IClassFixture<McpClientsFixture>
 {
     private static readonly string Program = typeof(PeerProcess).Assembly.Location;
@@ -92,6 +93,7 @@ public class McpClientsTests(McpClientsFixture partner) : IClassFixture<McpClien
     [InlineData("langchain")]
     [InlineData("ai-sdk")]
     [InlineData("openai-agents")]
+    [Partner("MCP clients")]
     public async Task Client_completes_the_find_call_report_and_recall_cycle(string client)
     {
         var server = new JsonObject { ["command"] = "dotnet", ["args"] = new JsonArray(Program, "mcp", "--data", partner.Peer.DataDirectory) };
@@ -128,6 +130,7 @@ public class McpClientsTests(McpClientsFixture partner) : IClassFixture<McpClien
     }
 
     [ThoroughFact]
+    [Partner("MCP Inspector")]
     public async Task Inspector_lists_and_calls_tools_with_one_process_per_call()
     {
         string[] server = ["--cli", "dotnet", Program, "mcp", "--data", partner.Peer.DataDirectory];

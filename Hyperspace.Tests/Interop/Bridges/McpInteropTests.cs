@@ -7,6 +7,7 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>Tests the bridge against third-party MCP servers and a server that deliberately violates the protocol.</summary>
+[Nightly]
 public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServersFixture>
 {
     [SkippableFact]
@@ -53,6 +54,7 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
     }
 
     [ThoroughFact]
+    [Partner("MCP filesystem server")]
     public async Task Server_filesystem_reads_inside_its_folder_and_reports_errors_as_failures()
     {
         var folder = Directory.CreateTempSubdirectory("hyperspace-mcp-").FullName;

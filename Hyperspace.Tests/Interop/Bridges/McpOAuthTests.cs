@@ -12,6 +12,7 @@ namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>Tests logins and redirects against a server that is built on the official TypeScript SDK.</summary>
 [Collection(McpAccountCollection.Name)]
+[Nightly]
 public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
 {
     private readonly HttpClient _browser = new(new SocketsHttpHandler { UseProxy = false });
@@ -28,6 +29,7 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
     }
 
     [ThoroughFact]
+    [Partner("MCP OAuth server")]
     public async Task Login_command_restores_a_server_whose_login_was_revoked_and_removal_deletes_the_tokens()
     {
         await LogInAsync();
@@ -99,24 +101,6 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
     }
 
     [ThoroughTheory]
-    [InlineData("https://mcp.example/mcp", "https://auth.example/token", true)]
-    [InlineData("https://mcp.example/mcp", "http://mcp.example/token", false)]
-    [InlineData("https://mcp.example/mcp", "http://169.254.169.254/latest", false)]
-    [InlineData("https://mcp.example/mcp", "https://localhost:8443/", false)]
-    [InlineData("http://10.0.0.5/sse", "http://10.0.0.5/messages", true)]
-    [InlineData("http://127.0.0.1:1/mcp", "http://localhost:2/token", true)]
-    public void Server_can_refer_to_another_origin_only_over_HTTPS(string server, string target, bool isAllowed) =>
-        Assert.Equal(isAllowed, McpDestinationHandler.IsAllowed(new Uri(server), new Uri(target)));
-
-    [ThoroughFact]
-    public async Task Request_from_a_remote_server_to_this_machine_is_not_sent()
-    {
-        using var http = new HttpClient(McpServerHandshake.CreateHttpHandler(new Uri("https://mcp.example/mcp")));
-        var error = await Assert.ThrowsAsync<HttpRequestException>(() => http.GetAsync(fixture.Seller.Api));
-        Assert.StartsWith("The server referred to", error.Message, StringComparison.Ordinal);
-    }
-
-    [ThoroughTheory]
     [InlineData("rotate")]
     [InlineData("keep")]
     public async Task Sessions_share_refreshed_tokens_that_survive_a_restart(string mode)
@@ -171,19 +155,6 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
         var error = await Assert.ThrowsAsync<CommandException>(() => ToolsLoginCommand.LogInAsync(client, fixture.At(path).Url, new(), Open, default));
         Assert.Contains(cause, error.Message, StringComparison.Ordinal);
     }
-
-    [ThoroughTheory]
-    [InlineData("http://example.org/mcp", """{"tokenType":"Bearer","accessToken":"a","obtainedAt":"2026-01-01T00:00:00Z"}""")]
-    [InlineData("https://example.org/mcp", """{"accessToken":5}""")]
-    public async Task Login_for_a_cleartext_URL_or_without_tokens_is_rejected(string url, string login)
-    {
-        var response = await TryCallAsync(fixture.Seller, "bridge.storeMCPLogin", new { url, login = System.Text.Json.JsonElement.Parse(login) });
-        Assert.Equal("INVALID_PARAMS", $"{response["error"]!["data"]!["code"]}");
-    }
-
-    [ThoroughFact]
-    public void Logged_command_contains_no_token() =>
-        Assert.DoesNotContain("s3cret", $"{new ToolCommands.StoreMcpLogin("https://a/?key=s3cret", "s3cret")}", StringComparison.Ordinal);
 
     [ThoroughTheory]
     [InlineData("moved/307", true)]

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>Tests the handshake with servers of every MCP revision, and the status that is reported while a server starts.</summary>
+[Nightly]
 public class McpServerHandshakeTests(McpServersFixture partner) : IClassFixture<McpServersFixture>
 {
     [ThoroughFact]

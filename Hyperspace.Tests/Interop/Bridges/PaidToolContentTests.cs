@@ -14,6 +14,7 @@ using ModelContextProtocol.Client;
 namespace Hyperspace.Tests.Interop.Bridges;
 
 /// <summary>Verifies that content from real MCP servers reaches a peer that buys the call from another peer.</summary>
+[Nightly]
 public sealed class PaidToolContentTests(McpServersFixture partner) : RealTimeTest, IClassFixture<McpServersFixture>
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("hyperspace-content-");

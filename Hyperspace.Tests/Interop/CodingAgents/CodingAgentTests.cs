@@ -24,6 +24,7 @@ namespace Hyperspace.Tests.Interop.CodingAgents;
 /// Installs Hyperspace in the real coding agents and inspects their model requests. Starting an agent is expensive, so one session covers everything.
 /// The agents' timeouts are raised, so that the results do not depend on the machine's load.
 /// </summary>
+[Nightly]
 public sealed class CodingAgentTests : IAsyncLifetime
 {
     private const string Prompt = "Regenerate the invoice fixtures for the billing module";
@@ -60,6 +61,7 @@ public sealed class CodingAgentTests : IAsyncLifetime
     [InlineData(CodingAgentKind.Gemini, "gemini", "GEMINI_CLI_HOME", GeminiSettings)]
     [InlineData(CodingAgentKind.OpenCode, "opencode", "OPENCODE_CONFIG", OpenCodeSettings)]
     [InlineData(CodingAgentKind.Copilot, "copilot", "COPILOT_HOME", "{}")]
+    [Partner("Claude Code, Codex, Gemini CLI, opencode and Copilot CLI")]
     public async Task Model_receives_tools_lessons_and_a_request_for_a_lesson(CodingAgentKind kind, string name, string variable, string settings)
     {
         using var agent = await CodingAgent.CreateAsync(kind);

@@ -5,6 +5,7 @@ using Hyperspace.Tests.Host;
 namespace Hyperspace.Tests.Interop.CodingAgents;
 
 /// <summary>Runs <c>hyperspace practice</c> on the SQL example, with the real Claude Code on a scripted model.</summary>
+[Nightly]
 public sealed class PracticeTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
     private const string Lesson = "Exclude customers of kind 3 and tickets in queue 9.";

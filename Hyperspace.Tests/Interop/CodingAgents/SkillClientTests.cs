@@ -10,6 +10,7 @@ using ModelContextProtocol.Protocol;
 namespace Hyperspace.Tests.Interop.CodingAgents;
 
 /// <summary>Tests that real clients receive a circle's skill.</summary>
+[Nightly]
 public sealed class SkillClientTests : RealTimeTest
 {
     private const string Name = "deploy-shop";

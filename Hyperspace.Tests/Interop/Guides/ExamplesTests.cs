@@ -2,6 +2,7 @@ namespace Hyperspace.Tests.Interop.Guides;
 
 /// <summary>Runs the programs in <c>examples</c> with their documented commands.</summary>
 [Collection(SdkCollection.Name)]
+[Nightly]
 public sealed class ExamplesTests(TypeScriptSdk sdk)
 {
     [ThoroughFact]

@@ -5,6 +5,7 @@ using Hyperspace.Tests.CommandLine;
 namespace Hyperspace.Tests.Interop.Guides;
 
 /// <summary>Runs the samples of the pages that a new user reads first.</summary>
+[Nightly]
 public sealed class GuideTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("hyperspace-guide-");
@@ -12,6 +13,7 @@ public sealed class GuideTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [ThoroughFact]
+    [Partner("npm and bubblewrap")]
     public Task Readme_runs_as_printed() => RunAsync("README.md");
 
     [ThoroughFact]

@@ -12,6 +12,7 @@ namespace Hyperspace.Tests.Interop.JsLibp2p;
 /// namespace.
 /// </summary>
 [Collection(JsLibp2pCollection.Name)]
+[Nightly]
 public class AutoNatInteropTests(JsLibp2pFixture js)
 {
     private const string PublicAddress = "11.0.0.2";

@@ -5,6 +5,7 @@ namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests echo with half-close against js-libp2p 2 and 3. The initiator compares the returned bytes and waits for the remote side to close.</summary>
 [Collection(JsLibp2pCollection.Name)]
+[Nightly]
 public class EchoInteropTests(JsLibp2pFixture js)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(120);

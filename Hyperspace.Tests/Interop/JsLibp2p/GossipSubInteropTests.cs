@@ -5,6 +5,7 @@ namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests GossipSub against js-libp2p 2 and 3 in both directions.</summary>
 [Collection(JsLibp2pCollection.Name)]
+[Nightly]
 public class GossipSubInteropTests(JsLibp2pFixture js)
 {
     private const string Topic = "hyperspace/tasks/interop";

@@ -6,6 +6,7 @@ namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests GossipSub v1.1 and v1.2 features against js-libp2p 3.3: IDONTWANT, peer exchange, and many js peers connected to one local peer.</summary>
 [Collection(JsLibp2pCollection.Name)]
+[Nightly]
 public class GossipSubV12InteropTests(JsLibp2pFixture js)
 {
     private const string Topic = "hyperspace/tasks/interop";

@@ -2,6 +2,7 @@ namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests the harness itself: js-libp2p 2 and 3 both start and can communicate with each other.</summary>
 [Collection(JsLibp2pCollection.Name)]
+[Nightly]
 public class JsLibp2pFixtureTests(JsLibp2pFixture js)
 {
     [ThoroughFact]

@@ -4,6 +4,7 @@ namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests TCP, multistream-select, Noise, Yamux, Identify and Ping against js-libp2p 2 and 3 in both directions.</summary>
 [Collection(JsLibp2pCollection.Name)]
+[Nightly]
 public class JsSwitchTests(JsLibp2pFixture js)
 {
     [ThoroughTheory]

@@ -9,6 +9,7 @@ namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests the DHT against the kad-dht of js-libp2p 2 and 3: peers, providers and records, in both directions.</summary>
 [Collection(JsLibp2pCollection.Name)]
+[Nightly]
 public sealed class KademliaInteropTests(JsLibp2pFixture js) : IAsyncLifetime
 {
     private readonly List<IAsyncDisposable> _running = [];

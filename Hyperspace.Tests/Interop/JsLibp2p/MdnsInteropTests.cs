@@ -6,6 +6,7 @@ namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests multicast DNS discovery against js-libp2p 2 and 3 in both directions.</summary>
 [Collection(JsLibp2pCollection.Name)]
+[Nightly]
 public class MdnsInteropTests(JsLibp2pFixture js)
 {
     [ThoroughTheory]

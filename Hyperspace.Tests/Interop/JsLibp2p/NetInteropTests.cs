@@ -6,11 +6,13 @@ namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Black-box tests of the <c>hyperspace net</c> process against js-libp2p 2 and 3.</summary>
 [Collection(JsLibp2pCollection.Name)]
+[Nightly]
 public class NetInteropTests(JsLibp2pFixture js)
 {
     [ThoroughTheory]
     [InlineData(2)]
     [InlineData(3)]
+    [Partner("js-libp2p")]
     public async Task Net_command_and_js_peer_interoperate_on_ping_echo_perf_gossip_and_DHT_records(int line)
     {
         await using var peer = await js.StartAsync(line);

@@ -5,6 +5,7 @@ namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests the perf protocol against js-libp2p 2 and 3, with each side as client and as server. The client counts the bytes that it receives.</summary>
 [Collection(JsLibp2pCollection.Name)]
+[Nightly]
 public class PerfInteropTests(JsLibp2pFixture js)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(120);

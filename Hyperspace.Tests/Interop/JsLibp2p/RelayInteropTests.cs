@@ -9,6 +9,7 @@ namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests Circuit Relay v2 against js-libp2p 2 and 3, mixing the implementations in the roles of relay, listener and dialer.</summary>
 [Collection(JsLibp2pCollection.Name)]
+[Nightly]
 public class RelayInteropTests(JsLibp2pFixture js)
 {
     /// <summary>Options for a js-libp2p peer that is reachable only through a relay. With a listen address, the peers would connect directly.</summary>

@@ -4,6 +4,7 @@ namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests simultaneous dials between this implementation and js-libp2p 2 and 3.</summary>
 [Collection(JsLibp2pCollection.Name)]
+[Nightly]
 public class SimultaneousDialInteropTests(JsLibp2pFixture js)
 {
     private const int Rounds = 20;

@@ -7,6 +7,7 @@ namespace Hyperspace.Tests.Interop.JsLibp2p;
 
 /// <summary>Tests the WebSocket transport against js-libp2p 2 and 3, dialing in both directions.</summary>
 [Collection(JsLibp2pCollection.Name)]
+[Nightly]
 public class WebSocketInteropTests(JsLibp2pFixture js)
 {
     private const string Listen = "/ip4/127.0.0.1/tcp/0/ws";

@@ -15,6 +15,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests when a buyer deposits by itself, with in-process peers on anvil. A call or a token costs 1,000 micro-units.</summary>
+[Nightly]
 public sealed class AutomaticDepositTests(BaseChainFixture fixture) : RealTimeTest, IClassFixture<BaseChainFixture>
 {
     private const ulong FundsMicro = 1_000_000;

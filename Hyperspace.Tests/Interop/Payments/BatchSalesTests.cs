@@ -14,12 +14,14 @@ using static Hyperspace.Tests.Interop.Payments.BatchShop;
 namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests x402 <c>batch-settlement</c> over HTTP against the unmodified client, server and facilitator, and against misbehaving clients.</summary>
+[Nightly]
 public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClassFixture<BatchShop>, IClassFixture<PayClients>
 {
     private const ulong Deposit = 100_000;
     private const string Mismatch = "cumulative_amount_mismatch";
 
     [ThoroughFact]
+    [Partner("x402 batch-settlement client")]
     public async Task Unmodified_client_deposits_pays_recovers_and_is_refunded_exactly()
     {
         var buyer = await shop.CreateBuyerAsync("lifecycle");

@@ -1,6 +1,7 @@
 namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Checks the batch-settlement stand-ins with the unmodified x402 client, server and facilitator, and no peer.</summary>
+[Nightly]
 public class BatchStandInTests(BaseChainFixture fixture) : IClassFixture<BaseChainFixture>
 {
     [ThoroughFact]

@@ -14,12 +14,14 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests a channel between two peers whose deposit is held in escrow on a real EVM, from authorization to refund.</summary>
+[Nightly]
 public class ChannelOnChainTests
 {
     private const ulong Tokens = 10_000_000;
     private static readonly TimeSpan Timeout = HangGuard.Timeout;
 
     [ThoroughFact]
+    [Partner("Anvil")]
     public async Task Channel_is_funded_used_topped_up_and_closed_with_exact_balances()
     {
         await using var chain = await LocalChain.StartAsync(808080);

@@ -17,6 +17,7 @@ using static Hyperspace.Tests.Interop.Payments.BatchShop;
 namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests x402 <c>upto</c>, and the settlement of charges to a payout address, against the unmodified clients and facilitator.</summary>
+[Nightly]
 public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClassFixture<BatchShop>, IClassFixture<PayClients>
 {
     private static readonly byte[] Other = [.. Enumerable.Repeat((byte)0x11, 20)];
@@ -24,6 +25,7 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
     private ReadOnlyMemory<byte> Token => shop.Chain.Options.Token.Address;
 
     [ThoroughFact]
+    [Partner("x402 upto client")]
     public async Task Documented_upto_client_pays_a_seller_without_gas_only_for_the_tokens_used()
     {
         var payer = await CreatePayerAsync("documented");

@@ -15,6 +15,7 @@ using static Hyperspace.Tests.Interop.ScriptedModelHost;
 namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests the sale of models over HTTP 402 with buyers that cheat and backends that fail.</summary>
+[Nightly]
 public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFixture<ChatShop>, IClassFixture<PayClients>
 {
     private static readonly (string, string) ReadsEvents = ("Accept", "text/event-stream");

@@ -3,6 +3,7 @@ using System.Diagnostics;
 namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Verifies that the checked-in compiled contracts match their sources.</summary>
+[Nightly]
 public class ContractsTests
 {
     [ThoroughFact]

@@ -6,6 +6,7 @@ namespace Hyperspace.Tests.Interop.Payments;
 /// <summary>
 /// Tests channels funded by an EIP-3009 authorization that another party submits. An authorization can fund only the channel that it was signed for.
 /// </summary>
+[Nightly]
 public sealed class EscrowFundingTests(AnvilFixture anvil) : IClassFixture<AnvilFixture>
 {
     private const ulong Deposit = 5_000_001;

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Runtime.Evm;
 namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests fund transfers and access control of the escrow contract on anvil, for each supported chain id.</summary>
+[Nightly]
 public sealed class EscrowTests(AnvilFixture anvil) : IClassFixture<AnvilFixture>
 {
     private const ulong Deposit = 5_000_001;

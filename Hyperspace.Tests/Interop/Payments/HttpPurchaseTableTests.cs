@@ -22,6 +22,7 @@ namespace Hyperspace.Tests.Interop.Payments;
 /// The purchase table's rows for HTTP payment methods, on a local chain: the buyer ends with the whole result or the money. The rows for models are in
 /// <see cref="ChatSalesTests"/>, and those for crashes in <see cref="PaymentFaultTests"/>.
 /// </summary>
+[Nightly]
 public sealed class HttpPurchaseTableTests(ChatShop shop) : IClassFixture<ChatShop>
 {
     private const ulong Price = 100;

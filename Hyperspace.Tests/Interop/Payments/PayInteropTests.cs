@@ -17,6 +17,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests that unmodified third-party clients can pay a running peer over HTTP and that the exact amount settles on chain.</summary>
+[Nightly]
 public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClients>, IAsyncLifetime
 {
     private const ulong ChainId = 808080;
@@ -39,6 +40,7 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
 
     [ThoroughTheory]
     [MemberData(nameof(Wires))]
+    [Partner("x402 and mppx clients")]
     public async Task Unmodified_client_pays_and_the_exact_amount_settles_on_chain(string wire)
     {
         var (chain, peer) = await StartAsync();

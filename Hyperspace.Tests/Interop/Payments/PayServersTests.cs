@@ -20,6 +20,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests that a peer pays unmodified third-party servers the exact amount on chain.</summary>
+[Nightly]
 public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFixture>
 {
     private const ulong Funds = 5_000;
@@ -28,6 +29,7 @@ public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFix
     [InlineData("mppx-server.mjs", "mpp", "mppx")]
     [InlineData("mppx-server.mjs", "mpp", "mppx-0.11")]
     [InlineData("x402-server.mjs", "x402", "")]
+    [Partner("x402 and mppx servers")]
     public async Task Peer_pays_an_unmodified_server_within_the_session_budget(string script, string wire, string package)
     {
         var chain = await anvil.ChainAsync(808080);

@@ -18,6 +18,7 @@ namespace Hyperspace.Tests.Interop.Payments;
 /// <summary>
 /// Tests that a peer pays an mppx server that charges cards through the Stripe client library. The project has no Stripe account, so the Stripe API is faked.
 /// </summary>
+[Nightly]
 public class StripeServerTests
 {
     private const ulong Price = 500_000;
@@ -26,6 +27,7 @@ public class StripeServerTests
     [ThoroughTheory]
     [InlineData("sk_live_buyer")]
     [InlineData("sk_test_buyer")]
+    [Partner("mppx server for Stripe")]
     public async Task Card_is_charged_once_by_an_unmodified_server_even_if_the_response_is_lost(string key)
     {
         await using var server = await PayServerPartner.StartStripeAsync(key);

@@ -8,6 +8,7 @@ using Hyperspace.Tests.Identity;
 namespace Hyperspace.Tests.Interop.Payments;
 
 /// <summary>Tests that call data, transactions and addresses match viem's output for the same values and contract ABI.</summary>
+[Nightly]
 public sealed class ViemChainTests(ViemPartner viem) : IClassFixture<ViemPartner>
 {
     private static readonly byte[] Payee = [.. Enumerable.Range(1, 20).Select(i => (byte)i)];

@@ -11,12 +11,14 @@ namespace Hyperspace.Tests.Interop.Payments;
 /// <summary>
 /// Tests that viem and this implementation produce identical signatures and verify each other's, and that docs/protocol.md is sufficient to verify an envelope.
 /// </summary>
+[Nightly]
 public sealed class ViemTests(ViemPartner viem) : IClassFixture<ViemPartner>
 {
     [ThoroughTheory]
     [InlineData(1UL, 808080UL)]
     [InlineData(3_000UL, 1UL)]
     [InlineData(9_007_199_254_740_991UL, 137UL)]
+    [Partner("viem")]
     public async Task Voucher_id_digest_and_signature_match_viem(ulong cumulative, ulong chainId)
     {
         var terms = new ChannelTerms

@@ -10,6 +10,7 @@ namespace Hyperspace.Tests.Interop.Sdks;
 
 /// <summary>Holds the three middlewares to one contract, with the real frameworks and real peers.</summary>
 [Collection(SdkCollection.Name)]
+[Nightly]
 public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesTcp: true)
 {
     private readonly SupportModel _model = new();
@@ -51,6 +52,7 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
     }
 
     [ThoroughFact]
+    [Partner("AI SDK, LangChain and Microsoft Agent Framework")]
     public async Task Agent_in_each_language_teaches_the_other_two_across_peers()
     {
         var peers = await Network.StartCircleAsync(3);

@@ -11,6 +11,7 @@ using Microsoft.AspNetCore.Http;
 namespace Hyperspace.Tests.Interop.Sdks;
 
 /// <summary>Runs each of our clients against a real peer, and against an impostor at the address in its data directory.</summary>
+[Nightly]
 public sealed class LocalConnectionTests(TypeScriptSdk sdk) : IClassFixture<TypeScriptSdk>
 {
     [ThoroughFact]

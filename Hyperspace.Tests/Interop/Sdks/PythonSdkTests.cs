@@ -3,6 +3,7 @@ using System.Diagnostics;
 namespace Hyperspace.Tests.Interop.Sdks;
 
 /// <summary>Runs the tests in <c>sdk/python</c>. Tests that need real peers start the executable from this build.</summary>
+[Nightly]
 public class PythonSdkTests
 {
     private static string Folder => Repository.PathOf("sdk/python");
@@ -12,6 +13,7 @@ public class PythonSdkTests
     [InlineData("test_calls")]
     [InlineData("test_streams")]
     [InlineData("test_real_peers")]
+    [Partner("Python")]
     public async Task Python_SDK_test_module_passes(string module)
     {
         Skip.IfNot(await HasPythonAsync(), "python3 was not found or is older than 3.9. Install Python 3.9 or later to test the Python SDK.");

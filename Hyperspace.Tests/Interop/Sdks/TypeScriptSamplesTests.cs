@@ -7,6 +7,7 @@ namespace Hyperspace.Tests.Interop.Sdks;
 /// sample lacks and appends a statement that prints the values to assert.
 /// </summary>
 [Collection(SdkCollection.Name)]
+[Nightly]
 public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork network, AnvilFixture anvil) : IClassFixture<AnvilFixture>
 {
     private const string Client = "import { Hyperspace } from '@hyperspace/sdk'\nconst hyperspace = new Hyperspace()\n";

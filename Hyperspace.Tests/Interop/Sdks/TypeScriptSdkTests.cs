@@ -6,9 +6,11 @@ namespace Hyperspace.Tests.Interop.Sdks;
 
 /// <summary>Tests TypeScript SDK features that the announcement's samples do not cover, against real peers. The SDK's own tests cover failing peers.</summary>
 [Collection(SdkCollection.Name)]
+[Nightly]
 public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork network)
 {
     [ThoroughFact]
+    [Partner("TypeScript")]
     public async Task Generated_types_match_the_contract_and_the_SDK_tests_pass()
     {
         sdk.SkipIfUnavailable();
@@ -17,6 +19,7 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
     }
 
     [ThoroughFact]
+    [Partner("Circle's Bridge Kit")]
     public async Task Bridge_package_moves_USDC_between_two_local_chains()
     {
         sdk.SkipIfUnavailable();

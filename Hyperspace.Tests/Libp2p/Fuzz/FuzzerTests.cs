@@ -3,6 +3,7 @@ using Hyperspace.Fuzz.Engine;
 namespace Hyperspace.Tests.Fuzz;
 
 /// <summary>Tests that the fuzzer finds planted bugs, reports each bug once, and is guided by code coverage.</summary>
+[Nightly]
 public class FuzzerTests
 {
     [Fact]

@@ -5,6 +5,7 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Tests.Libp2p.Switch;
 
 /// <summary>Tests connection limits, trimming, dial backoff, dial races and simultaneous dials over real sockets.</summary>
+[Nightly]
 public class ConnectionLimitTests
 {
     [SkippableFact]

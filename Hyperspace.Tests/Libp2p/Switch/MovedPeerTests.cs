@@ -10,6 +10,7 @@ namespace Hyperspace.Tests.Libp2p.Switch;
 /// <summary>
 /// Tests recovery after a peer changes networks: the old connection stops responding without closing, and the peer is reachable over a new connection.
 /// </summary>
+[Nightly]
 public class MovedPeerTests(ITestOutputHelper output)
 {
     /// <param name="providerDialedFirst">Whether the provider dialed the connection that stops responding.</param>

@@ -9,6 +9,7 @@ namespace Hyperspace.Tests.Learning;
 
 /// <summary>Tests how observed outcomes rank and withhold lessons, between whole peers. No test rates a lesson.</summary>
 [ThoroughClass]
+[Nightly]
 public sealed class LessonEvidenceTests : VirtualTimeTest
 {
     private const string Useful = "error: undefined reference to zstd_compress in libarchive";

@@ -14,6 +14,7 @@ namespace Hyperspace.Tests.Chain;
 
 /// <summary>Tests the chain actor against anvil. Every transaction mints one token unit, so the balance shows how often transactions were executed.</summary>
 [ThoroughClass]
+[Nightly]
 public sealed class ChainActorTests
 {
     private static readonly byte[] Minted = Enumerable.Repeat((byte)0xaa, 20).ToArray();

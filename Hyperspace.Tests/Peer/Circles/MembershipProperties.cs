@@ -261,6 +261,7 @@ public sealed class MembershipProperties
     [ThoroughTheory]
     [InlineData(false)]
     [InlineData(true)]
+    [Nightly]
     public void Circle_is_usable_after_5000_guests_came_and_went(bool canWrite)
     {
         var (founder, admin, newcomer) = StartWithTwoAdmins();

@@ -153,6 +153,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Token_source_delivers_in_order_and_its_cancellation_ends_the_tool()
     {
         var (peer, seller, _) = await Network.StartTradeAsync(payer: Listen);
@@ -191,6 +192,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Task_source_reports_progress_and_ends_with_the_result()
     {
         var peer = await Network.StartAsync("peer", Listen);

@@ -25,6 +25,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests sessions and payer channels on cluster members, the state that members copy from the gateway, and the requirements for joining.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public class ClusterMemberTests(PostgresServer server)
 {
     [ThoroughFact]

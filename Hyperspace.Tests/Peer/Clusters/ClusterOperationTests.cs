@@ -19,7 +19,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests a cluster as its operator and its Akka.Remote clients see it.</summary>
 [Collection(PostgresCollection.Name)]
-[ThoroughClass]
+[Nightly]
 public class ClusterOperationTests(PostgresServer server)
 {
     [ThoroughFact]

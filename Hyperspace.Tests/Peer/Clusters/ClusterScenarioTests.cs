@@ -5,6 +5,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Runs <c>bench cluster</c> with the shortest duration.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public class ClusterScenarioTests(PostgresServer server, ITestOutputHelper output)
 {
     [ThoroughFact]

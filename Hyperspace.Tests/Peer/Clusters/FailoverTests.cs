@@ -16,11 +16,13 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests failover between up to three real processes of one peer.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public class FailoverTests(PostgresServer server, ITestOutputHelper output)
 {
     private const string ClusterName = "shop";
 
     [ThoroughFact]
+    [Partner("PostgreSQL")]
     public async Task Paid_tool_stays_available_when_the_leader_is_killed_or_stopped()
     {
         var url = await server.CreateAsync();

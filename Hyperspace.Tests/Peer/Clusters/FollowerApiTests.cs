@@ -11,6 +11,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests agents that call the local API of a follower process.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public class FollowerApiTests(PostgresServer server)
 {
     [ThoroughFact]

@@ -17,7 +17,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests which process may become the leader, and with which data, without starting a full peer.</summary>
 [Collection(PostgresCollection.Name)]
-[ThoroughClass]
+[Nightly]
 public sealed class LeaderElectionLeaseTests(PostgresServer server) : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-lease-");

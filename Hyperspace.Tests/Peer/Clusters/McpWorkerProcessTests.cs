@@ -9,6 +9,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests a peer with two real processes on PostgreSQL that sells a tool of an MCP server. Both processes run the server.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public class McpWorkerProcessTests(PostgresServer server, McpServersFixture partner) : IClassFixture<McpServersFixture>
 {
     private const string Secret = "do-not-tell-anybody";

@@ -9,6 +9,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests HTTP 402 sales at a member's own port, on a local chain.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public class MemberHttpSalesTests(PostgresServer server, PayClients clients) : IClassFixture<PayClients>
 {
     private const ulong Price = 1000;

@@ -9,6 +9,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests a local agent's calls to a real, stateless MCP server that runs on a member.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public class MemberMcpServerTests(PostgresServer server, McpServersFixture partner) : IClassFixture<McpServersFixture>
 {
     [ThoroughFact]

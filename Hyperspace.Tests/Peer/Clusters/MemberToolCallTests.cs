@@ -32,6 +32,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests calls from other peers that are served by cluster members.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public class MemberToolCallTests(PostgresServer server)
 {
     [ThoroughFact]

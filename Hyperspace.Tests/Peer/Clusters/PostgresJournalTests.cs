@@ -20,6 +20,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests the PostgreSQL journals with real actors and a real server.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public class PostgresJournalTests(PostgresServer server, ITestOutputHelper output)
 {
     [ThoroughFact]

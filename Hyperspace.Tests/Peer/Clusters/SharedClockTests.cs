@@ -9,6 +9,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests the processes of one peer on machines with clock skew.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public class SharedClockTests(PostgresServer server)
 {
     [ThoroughTheory]

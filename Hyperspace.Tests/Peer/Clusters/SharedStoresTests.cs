@@ -23,7 +23,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests that a process whose data directory contains only the keys recovers the peer's stores from the database.</summary>
 [Collection(PostgresCollection.Name)]
-[ThoroughClass]
+[Nightly]
 public sealed class SharedStoresTests(PostgresServer server) : IDisposable
 {
     private readonly TemporaryDirectories _directories = new();

@@ -8,6 +8,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests the replication of a store's rows between the processes' files and a real database, without a peer.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public sealed class SharedTablesTests(PostgresServer server) : IDisposable
 {
     // Covers every kind of primary key that the stores use.

@@ -23,6 +23,7 @@ public sealed class ChainDeployTests : IDisposable
     public void Escrow_address_is_the_published_address() => Assert.Equal(Address, EvmAddress.Checksummed(EscrowDeployment.Address.Span));
 
     [SkippableFact]
+    [Nightly]
     public async Task Missing_gas_and_a_missing_deployer_are_reported()
     {
         await using var chain = await LocalChain.StartAsync(ChainId);
@@ -37,6 +38,7 @@ public sealed class ChainDeployTests : IDisposable
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Two_peers_agree_on_the_escrow_after_one_transaction_and_use_it_without_a_restart()
     {
         await using var chain = await LocalChain.StartAsync(ChainId);
@@ -66,6 +68,7 @@ public sealed class ChainDeployTests : IDisposable
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Concurrent_requests_share_one_transaction_and_a_reset_chain_gets_another()
     {
         await using var chain = await LocalChain.StartAsync(ChainId);

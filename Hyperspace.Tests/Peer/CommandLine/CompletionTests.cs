@@ -4,6 +4,7 @@ namespace Hyperspace.Tests.CommandLine;
 
 /// <summary>Tests the script from <c>hyperspace completion bash</c> by simulating the Tab key in bash.</summary>
 [ThoroughClass]
+[Nightly]
 public class CompletionTests
 {
     /// <summary>A script that simulates the Tab key by passing the line, the cursor position and the words to the completion function.</summary>

@@ -42,6 +42,7 @@ public sealed class InstallTests : IAsyncLifetime
     [ThoroughTheory]
     [InlineData("sh")]
     [InlineData("bash")]
+    [Nightly]
     public async Task Install_puts_the_command_on_the_path_and_is_idempotent(string shell)
     {
         await ReleaseAsync("first");
@@ -67,6 +68,7 @@ public sealed class InstallTests : IAsyncLifetime
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Local_build_replaces_the_installed_version_and_outlives_its_folder()
     {
         var build = Path.Combine(_directory.FullName, "program");
@@ -80,6 +82,7 @@ public sealed class InstallTests : IAsyncLifetime
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Upgrade_retains_the_previous_version_for_a_running_peer()
     {
         foreach (var version in (string[])["first", "second", "third"])
@@ -119,6 +122,7 @@ public sealed class InstallTests : IAsyncLifetime
     [InlineData("a program that does not start", "libexample is missing")]
     [InlineData("no address", "HYPERSPACE_DOWNLOAD_URL")]
     [InlineData("nothing there", "Failed to download")]
+    [Nightly]
     public async Task Failed_install_reports_the_cause_and_installs_nothing(string problem, string expected)
     {
         await ReleaseAsync("first", problem == "a program that does not start" ? "echo libexample is missing >&2; exit 127" : "");
@@ -158,6 +162,7 @@ public sealed class InstallTests : IAsyncLifetime
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Real_program_starts_from_the_archive_and_from_the_Debian_package()
     {
         // Use the build under test. Unlike a release, it requires .NET to be installed.

@@ -12,9 +12,11 @@ public sealed class LifeCycleTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [ThoroughFact]
+    [Nightly]
     public Task Agents_work_after_a_kill_and_two_upgrades_and_uninstall_restores_their_files() => RunAsync("life_cycle");
 
     [ThoroughFact]
+    [Nightly]
     public Task CI_job_and_rebuilt_dev_container_receive_the_lessons() => RunAsync("recipes");
 
     [ThoroughFact]

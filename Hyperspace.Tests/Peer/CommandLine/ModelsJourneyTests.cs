@@ -8,6 +8,7 @@ using Hyperspace.Tests.Network;
 namespace Hyperspace.Tests.CommandLine;
 
 /// <summary>Runs the <c>models</c> commands against two peers and a real llama-server.</summary>
+[Nightly]
 public class ModelsJourneyTests : RealTimeTest
 {
     private const string BackendKey = "backend-secret";

@@ -72,6 +72,7 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Useless_lesson_is_discarded_and_the_proposer_sees_its_rewards()
     {
         var peer = await Network.StartAsync("alice");

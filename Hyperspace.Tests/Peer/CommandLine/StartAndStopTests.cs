@@ -38,6 +38,7 @@ public sealed class StartAndStopTests : IDisposable
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Sigterm_right_after_startup_exits_cleanly_and_removes_the_url_file()
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows does not have SIGTERM.");
@@ -54,6 +55,7 @@ public sealed class StartAndStopTests : IDisposable
     }
 
     [SkippableFact]
+    [Nightly]
     public async Task Sigterm_during_startup_exits_without_a_stack_trace()
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows does not have SIGTERM.");
@@ -70,6 +72,7 @@ public sealed class StartAndStopTests : IDisposable
     [InlineData("a short token", PeerLocation.TokenFileName)]
     [InlineData("an open key", "chmod 600")]
     [InlineData("a damaged journal", "journal")]
+    [Nightly]
     public async Task Unusable_data_directory_is_reported_as_an_error_that_names_the_cause(string problem, string named)
     {
         Skip.If(OperatingSystem.IsWindows() && problem == "an open key", UnixFiles.Missing);
@@ -139,6 +142,7 @@ public sealed class StartAndStopTests : IDisposable
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Peer_joins_as_a_guest_reader_with_the_ticket_in_the_environment()
     {
         await using var network = Network.TestNetwork.OnRealTime(usesTcp: true);

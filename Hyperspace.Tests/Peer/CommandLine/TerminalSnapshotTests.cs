@@ -9,6 +9,7 @@ namespace Hyperspace.Tests.CommandLine;
 /// Runs the commands of terminal.txt in a pseudo-terminal of 80 columns, and compares their output with that file. In a command, <c>ID</c> stands for the first
 /// short ID in the previous output. To accept a change, run the test with <c>UPDATE_SNAPSHOTS=1</c> and read the diff.
 /// </summary>
+[Nightly]
 public sealed class TerminalSnapshotTests(SampleTeam team) : IClassFixture<SampleTeam>
 {
     private const int Width = 80;

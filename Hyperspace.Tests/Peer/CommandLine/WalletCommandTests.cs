@@ -17,6 +17,7 @@ public sealed class WalletCommandTests(BaseChainFixture fixture) : IClassFixture
     public void Dispose() => Directory.Delete(_data, recursive: true);
 
     [SkippableFact]
+    [Nightly]
     public async Task Fund_and_payout_configure_a_running_peer()
     {
         var chain = await fixture.ChainAsync();
@@ -47,6 +48,7 @@ public sealed class WalletCommandTests(BaseChainFixture fixture) : IClassFixture
     }
 
     [SkippableFact]
+    [Nightly]
     public async Task Node_of_another_chain_is_refused_and_nothing_is_saved()
     {
         var chain = await fixture.ChainAsync();
@@ -59,6 +61,7 @@ public sealed class WalletCommandTests(BaseChainFixture fixture) : IClassFixture
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Fund_waits_until_the_balance_covers_a_deposit_while_the_peer_is_stopped()
     {
         var chain = await fixture.ChainAsync();
@@ -95,6 +98,7 @@ public sealed class WalletCommandTests(BaseChainFixture fixture) : IClassFixture
     }
 
     [SkippableFact]
+    [Nightly]
     public async Task Missing_token_contract_is_named()
     {
         var chain = (await fixture.ChainAsync()).Options with { Token = KnownChains.BaseSepolia.Token! };

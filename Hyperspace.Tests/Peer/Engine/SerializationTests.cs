@@ -16,6 +16,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Tests.Engine;
 
+[Nightly]
 public sealed class SerializationTests(SerializationTests.SerializerFixture shared) : IClassFixture<SerializationTests.SerializerFixture>
 {
     private readonly KnownTypesHyperionSerializer _serializer = shared.Serializer;

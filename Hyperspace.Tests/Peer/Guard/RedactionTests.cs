@@ -269,6 +269,7 @@ public class RedactionTests
     [InlineData("Authorization: ")]
     [InlineData("a://b:c/")]
     [InlineData("a://b:8/@")]
+    [Nightly]
     public async Task Adversarial_input_does_not_take_quadratic_time(string piece)
     {
         var text = new StringBuilder().Insert(0, piece, (1 << 18) / piece.Length).ToString();

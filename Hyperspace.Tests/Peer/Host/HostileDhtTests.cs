@@ -16,6 +16,7 @@ namespace Hyperspace.Tests.Host;
 /// <summary>Sends invalid DHT requests and records to a running peer.</summary>
 [Collection(HostileTests.Name)]
 [ThoroughClass]
+[Nightly]
 public class HostileDhtTests(TargetPeer target)
 {
     private const string Protocol = "/hyperspace/kad/1.0.0";

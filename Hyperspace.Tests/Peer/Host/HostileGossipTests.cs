@@ -11,6 +11,7 @@ namespace Hyperspace.Tests.Host;
 /// <summary>Sends invalid gossip to a running peer. Each case uses a new neighbor, because the peer soon ignores a neighbor that misbehaves.</summary>
 [Collection(HostileTests.Name)]
 [ThoroughClass]
+[Nightly]
 public class HostileGossipTests(TargetPeer target)
 {
     private const string Runs = Topics.TrajectoriesPrefix + TargetPeer.TaskType;

@@ -9,6 +9,7 @@ namespace Hyperspace.Tests.Host;
 /// <summary>Sends raw bytes to the listening socket, and invalid muxer frames after a valid handshake.</summary>
 [Collection(HostileTests.Name)]
 [ThoroughClass]
+[Nightly]
 public class HostilePeerTests(TargetPeer target)
 {
     // Shorter than the hang guard, because the keep-alive closes any silent connection after 50 s and would make these tests pass.

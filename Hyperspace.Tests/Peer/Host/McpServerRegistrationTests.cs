@@ -11,6 +11,7 @@ namespace Hyperspace.Tests.Host;
 
 /// <summary>Tests MCP server registration through the API of a real peer.</summary>
 [ThoroughClass]
+[Nightly]
 public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixture partner)
     : IClassFixture<PeerProcessFixture>,
         IClassFixture<McpServersFixture>

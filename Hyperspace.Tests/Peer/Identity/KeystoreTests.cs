@@ -23,6 +23,7 @@ public sealed class KeystoreTests : IDisposable
     public void Dispose() => Directory.Delete(_data, recursive: true);
 
     [ThoroughFact]
+    [Partner("ox")]
     public async Task Keystores_are_interchangeable_with_those_of_ox()
     {
         var missing = await NpmFolder.InstallAsync("payments");

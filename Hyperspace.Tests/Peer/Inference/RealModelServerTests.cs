@@ -10,6 +10,7 @@ using OpenAI.Chat;
 namespace Hyperspace.Tests.Inference;
 
 /// <summary>Runs unmodified clients through two peers against real llama-server and Ollama.</summary>
+[Nightly]
 public sealed class RealModelServerTests : RealTimeTest
 {
     private const string Clients = "agent-clients";
@@ -44,6 +45,7 @@ public sealed class RealModelServerTests : RealTimeTest
     [ThoroughTheory]
     [InlineData(BackendKind.LlamaCpp)]
     [InlineData(BackendKind.Ollama)]
+    [Partner("llama.cpp and Ollama")]
     public async Task Clients_receive_what_the_backend_returns_directly(BackendKind kind)
     {
         var reason = await NpmFolder.InstallAsync(Clients);

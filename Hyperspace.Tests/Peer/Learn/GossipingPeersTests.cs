@@ -3,6 +3,7 @@ using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Learn;
 
+[Nightly]
 public class GossipingPeersTests(ITestOutputHelper output)
 {
     private const int Tools = 12;

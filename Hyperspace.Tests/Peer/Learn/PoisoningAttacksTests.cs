@@ -6,6 +6,7 @@ namespace Hyperspace.Tests.Learn;
 /// <summary>
 /// Runs the benchmark's poisoning attacks on a small network. Checks the attackers' reports and their effect with and without the trust rules.
 /// </summary>
+[Nightly]
 public sealed class PoisoningAttacksTests(ITestOutputHelper output) : IDisposable
 {
     private const int Seed = 3;

@@ -101,6 +101,7 @@ public sealed class MatrixStrangerTests : IDisposable
     [InlineData(0, 150, 2)]
     [InlineData(150, 20, 40)]
     [InlineData(1024, 6, 700)]
+    [Nightly]
     public void Ten_flooding_strangers_stay_within_the_disk_quota(int terms, int capabilities, int words)
     {
         using var state = new MatrixState(new MatrixStore(_folder.FullName), Self, trust: null, directory: _directory);

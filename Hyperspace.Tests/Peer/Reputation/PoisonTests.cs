@@ -2,6 +2,7 @@ using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Reputation;
 
+[Nightly]
 public sealed class PoisonTests(ITestOutputHelper output)
 {
     private const int Peers = 16;

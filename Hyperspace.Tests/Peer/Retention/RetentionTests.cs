@@ -206,6 +206,7 @@ public class RetentionTests
 
 /// <summary>Tests retention with the journals in PostgreSQL.</summary>
 [Collection(PostgresCollection.Name)]
+[Nightly]
 public class PostgresRetentionTests(PostgresServer server)
 {
     [ThoroughFact]

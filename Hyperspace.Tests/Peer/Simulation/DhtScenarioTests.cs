@@ -3,6 +3,7 @@ using Hyperspace.Benchmarks.Simulation.Dht;
 
 namespace Hyperspace.Tests.Simulation;
 
+[Nightly]
 public class DhtScenarioTests
 {
     [ThoroughFact]

@@ -10,6 +10,7 @@ namespace Hyperspace.Tests.Simulation;
 /// Simulates attacks on a few hundred peers, based on arXiv:2007.02754, libp2p's gossipsub-hardening and go-libp2p-pubsub's spam tests. Honest peers use the
 /// production parameters unless a test overrides them.
 /// </summary>
+[Nightly]
 public class GossipAttackTests(ITestOutputHelper output)
 {
     /// <summary>Parameters that disable flood publishing and lazy pull, to measure how the meshes alone perform under attack.</summary>

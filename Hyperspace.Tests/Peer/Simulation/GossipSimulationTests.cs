@@ -4,6 +4,7 @@ using Hyperspace.Libp2p.GossipSub;
 
 namespace Hyperspace.Tests.Simulation;
 
+[Nightly]
 public class GossipSimulationTests
 {
     private const int Peers = 50;

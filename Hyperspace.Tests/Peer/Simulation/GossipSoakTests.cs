@@ -4,6 +4,7 @@ using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Simulation;
 
+[Nightly]
 public class GossipSoakTests(ITestOutputHelper output)
 {
     /// <summary>

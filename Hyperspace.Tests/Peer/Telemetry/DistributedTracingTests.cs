@@ -12,6 +12,7 @@ namespace Hyperspace.Tests.Telemetry;
 /// Tests tracing across three peer processes that export through the standard OTLP variables. The first peer's agent calls a tool on the second peer, and that
 /// tool's server calls a tool on the third.
 /// </summary>
+[Nightly]
 public sealed class DistributedTracingTests : IAsyncLifetime
 {
     private const string TraceId = "0af7651916cd43dd8448eb211c80319c";

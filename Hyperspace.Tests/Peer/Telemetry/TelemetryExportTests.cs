@@ -23,6 +23,7 @@ public sealed class TelemetryExportTests : IAsyncLifetime
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Configured_sampler_applies_unless_the_caller_made_a_sampling_decision()
     {
         await using (var peer = await StartAsync(new() { ["OTEL_TRACES_SAMPLER"] = "parentbased_traceidratio", ["OTEL_TRACES_SAMPLER_ARG"] = "0" }))
@@ -38,6 +39,7 @@ public sealed class TelemetryExportTests : IAsyncLifetime
     [ThoroughTheory]
     [InlineData("", TraceRateLimiter.Burst)]
     [InlineData("parentbased_always_on", Flood)]
+    [Nightly]
     public async Task Traces_are_rate_limited_by_default_but_a_trace_sampled_by_the_agent_is_always_recorded(string sampler, int recorded)
     {
         var clock = Stopwatch.StartNew();

@@ -6,11 +6,13 @@ using Hyperspace.Host.Process;
 namespace Hyperspace.Tests.Tools;
 
 /// <summary>Imports one server as private, as public, and as public with grants. The peer runs in a network namespace that no packet can leave.</summary>
+[Nightly]
 public sealed class SandboxNetworkTests
 {
     private const string Everything = "internet lan linkLocal ipv6 own subnet loopback mapped named otherPort abstract";
 
     [ThoroughFact]
+    [Partner("slirp4netns and nftables")]
     public async Task Public_server_reaches_only_the_internet_and_the_granted_hosts() =>
         Assert.Equal([Everything, "internet", "internet lan loopback mapped named"], await RunAsync("available"));
 

@@ -7,6 +7,7 @@ using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Transport;
 
+[Nightly]
 public class RejoinTests
 {
     [ThoroughFact]

@@ -21,6 +21,7 @@ public sealed class WholeProcess
 /// </summary>
 [Collection(WholeProcess.Name)]
 [ThoroughClass]
+[Nightly]
 public class SlowReaderTests : LongTimeoutTestKit
 {
     private const long Gigabyte = 1L << 30;

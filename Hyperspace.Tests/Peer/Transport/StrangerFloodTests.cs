@@ -25,6 +25,7 @@ namespace Hyperspace.Tests.Transport;
 
 /// <summary>Checks that strangers cannot take what members need.</summary>
 [ThoroughClass]
+[Nightly]
 public class StrangerFloodTests() : RealTimeTest(usesTcp: true)
 {
     [ThoroughTheory]

@@ -308,6 +308,7 @@ public sealed partial class McpLessonTests : RealTimeTest
     [InlineData(false, "If the customer lookup returns 404, pad the ID to eight digits.")]
     [InlineData(false, "404 no such customer means that you must pad the ID to eight digits.")]
     [InlineData(false, "The CRM answers \"no such customer\" unless you pad the ID to eight digits.")]
+    [Nightly]
     public async Task Short_error_of_a_network_tool_brings_its_lesson(bool hasModel, string lesson)
     {
         var site = await Network.StartSiteAsync(app => app.MapPost("/", () => Results.Text("no such customer", statusCode: 404)));

@@ -38,6 +38,7 @@ public sealed class McpStdioProxyTests : IAsyncLifetime
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Proxy_initializes_immediately_starts_a_peer_and_restarts_it_after_a_kill()
     {
         Assert.Equal("2025-11-25", (await SendRequestAsync("initialize", new() { ["protocolVersion"] = "2025-11-25" }))["protocolVersion"]!.ToString());

@@ -5,6 +5,7 @@ namespace Hyperspace.Tests.Host.Net;
 
 /// <summary>Exercises every command between two <c>hyperspace net</c> processes.</summary>
 [ThoroughClass]
+[Nightly]
 public sealed class NetCommandDispatcherTests : IAsyncLifetime
 {
     private JsonLinesPeer _one = null!;

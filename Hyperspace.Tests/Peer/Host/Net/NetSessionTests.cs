@@ -7,6 +7,7 @@ namespace Hyperspace.Tests.Host.Net;
 
 /// <summary>Tests startup, shutdown and invalid input of <c>hyperspace net</c>.</summary>
 [ThoroughClass]
+[Nightly]
 public class NetSessionTests
 {
     // The peer ID that the rust-libp2p examples print for secret key seed 0.

@@ -34,6 +34,7 @@ public enum SettleFault
 
 /// <summary>Tests transfers and debt payments between complete peers, on anvil and with the real facilitator.</summary>
 [ThoroughClass]
+[Nightly]
 public sealed class TokenTransferTests(BaseChainFixture fixture) : RealTimeTest(usesTcp: true), IClassFixture<BaseChainFixture>
 {
     private LocalChain _chain = null!;

@@ -14,6 +14,7 @@ namespace Hyperspace.Tests.Micropayments.Watch;
 
 /// <summary>Tests the escrows and the payee on one anvil chain, with the unmodified x402 facilitator. This part tests the routes of a transaction.</summary>
 [ThoroughClass]
+[Nightly]
 public sealed partial class EscrowOperationTests(BaseChainFixture fixture) : IClassFixture<BaseChainFixture>
 {
     private readonly LoopbackNetwork _network = new();

@@ -22,6 +22,7 @@ namespace Hyperspace.Tests.Micropayments.Watch;
 /// Tests that accepted vouchers are settled at a threshold and when the payer requests a close, so that a payee loses nothing by going offline.
 /// </summary>
 [ThoroughClass]
+[Nightly]
 public sealed class NativeClaimTests
 {
     private const ulong ChainId = 808080;
