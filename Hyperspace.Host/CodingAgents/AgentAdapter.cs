@@ -27,8 +27,8 @@ internal abstract class AgentAdapter(UserEnvironment user, string name, string t
     /// <summary>The Agent Skill that explains when to search for lessons and when to report them.</summary>
     public string SkillFile => Path.Combine(SkillsFolder, "hyperspace-lessons", "SKILL.md");
 
-    /// <summary>The folders with the agent's records of sessions. Empty if they cannot be imported.</summary>
-    public virtual IEnumerable<string> TranscriptFolders => [];
+    /// <summary>The folders under which the agent stores its memories of all projects. Their files are personal, even inside a repository.</summary>
+    public virtual IEnumerable<string> MemoryRoots => [];
 
     /// <summary>The instruction file that the agent loads in every project.</summary>
     public abstract string UserInstructions { get; }

@@ -29,7 +29,7 @@ internal sealed partial class ClaudeCodeAdapter(UserEnvironment user)
     public override string SharedSkillsFolder => SkillsFolder;
 
     // Only some older versions used the XDG folder.
-    public override IEnumerable<string> TranscriptFolders =>
+    public override IEnumerable<string> MemoryRoots =>
         [Path.Combine(Folder, "projects"), Path.Combine(User.Home, DefaultFolder, "projects"), Path.Combine(User.ConfigFolder, Id, "projects")];
 
     public override string UserInstructions => Path.Combine(Folder, "CLAUDE.md");

@@ -23,11 +23,6 @@ internal sealed class CodexAdapter(UserEnvironment user) : AgentAdapter(user, "c
 
     public override IReadOnlyList<string> ShellVariables => ["CODEX_THREAD_ID", "CODEX_SANDBOX"];
 
-    public override IEnumerable<string> TranscriptFolders =>
-        from root in (string[])[Folder, Path.Combine(User.Home, DefaultFolder)]
-        from child in (string[])["sessions", "archived_sessions"]
-        select Path.Combine(root, child);
-
     public override string UserInstructions => Path.Combine(Folder, "AGENTS.md");
 
     public override InstructionPaths ProjectInstructions => new(@"AGENTS(?:\.override)?\.md", PersonalFile: "AGENTS.override.md");

@@ -15,8 +15,8 @@ internal static class HostFiles
     /// <summary>The name of the file that records whether the peer has run with a testnet or a mainnet.</summary>
     public const string ChainMode = "chain-mode";
 
-    /// <summary>The name of the file that lists the runs imported from transcripts.</summary>
-    public const string ImportedRuns = "imported-runs";
+    /// <summary>The name of the file that lists the imported passages of instruction files. Existing data directories use this name.</summary>
+    public const string ImportLog = "imported-runs";
 
     /// <summary>The name of the folder that holds the patches with which <c>hyperspace mcp uninstall</c> restores a file's original formatting.</summary>
     public const string InstallPatches = "mcp-install";
@@ -39,7 +39,7 @@ internal static class HostFiles
             new DataFile(Configuration, DataFileUses.Backup),
             new DataFile(Chains, DataFileUses.Backup | DataFileUses.Export),
             new DataFile(ChainMode, DataFileUses.Backup | DataFileUses.Export),
-            new DataFile(ImportedRuns, DataFileUses.Backup),
+            new DataFile(ImportLog, DataFileUses.Backup),
             new DataFile(NetworkNotice),
             new DataFile(Variables),
             new DataFile(PeerLocation.SocketFileName),

@@ -8,7 +8,6 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
-using Hyperspace.Host.Cli.Transcripts;
 using Hyperspace.Host.CodingAgents.Instructions;
 using Hyperspace.Host.Common;
 
@@ -42,7 +41,8 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
                 Print.Notices($"The instructions in {project.Key} stay private: only the project's circle can receive them. See 'hyperspace circle use'.");
             }
 
-            plans.Add(await PlanAsync(client, log, circle, project, GetAudience, IsDeleted, cancellationToken));
+            var plan = await PlanAsync(client, log, circle, project, GetAudience, IsDeleted, cancellationToken);
+            plans.Add(audience == Private ? plan.KeepShared() : plan);
 
             string GetAudience(InstructionFile file)
             {
@@ -138,7 +138,9 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
             return InstructionFile.FindIn(path, isRecursive: true);
         }
 
-        return InstructionFile.IsMarkdown(path) ? [path] : [];
+        return InstructionFile.IsMarkdown(path)
+            ? [path]
+            : throw new CommandException($"'{path}' is not an instruction file or a folder. Pass a Markdown file such as AGENTS.md.", ErrorCodes.InvalidParams);
     }
 
     private static async Task<InstructionImport> PlanAsync(
@@ -160,11 +162,6 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
         var added = wanted.Values.Where(add => NeedsAdding(add, stored, log, circle)).ToList();
         var unwanted = known.FindAll(old => old.Author == self && !wanted.ContainsKey(GetKey(old.Text)));
         var removed = unwanted.FindAll(old => old.Source is { } source && (sources.Contains(source) || isDeleted(files.Key, source)));
-        if (!log.IsSharing)
-        {
-            KeepShared(removed);
-        }
-
         return new(files.Key, circle, added, removed, wanted.Count - added.Count, skipped);
     }
 
@@ -227,13 +224,18 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
         return !wasDeleted;
     }
 
-    private static void KeepShared(List<Lesson> removed)
+    private InstructionImport KeepShared()
     {
-        var kept = removed.RemoveAll(old => old.Audience != Private);
+        var kept = Removed.Count(old => old.Audience != Private);
         if (kept > 0)
         {
             Print.Notices($"{kept} shared lessons are no longer in their files. To retract them, pass --share.");
         }
+
+        return this with
+        {
+            Removed = [.. Removed.Where(old => old.Audience == Private)],
+        };
     }
 
     private static string GetKey(string text) => PlaybookRules.ComputeBulletId("", "", text);

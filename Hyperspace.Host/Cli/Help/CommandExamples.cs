@@ -101,7 +101,7 @@ internal static class CommandExamples
         "notes delete --all --yes",
         "notes export > notes.jsonl",
         "notes import notes.jsonl",
-        "lessons import --limit 5",
+        "lessons import",
         "lessons import AGENTS.md --share",
         "runs types 'answer a question about the documentation'",
         "runs follow docs-question",

@@ -28,7 +28,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         Arity = ArgumentArity.ZeroOrOne,
     };
     private static readonly Option<bool> Yes = new("--yes", "-y") { Description = "Make all listed changes without asking for confirmation." };
-    private static readonly Option<bool> NoImport = new("--no-import") { Description = "Do not import instruction files and transcripts." };
+    private static readonly Option<bool> NoImport = new("--no-import") { Description = "Do not import instruction files." };
     private static readonly Option<bool> NoSkills = new("--no-skills") { Description = "Do not follow the circle's skills." };
     private static readonly Option<bool> NoAllow = new("--no-allow") { Description = "Do not let agents call the read-only tools without asking." };
     private static readonly Option<bool> AlwaysOn = new("--always-on")
@@ -253,7 +253,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
 
         if (!parsed.GetValue(NoImport))
         {
-            changes.Add("Import your instruction files and your agents' transcripts (skip with --no-import), after a preview. They stay private.");
+            changes.Add("Import your instruction files (skip with --no-import), after a preview. They stay private.");
         }
 
         return [.. changes.OfType<string>()];

@@ -37,13 +37,13 @@ internal sealed record InstructionFile(string FullName, string Root)
         && !UserFiles.Contains(FullName)
         && !ClientFolders.Any(folder => FilePaths.IsInside(folder, FullName));
 
-    private static IEnumerable<string> ClientFolders => KnownClients.Agents.SelectMany(agent => agent.TranscriptFolders).Select(FilePaths.ResolveLinks);
+    private static IEnumerable<string> ClientFolders => KnownClients.Agents.SelectMany(agent => agent.MemoryRoots).Select(FilePaths.ResolveLinks);
 
     private string PathHash => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(FullName)), 0, 3);
 
     private string RelativePath => Path.GetRelativePath(Root, FullName).Replace('\\', '/');
 
-    /// <summary>Returns whether a path names instructions instead of a transcript.</summary>
+    /// <summary>Returns whether a path has the extension of an instruction file.</summary>
     public static bool IsMarkdown(string path)
     {
         var extension = Path.GetExtension(path).ToLowerInvariant();

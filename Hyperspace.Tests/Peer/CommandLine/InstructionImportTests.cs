@@ -61,6 +61,20 @@ public sealed class InstructionImportTests(PeerProcessFixture peer) : IClassFixt
         );
     }
 
+    [ThoroughTheory]
+    [InlineData("AGENTS.md", "Pass --yes to import")]
+    [InlineData("session.jsonl", "is not an instruction file")]
+    public async Task Unconfirmed_or_unsupported_file_is_not_imported(string name, string reason)
+    {
+        var file = Path.Combine(_home.FullName, name);
+        await File.WriteAllTextAsync(file, "Feed the quokka.");
+
+        var result = await Cli.RunAsync(_variables, "lessons", "import", file, "--data", peer.DataDirectory);
+
+        Assert.Contains(reason, result.Output + result.Errors);
+        Assert.DoesNotContain("quokka", (await peer.CallAsync("lessons.list", new JsonObject())).ToJsonString());
+    }
+
     private async Task<IEnumerable<string>> ImportAsync(params string[] arguments)
     {
         var result = await Cli.RunAsync(_variables, ["lessons", "import", .. arguments, "--yes", "--data", peer.DataDirectory]);

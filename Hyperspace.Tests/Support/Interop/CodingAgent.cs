@@ -20,14 +20,12 @@ public enum CodingAgentKind
 /// <param name="Namespace">The tool's namespace in the OpenAI Responses API, such as <c>mcp__server</c>.</param>
 internal sealed record ScriptedCall(string Name, object Input, string? Namespace = null);
 
-/// <summary>A response of the scripted model: an answer, tool calls, or an HTTP error.</summary>
-internal sealed record ModelStep(string? Text, IReadOnlyList<ScriptedCall> Calls, int? Status = null)
+/// <summary>A response of the scripted model: an answer or tool calls.</summary>
+internal sealed record ModelStep(string? Text, IReadOnlyList<ScriptedCall> Calls)
 {
     public static ModelStep Answer(string text) => new(text, []);
 
     public static ModelStep Call(string name, object input, string? toolNamespace = null) => new(null, [new(name, input, toolNamespace)]);
-
-    public static ModelStep Error(int status) => new(null, [], status);
 }
 
 /// <summary>The result of running a coding agent once.</summary>

@@ -43,10 +43,10 @@ public sealed class AgentContractTests : IDisposable
     }
 
     [Theory, MemberData(nameof(Agents))]
-    public void Folder_variable_moves_the_settings_hooks_instructions_transcripts_and_skills(string name)
+    public void Folder_variable_moves_the_settings_hooks_instructions_memories_and_skills(string name)
     {
         var agent = Locate(name, "home", profile: "moved");
-        string[] paths = [.. agent.Files, agent.HookFile, agent.UserInstructions, agent.SkillFile, .. agent.TranscriptFolders.Take(1)];
+        string[] paths = [.. agent.Files, agent.HookFile, agent.UserInstructions, agent.SkillFile, .. agent.MemoryRoots.Take(1)];
         Assert.All(paths, path => Assert.StartsWith(Path.Combine(_root, "moved"), path, StringComparison.Ordinal));
         Assert.Contains(agent.SkillsFolder, KnownClients.GetSkillFolders(agent.User).Indexed);
 

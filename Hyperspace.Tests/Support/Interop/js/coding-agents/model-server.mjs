@@ -4,7 +4,6 @@
 // It exits when standard input closes. A step is one of:
 //   { "text": "…" }                                   a final answer
 //   { "calls": [{ "name", "input", "namespace"? }] }  tool calls, optionally with "text"; a string input makes a free-form call
-//   { "status": 400 }                                 an API error
 // A request that offers no tools (a title, a summary) consumes no step. Like OpenAI's, the chat API requires tool results directly after their calls.
 import { randomBytes } from "node:crypto";
 import { appendFileSync, readFileSync } from "node:fs";
@@ -113,7 +112,6 @@ const server = createServer(async (request, response) => {
   const isScripted = body.tools?.length > 0 || body.input?.[0]?.type === "additional_tools";
   appendFileSync(requestsFile, `${JSON.stringify({ path, isScripted, body })}\n`);
   const step = isScripted ? (steps.shift() ?? { text: "The script has ended." }) : { text: "Summary." };
-  if (step.status) return sendJson(response, step.status, { type: "error", error: { type: "invalid_request_error", message: "Scripted error." } });
   api(response, body, step);
 });
 server.listen(0, "127.0.0.1", () => console.log(`http://127.0.0.1:${server.address().port}`));

@@ -1,22 +1,16 @@
 using Hyperspace.Host.Common;
 
-namespace Hyperspace.Host.Cli.Transcripts;
+namespace Hyperspace.Host.Cli.Commands;
 
 /// <summary>
-/// Remembers the imported runs and passages, so that a later import skips them even if the user has deleted them. Each line of the file has a key and its
+/// Remembers the imported passages, so that a later import skips them even if the user has deleted them. Each line of the file has a key and its
 /// values, separated by tabs. The last line of a key applies.
 /// </summary>
-internal sealed class ImportLog(string dataDirectory, bool isSharing)
+internal sealed class ImportLog(string dataDirectory)
 {
-    private readonly string _file = Path.Combine(dataDirectory, HostFiles.ImportedRuns);
-
-    /// <summary>Whether the user asked to share this import.</summary>
-    public bool IsSharing => isSharing;
+    private readonly string _file = Path.Combine(dataDirectory, HostFiles.ImportLog);
 
     private ILookup<string, string[]> Lines => field ??= ReadLines();
-
-    /// <summary>Returns whether a run has already been imported. Only a private run has values, and it can still be shared.</summary>
-    public bool Contains(string id) => Find(id) is { } values && (values is [] || !isSharing);
 
     /// <summary>Returns the values that a key had before this import, or null if it is unknown.</summary>
     public string[]? Find(string key) => Lines[key].LastOrDefault();

@@ -1,7 +1,7 @@
 using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.CodingAgents.Instructions;
 
-namespace Hyperspace.Tests.Transcripts;
+namespace Hyperspace.Tests.CommandLine;
 
 public sealed class InstructionTests : IDisposable
 {
