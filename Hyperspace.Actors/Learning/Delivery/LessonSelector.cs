@@ -180,9 +180,10 @@ public sealed class LessonSelector
 
     private IEnumerable<LessonEntry> FindForNetworkTool(Occasion.NetworkTool tool, LessonReader reader, DeliveryRule rule)
     {
-        var attached = _index.FindAbout(tool.Id);
-        var mentioning = GetAll().Where(entry => tool.MayBeNamedIn(entry.Text));
-        return Admit(BestFirst(attached.Concat(mentioning)), reader, rule);
+        var lessons = tool.Status is { } status
+            ? GetAll().Where(entry => FailureText.QuotesStatus(entry.Text, new(tool.Id), status))
+            : _index.FindAbout(tool.Id);
+        return Admit(BestFirst(lessons), reader, rule);
     }
 
     private IEnumerable<LessonEntry> FindForTools(Occasion.OfferedTools offer, LessonReader reader, DeliveryRule rule)

@@ -28,8 +28,10 @@ public abstract record Occasion
     /// <param name="Task">The task, whose words choose among the task type's lessons if there are many.</param>
     public sealed record OfferedTools(IReadOnlyList<string> Tools, string? TaskType = null, string? Task = null) : Occasion;
 
-    /// <summary>An MCP client finds or calls a network tool. Selects the lessons that list the tool, or whose text passes a test.</summary>
-    public sealed record NetworkTool(string Id, Func<string, bool> MayBeNamedIn) : Occasion;
+    /// <summary>An MCP client finds or calls a network tool. Selects the lessons that declare the tool.</summary>
+    /// <param name="Id">The tool's ID.</param>
+    /// <param name="Status">The HTTP status code of a failed call, to select the lessons that quote this failure instead.</param>
+    public sealed record NetworkTool(string Id, string? Status = null) : Occasion;
 
     /// <summary>A worker receives a task.</summary>
     public sealed record WorkerTask(string TaskType, string Message) : Occasion;

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Search;
+using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Learning.Retrieval;
 
@@ -30,6 +31,16 @@ public static partial class FailureText
         var errors = lines.Where(line => HasErrorWord(line) && !StackFrame().IsMatch(line)).Distinct().ToList();
         var selected = errors.Count > 0 ? errors.Take(2).Union(errors.TakeLast(2)) : lines.TakeLast(3);
         return [.. selected.Select(line => Truncation.ToBytes(line, MaxLineLength))];
+    }
+
+    /// <summary>Returns whether a text has an HTTP status code, and all words of the failed tool's name or of its server's name.</summary>
+    public static bool QuotesStatus(string text, ToolId tool, string status)
+    {
+        return text.Contains(status, StringComparison.Ordinal) && HasWords(status) && tool.GetName().Split('.').Any(HasWords);
+
+        bool HasWords(string name) => GetWords(name) is { Count: > 0 } words && words.IsSubsetOf(GetWords(text));
+
+        static HashSet<string> GetWords(string value) => [.. SearchTokenizer.GetStems(SearchTokenizer.SplitIdentifiers(value))];
     }
 
     /// <summary>Returns whether a text has a word that is typical of error messages.</summary>

@@ -14,7 +14,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// </summary>
 /// <param name="caller">The calling agent.</param>
 /// <param name="run">The run, which tracks the tools and lessons that the agent has seen.</param>
-/// <param name="maxPrice">The maximum price, in USDC, of a tool that is suggested because a lesson names it. Null for no limit.</param>
+/// <param name="maxPrice">The maximum price, in USDC, of a tool that is suggested because a lesson declares it. Null for no limit.</param>
 internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? maxPrice = null)
 {
     private const int MaxAddedTools = 6;
@@ -24,7 +24,6 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
     private readonly StringBuilder _text = new();
     private readonly List<ToolLesson> _lessons = [];
     private readonly HashSet<string> _writtenIds = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _pricedIds = new(StringComparer.Ordinal);
     private bool _isIncomplete;
 
     /// <summary>The moment at which the lessons are delivered.</summary>
@@ -34,8 +33,8 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
     public IReadOnlyList<ToolLesson> Lessons => _lessons;
 
     /// <summary>
-    /// Loads the lessons about the given tools, and returns the IDs of additional tools that those lessons name, substitutes first. The lessons about the
-    /// additional tools are also loaded. Strangers' tools, discouraged tools and tools above the maximum price are not returned.
+    /// Loads the lessons about the given tools, and returns the IDs of additional tools that those lessons declare. The lessons about the
+    /// additional tools are also loaded. Strangers' tools and tools above the maximum price are not returned.
     /// </summary>
     /// <param name="toolIds">The tools that the answer is about.</param>
     /// <param name="matches">The lessons that match the agent's query.</param>
@@ -43,31 +42,15 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
     public async Task<IReadOnlyList<string>> LoadAsync(IReadOnlyList<string> toolIds, IEnumerable<ToolLesson> matches, CancellationToken cancellationToken)
     {
         Add(matches);
-        var added = new List<string>();
-        var next = toolIds;
-        do
-        {
-            Add(await caller.Lessons.FindAsync(next, cancellationToken));
-            var reliable = _lessons.FindAll(lesson => !lesson.IsDisputed);
-            var named = reliable
-                .SelectMany(lesson => lesson.Mentions.Substitutes)
-                .Concat(reliable.SelectMany(lesson => lesson.Mentions.Tools).Where(id => !IsDiscouraged(id)));
-            next = [.. named.Except(toolIds).Except(added).Where(MaySuggest).Take(MaxAddedTools - added.Count)];
-            added.AddRange(next);
-        } while (next.Count > 0);
-
+        Add(await caller.Lessons.FindAsync(toolIds, cancellationToken));
+        var declared = _lessons.Where(lesson => !lesson.IsDisputed).SelectMany(lesson => lesson.Tools);
+        var added = declared.Except(toolIds).Where(MaySuggest).Take(MaxAddedTools).ToList();
+        Add(await caller.Lessons.FindAsync(added, cancellationToken));
         return added;
 
         void Add(IEnumerable<ToolLesson> lessons) =>
             _lessons.AddRange([.. lessons.ExceptBy(_lessons.Select(known => known.Item.Id), lesson => lesson.Item.Id)]);
     }
-
-    /// <summary>Returns whether a loaded lesson advises against a tool.</summary>
-    public bool IsDiscouraged(string toolId) => _lessons.Exists(lesson => lesson.Discourages(toolId));
-
-    /// <summary>Returns the tools that the loaded lessons recommend in place of a tool.</summary>
-    public IEnumerable<string> GetSubstitutes(string toolId) =>
-        _lessons.Where(lesson => lesson.Discourages(toolId)).SelectMany(lesson => lesson.Mentions.Substitutes).Distinct();
 
     /// <summary>Returns whether a tool is known, trusted and within the maximum price.</summary>
     public bool MaySuggest(string toolId) => !caller.Directory.IsStrangerTool(toolId) && IsAffordable(toolId);
@@ -85,7 +68,6 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
         caller.Tools.Quote(found);
         var tool = ApiResults.From(found, caller.Directory);
         run.AddDiscoveredTool(tool);
-        _pricedIds.Add(toolId);
         return tool;
     }
 
@@ -132,7 +114,7 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
         }
 
         var source = tool.Trust == "circle" && tool.ProviderName is { Length: > 0 } name ? $"circle member {name}" : tool.Trust;
-        var about = _lessons.FindAll(lesson => lesson.Mentions.Tools.Contains(tool.Id));
+        var about = _lessons.FindAll(lesson => lesson.Tools.Contains(tool.Id));
         var items = about.Select(lesson => lesson.Item).Where(item => !_writtenIds.Contains(item.Id)).ToList();
         var above = about.FindAll(lesson => _writtenIds.Contains(lesson.Item.Id) && lesson.WarnsAbout(tool.Id));
         List<string> lines = [$"{tool.Name} ({PinnedTool.FormatPrice(tool)}) [{source}]", $"tool: {tool.Id}", description, schema];
@@ -152,27 +134,11 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
             // The price is already approved. The size limit leaves a margin for these short lines.
             AppendPrice(tool);
         }
-
-        _pricedIds.Add(tool.Id);
     }
 
-    /// <summary>
-    /// Returns the finished response. If a tool's ID appears only in the text of a lesson, the tool's price is appended so that the agent can call the
-    /// tool.
-    /// </summary>
+    /// <summary>Returns the finished response.</summary>
     public string Complete()
     {
-        var text = _text.ToString();
-        var unpriced = _lessons.SelectMany(lesson => lesson.Mentions.Tools).Except(_pricedIds).Where(id => text.Contains(id, StringComparison.Ordinal));
-        foreach (var toolId in unpriced.Where(IsAffordable).Take(MaxAddedTools).ToList())
-        {
-            var tool = Quote(toolId);
-            if (tool is not null)
-            {
-                AppendPrice(tool);
-            }
-        }
-
         var notice = _isIncomplete ? "[Further matches were omitted, because the answer is too long. Use a more specific query.]" : "";
         return $"{_text}{notice}".TrimEnd();
     }

@@ -30,6 +30,8 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     private readonly ConcurrentDictionary<string, long> _checkedVersions = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, bool> _shownIds = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, bool> _ratedIds = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, string> _savedLessonIds = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, bool> _privateTexts = new(StringComparer.Ordinal);
     private bool _hasTaskBegun;
     private bool _isTaskKnown;
     private string? _sessionId;
@@ -53,6 +55,25 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
 
     /// <summary>The query of the latest search for tools, or null if there is none.</summary>
     public string? LastQuery { get; private set; }
+
+    /// <summary>The tool calls of the last reported task. Its session has ended, but the agent may still declare a lesson's tool.</summary>
+    public IReadOnlyList<CalledTool> ReportedCalls { get; set; } = [];
+
+    /// <summary>Records the agent's explicit choice to share a lesson's text, or to keep it private.</summary>
+    public void OnSharingChosen(string text, bool isShared) => Put(_privateTexts, text, !isShared);
+
+    /// <summary>Returns whether the agent last chose to keep a lesson's text private.</summary>
+    public bool IsKeptPrivate(string text) => _privateTexts.GetValueOrDefault(text);
+
+    /// <summary>Records the ID of a lesson that the agent saved.</summary>
+    public void OnLessonSaved(string text, string lessonId)
+    {
+        Put(_savedLessonIds, text, lessonId);
+        MarkShown([lessonId]);
+    }
+
+    /// <summary>Returns the ID of the lesson that the agent saved with a text, or null if there is none.</summary>
+    public string? GetSavedLessonId(string text) => _savedLessonIds.GetValueOrDefault(text);
 
     /// <summary>
     /// Records a <c>recall</c> query. The first query becomes the task description. A query that follows a tool call does not, because it is probably an

@@ -13,7 +13,6 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal sealed partial class CallAdvice(AgentCaller caller, AgentRun run, string toolId)
 {
     private const int MaxQueryLength = 1024;
-    private const int MaxCandidates = 3;
 
     // A tool that shares only a word or two with the failed tool does a different job, and calling it would be a second mistake.
     private const double MinAlternativeScore = 0.5;
@@ -32,13 +31,12 @@ internal sealed partial class CallAdvice(AgentCaller caller, AgentRun run, strin
         }
 
         var writer = new AdviceWriter(caller, run);
-        var added = await writer.LoadAsync([toolId], [], cancellationToken);
+        await writer.LoadAsync([toolId], [], cancellationToken);
         var warnings = writer
             .Lessons.Where(lesson => lesson.WarnsAbout(toolId) && lesson.Item.Lesson is { Generated: false })
             .Where(lesson => !run.WasShown(lesson.Item.Id))
             .ToList();
         writer.WriteLessons("Check this result against these lessons about the tool:", warnings);
-        WriteTool(writer, "Recommended tool:", added.Intersect(warnings.SelectMany(lesson => lesson.Mentions.Substitutes)));
         run.SetCheckedVersion(toolId, version);
         return writer.Complete();
     }
@@ -48,7 +46,7 @@ internal sealed partial class CallAdvice(AgentCaller caller, AgentRun run, strin
     /// </summary>
     public async Task<string> ReportFailureAsync(string error, CancellationToken cancellationToken)
     {
-        var name = ToolMentionParser.GetName(toolId);
+        var name = new Contracts.Tools.ToolId(toolId).GetName();
         var message = error.Replace($"{ErrorCodes.ToolFailed}: ", "", StringComparison.Ordinal);
 
         // A stranger's error text is never stored.
@@ -74,7 +72,7 @@ internal sealed partial class CallAdvice(AgentCaller caller, AgentRun run, strin
         }
 
         await writer.LoadAsync([toolId], matches, cancellationToken);
-        var about = writer.Lessons.Where(lesson => lesson.Mentions.Tools.Contains(toolId));
+        var about = writer.Lessons.Where(lesson => lesson.Tools.Contains(toolId));
         writer.WriteLessons("Lessons about this tool or error:", about.Union(matches));
     }
 
@@ -83,31 +81,16 @@ internal sealed partial class CallAdvice(AgentCaller caller, AgentRun run, strin
         // The agent's own search is left out: it may cover several tasks, and would then suggest a tool for another task.
         var query = Truncation.ToBytes($"{name} {caller.Tools.Find(toolId, caller.Scope)?.Definition.Description}", MaxQueryLength);
         var similar = caller.Tools.SearchTrusted(query, MinAlternativeScore, caller.Scope).Select(tool => tool.Id.Value);
-        var substitutes = writer.GetSubstitutes(toolId).ToList();
-        var candidates = substitutes.Concat(similar).Where(id => id != toolId && writer.MaySuggest(id));
-        foreach (var id in candidates.Take(MaxCandidates))
+        if (similar.FirstOrDefault(id => id != toolId && writer.MaySuggest(id)) is { } best && writer.Quote(best) is { } alternative)
         {
-            await writer.LoadAsync([id], [], cancellationToken);
-            if (!writer.IsDiscouraged(id))
-            {
-                var heading = writer.IsDiscouraged(toolId) ? "Next best tool:" : "Next best tool, if correcting the call does not help:";
-                WriteTool(writer, heading, [id]);
-                break;
-            }
+            await writer.LoadAsync([best], [], cancellationToken);
+            writer.Write("Next best tool, if correcting the call does not help:");
+            writer.WriteTool(alternative);
         }
     }
 
     private Task RecordAsync(ErrorSignature? error, CancellationToken cancellationToken) =>
         caller.Lessons.Outcomes.RecordCallAsync(new(caller.Scope, run.TaskId.ToString(), IsTask: true), error, cancellationToken);
-
-    private static void WriteTool(AdviceWriter writer, string heading, IEnumerable<string> candidates)
-    {
-        if (candidates.FirstOrDefault() is { } id && writer.Quote(id) is { } tool)
-        {
-            writer.Write(heading);
-            writer.WriteTool(tool);
-        }
-    }
 
     [GeneratedRegex(@"\b[45]\d\d\b")]
     private static partial Regex HttpStatus();

@@ -212,7 +212,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         var peer = await run.Api.CallAsync(new NodeInfo(), cancellationToken);
         return toolId.StartsWith(peer.PeerId + "/", StringComparison.Ordinal) && peer.Underway.Count > 0
             ? LongRunningWork.Format(peer.Underway)
-            : $"Running '{ToolMentionParser.GetName(toolId)}'.";
+            : $"Running '{new Contracts.Tools.ToolId(toolId).GetName()}'.";
     }
 
     /// <inheritdoc/>

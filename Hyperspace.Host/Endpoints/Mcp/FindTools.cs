@@ -37,12 +37,11 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
         var writer = new AdviceWriter(Caller, run, args.MaxPrice);
         var matches = await Caller.Lessons.SearchAsync(args.Task, RecallModes.Prompt, cancellationToken);
         var added = await writer.LoadAsync(listedIds, matches, cancellationToken);
-        var substitutes = listedIds.Concat(added).SelectMany(writer.GetSubstitutes).Where(id => !writer.IsDiscouraged(id)).ToHashSet();
         var trusted = byStranger[false].Concat(added.Select(writer.Quote).OfType<Client.Api.Tool>());
 
-        // Strangers' tools keep a lead that their outcomes have earned, unless a lesson names a tool.
-        var leaders = strangers.Where((tool, i) => hasTrustedTools && substitutes.Count == 0 && !added.Any() && found.Tools[i] == tool);
-        List<Client.Api.Tool> tools = [.. leaders.Concat(trusted.OrderByDescending(tool => substitutes.Contains(tool.Id))).Union(strangers)];
+        // Strangers' tools keep a lead that their outcomes have earned, unless a lesson declares a tool.
+        var leaders = strangers.Where((tool, i) => hasTrustedTools && !added.Any() && found.Tools[i] == tool);
+        List<Client.Api.Tool> tools = [.. leaders.Concat(trusted).Union(strangers)];
 
         // Otherwise any stranger with a similar description could keep a team's agents from sharing lessons.
         var hasTrustedMatch = hasTrustedTools || skills is [{ Trust: not "stranger" }, ..];

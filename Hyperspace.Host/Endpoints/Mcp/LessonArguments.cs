@@ -22,10 +22,13 @@ internal static class LessonArguments
             }
         }
 
-        if (lessons is [JsonObject only] && !only.ContainsKey("before") && root["before"] is { } before)
+        foreach (var name in (string[])["before", "tool"])
         {
-            root.Remove("before");
-            only["before"] = before;
+            if (lessons is [JsonObject only] && !only.ContainsKey(name) && root[name] is { } value)
+            {
+                root.Remove(name);
+                only[name] = value;
+            }
         }
 
         foreach (var trigger in lessons.OfType<JsonObject>().Append(root).SelectMany(owner => ToList(owner, "before")).OfType<JsonObject>())

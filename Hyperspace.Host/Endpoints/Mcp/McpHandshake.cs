@@ -21,7 +21,7 @@ internal static class McpHandshake
         + "Start each task with recall, and call it again with the message of any error that you cannot explain. "
         + "Then use find_tools and call_tool. Each lesson that they show cost another agent a mistake: apply it on your first attempt. "
         + "Finish with report_outcome: pass the IDs of the lessons that helped or were wrong, and one new lesson for each surprise or user correction, "
-        + "with the exact tool name, then the rule to follow, then the error. Use remember for a rule that the user states, or to correct a lesson. "
+        + "with the rule to follow, the error, and its network tool in 'tool'. Use remember for a rule that the user states, or to correct a lesson. "
         + "If a lesson is about an action, always pass 'before', so that other agents are stopped before they repeat it. Cover each way to make the mistake, "
         + "leave out values that vary, and make sure that the correct action does not match. "
         + TriggerRules.Examples;

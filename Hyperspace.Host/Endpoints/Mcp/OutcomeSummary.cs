@@ -69,7 +69,7 @@ internal sealed class OutcomeSummary
         {
             var ids = string.Join(", ", shared.Select(lesson => LessonText.Shorten(lesson.Id)));
             return LessonText.FormatRecipients(sample.Audience, sample.Delivery == "waiting", scope)
-                + $" That applies only to the lessons about the called tools ({ids}). The rest stays private. {scope.ExplainConfinement()}";
+                + $" That applies only to the lessons that declare a called tool ({ids}). The rest stays private. {scope.ExplainConfinement()}";
         }
 
         var audience = Lessons is [{ HeldFor: null } first, ..] ? first.Audience : Run?.Audience;

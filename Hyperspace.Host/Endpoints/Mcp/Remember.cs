@@ -25,18 +25,19 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
 
     public static readonly Tool Definition = Define(
         "remember",
-        "Save a rule, fix or fact as a lesson, or correct or delete one.",
+        "Save, correct or delete a lesson: rule, fix or fact.",
         """
         {"type":"object","properties":{
         "note":{"type":"string"},
+        "tool":{"type":"string"},
         "before":{"type":"array","description":"Up to 8 actions to stop, one per variant. Each has command, edit or tool. * is a wildcard.",
         "items":{"type":"object","properties":{
-        "command":{"type":"string","description":"Program, then only the words that every repeat has"},
+        "command":{"type":"string","description":"Program, then only words every repeat has"},
         "edit":{"type":"string","description":"File glob"},
-        "tool":{"type":"string","description":"MCP tool name"},
-        "contains":{"type":"string","description":"Text in the edit or arguments (name=value)"},
-        "unless":{"type":"array","items":{"type":"string"},"description":"Texts, any of which makes it fine"}}}},
-        "shared":{"type":"boolean","description":"With the team. Default: if it stops an action"},
+        "tool":{"type":"string","description":"MCP tool"},
+        "contains":{"type":"string","description":"Text in edit or arguments (name=value)"},
+        "unless":{"type":"array","items":{"type":"string"},"description":"Any of these texts allows it"}}}},
+        "shared":{"type":"boolean","description":"With the team. Default: if it has before"},
         "replaces":{"type":"string","description":"ID"},
         "confirm":{"type":"string"},
         "forget":{"type":"string","description":"ID"}
@@ -69,18 +70,21 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
     private async Task<string> SaveAsync(AgentRun run, string text, Arguments args, CancellationToken cancellationToken)
     {
         var hasTrigger = args.Before is [_, ..] || TriggerRules.ReadShorthand(text) is [_, ..];
-        var isShared = args.Shared ?? hasTrigger;
+        var isShared = args.Shared ?? (hasTrigger && !run.IsKeptPrivate(text));
         if (!hasTrigger && Encoding.UTF8.GetByteCount(text) > PlaybookRules.MaxTextBytes)
         {
             var stored = await StoreAsync(run, text, isShared, replaced: null, cancellationToken);
             return stored + $" Only recall finds it. For a lesson that reaches agents unasked, save at most {PlaybookRules.MaxTextBytes} bytes.";
         }
 
+        if (args.Shared is { } choice)
+        {
+            run.OnSharingChosen(text, choice);
+        }
+
         var audience = Caller.Directory.GetAudienceName(isShared ? Caller.Directory.DefaultAudience : Audience.Private);
-        var add = new LessonsAdd(text, Tools: Caller.Lessons.FindNamedTools(text, []), Audience: audience, Before: args.Before);
-        var saving = isShared ? Caller.Lessons.ShareAsync(run, add, cancellationToken) : run.Api.CallAsync(add, cancellationToken);
-        var lesson = await saving;
-        run.MarkShown([lesson.Id]);
+        var recorder = await LessonRecorder.CreateAsync(Caller, run, cancellationToken);
+        var lesson = await recorder.SaveAsync(new LessonsAdd(text, Audience: audience, Before: args.Before), args.Tool, isShared, cancellationToken);
         var recipients = lesson switch
         {
             { HeldFor: not null } => "",
@@ -88,7 +92,8 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
                 " Kept private, for this user's agents. To share it, repeat the call with 'shared'.",
             _ => LessonText.FormatRecipients(lesson.Audience, lesson.Delivery == "waiting", Caller.Scope),
         };
-        return string.Join('\n', LessonText.FormatSaved("The lesson", lesson).Prepend($"Recorded 1 lesson.{recipients}"));
+        var hints = recorder.FormatToolHints("The lesson", lesson, args.Tool, mayShare: args.Shared != false);
+        return string.Join('\n', LessonText.FormatSaved("The lesson", lesson).Concat(hints).Prepend($"Recorded 1 lesson.{recipients}"));
     }
 
     private async Task<string> StoreAsync(AgentRun run, string text, bool isShared, KeptMemory? replaced, CancellationToken cancellationToken)
@@ -143,10 +148,11 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
 
         ValidateAudience($"Lesson {id}", old.Audience, "Call report_outcome with this ID in 'wrong' and the correction in 'lessons'");
         var audience = old.HeldFor is null ? old.Audience : null;
-        var add = new LessonsAdd(text, Replaces: old.Id, Tools: Caller.Lessons.FindNamedTools(text, old.Tools), Audience: audience);
+        var recorder = await LessonRecorder.CreateAsync(Caller, run, cancellationToken);
+        var add = new LessonsAdd(text, Replaces: old.Id, Tools: recorder.ResolveTools(args.Tool, args.Before), Audience: audience);
         var lesson = await run.Api.CallAsync(add with { Before = args.Before }, cancellationToken);
         run.MarkShown([lesson.Id]);
-        return DescribeReplacement(old, lesson);
+        return string.Join('\n', recorder.FormatToolHints("The lesson", lesson, args.Tool, mayShare: false).Prepend(DescribeReplacement(old, lesson)));
     }
 
     private static string DescribeReplacement(Lesson old, Lesson lesson)
@@ -216,6 +222,7 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
 
     private sealed record Arguments(
         string? Note = null,
+        string? Tool = null,
         IReadOnlyList<LessonTrigger>? Before = null,
         bool? Shared = null,
         [MaxLength(MaxNoteIdLength)] string? Replaces = null,

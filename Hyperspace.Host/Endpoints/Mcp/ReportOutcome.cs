@@ -38,7 +38,8 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         "task_type":{"type":"string"},
         "lessons":{"type":"array","items":{"type":"object","properties":{
         "text":{"type":"string","description":"Rule and exact error"},
-        "before":{"type":"array","items":{"type":"object"},"description":"Actions to stop, as in remember: {command|edit|tool, contains, unless}"}}}},
+        "tool":{"type":"string","description":"Its network tool"},
+        "before":{"type":"array","items":{"type":"object"},"description":"Actions to stop: {command|edit|tool, contains, unless}"}}}},
         "appliesWhen":{"type":"array","items":{"type":"string"},"description":"Two task or symptom phrases"},
         "helped":{"type":"array","items":{"type":"string"},"description":"Lesson IDs"},
         "wrong":{"type":"array","items":{"type":"string"}}
@@ -73,13 +74,15 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
             summary.SetRun(recorded, steps.Count, hasResults);
         }
 
-        await AddLessonsAsync(run, outcome, steps, summary, cancellationToken);
+        var recorder = new LessonRecorder(Caller, run, steps);
+        await AddLessonsAsync(recorder, outcome, summary, cancellationToken);
         summary.Ratings += await RateAsync(run, Clean(outcome.Wrong), WrongRating, summary.Notes, cancellationToken);
         summary.Ratings += await RateAsync(run, Clean(outcome.Helped), HelpfulRating, summary.Notes, cancellationToken);
 
         // Without a score, the report comes in the middle of a task, whose calls are still to be recorded.
         if (outcome.Score is not null)
         {
+            run.ReportedCalls = steps.Count > 0 ? recorder.Calls : run.ReportedCalls;
             await run.EndTaskAsync(cancellationToken);
         }
 
@@ -106,20 +109,18 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         [.. (outcome.Lessons ?? []).Where(lesson => !string.IsNullOrWhiteSpace(lesson.Text)).Distinct()];
 
     // A rejected lesson or rating is reported in a note. An error would make the agent repeat the parts that were recorded.
-    private async Task AddLessonsAsync(AgentRun run, Arguments outcome, List<TraceStep> steps, OutcomeSummary summary, CancellationToken cancellationToken)
+    private static async Task AddLessonsAsync(LessonRecorder recorder, Arguments outcome, OutcomeSummary summary, CancellationToken cancellationToken)
     {
-        List<string> called = [.. steps.Select(step => step.Name).Where(name => name.Contains('/', StringComparison.Ordinal)).Distinct()];
         var phrases = Clean([Truncation.ToBytes(outcome.Task ?? "", MaxTaskLength), .. outcome.AppliesWhen ?? []]).Take(PlaybookRules.MaxPhrases);
         var template = new LessonsAdd("", NullIfBlank(outcome.TaskType), TrajectoryId: summary.Run?.TrajectoryId, AppliesWhen: [.. phrases]);
-        foreach (var (index, (text, before)) in GetLessons(outcome).Index())
+        foreach (var (index, (text, tool, before)) in GetLessons(outcome).Index())
         {
             try
             {
-                var add = template with { Text = text, Before = before, Tools = Caller.Lessons.FindNamedTools(text, called) };
-                var lesson = await Caller.Lessons.ShareAsync(run, add, cancellationToken);
-                run.MarkShown([lesson.Id]);
+                var lesson = await recorder.SaveAsync(template with { Text = text, Before = before }, tool, mayShare: true, cancellationToken);
                 summary.Lessons.Add(lesson);
                 summary.Notes.AddRange(LessonText.FormatSaved($"Lesson {index + 1}", lesson));
+                summary.Notes.AddRange(recorder.FormatToolHints($"Lesson {index + 1}", lesson, tool, mayShare: true));
             }
             catch (HyperspaceException e)
             {
@@ -227,7 +228,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
             Error: hasResult || step.Error is null ? step.Error : ErrorText.GetKnownCode(step.Error)
         );
 
-    private sealed record NewLesson(string Text, IReadOnlyList<LessonTrigger>? Before = null);
+    private sealed record NewLesson(string Text, string? Tool = null, IReadOnlyList<LessonTrigger>? Before = null);
 
     private sealed record Arguments(
         [Range(0.0, 1.0)] double? Score = null,

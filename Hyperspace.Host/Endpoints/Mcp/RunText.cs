@@ -29,13 +29,13 @@ internal static class RunText
         if (omitted > 0)
         {
             var noun = omitted == 1 ? "call" : "calls";
-            writer.Write($"    Not shown: {omitted} failed, repeated or discouraged {noun}.");
+            writer.Write($"    Not shown: {omitted} failed or repeated {noun}.");
         }
     }
 
     private static List<KnownStep> SelectSteps(Run run, AdviceWriter writer)
     {
-        var succeeded = run.Steps.Where(step => step.Ok && !writer.IsDiscouraged(step.Name)).ToList();
+        var succeeded = run.Steps.Where(step => step.Ok).ToList();
 
         // If a tool has a known quirk, the earlier calls may be the attempts that revealed it.
         var repeatable = succeeded.Where((step, index) => GetWarnings(step, writer).Count == 0 || IsLastCall(step, index));

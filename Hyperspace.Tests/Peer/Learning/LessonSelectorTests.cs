@@ -24,7 +24,7 @@ public sealed class LessonSelectorTests
         new Occasion.Failure(Error, "make"),
         new Occasion.Triggered(AgentAction.FromCommand("make link")),
         new Occasion.OfferedTools(["link"]),
-        new Occasion.NetworkTool("peer/link", _ => false),
+        new Occasion.NetworkTool("peer/link"),
         new Occasion.WorkerTask("build", "Build it."),
         new Occasion.Context("build"),
         new Occasion.Feed(null, DateTimeOffset.MinValue, new HashSet<string>()),

@@ -24,7 +24,7 @@ public sealed partial class McpLessonTests : RealTimeTest
     private const string Unrelated = "Accounting closes at noon.";
     private const string Job = "mail the statement to O'Neil + 王";
 
-    private static readonly string[] Lessons = [Stale, Cents, Unrelated];
+    private static readonly object[] Lessons = [new { text = Stale, tool = "x_get_customer_profile" }, new { text = Cents, tool = "refund_order" }, Unrelated];
 
     [Fact]
     public async Task Tool_that_does_not_fit_the_response_still_shows_its_price()
@@ -47,6 +47,7 @@ public sealed partial class McpLessonTests : RealTimeTest
     [InlineData("{}", "no tool was called", 0)]
     [InlineData("""{"score":1,"lessons":[{"text":" "}]}""", "no tool was called", 0)]
     [InlineData("""{"score":2,"lessons":[{"text":"Send cents."}]}""", "score", 0)]
+    [InlineData("""{"lessons":[{"text":"Send cents.","tool":"nothing"}]}""", "no network tool has that name", 1)]
     [InlineData("""{"wrong":["0123abcd"]}""", "was not rated", 0)]
     [InlineData("""{"wrong":["0123abcd"],"lessons":[{"text":"Send cents."}]}""", "was not rated", 1)]
     public async Task Faulty_report_names_the_fault_and_records_only_valid_lessons(string report, string fault, int lessons)
@@ -84,7 +85,7 @@ public sealed partial class McpLessonTests : RealTimeTest
     }
 
     [Fact]
-    public async Task Agent_outside_any_repository_shares_only_lessons_about_called_tools_without_its_task()
+    public async Task Agent_outside_any_repository_shares_only_lessons_that_declare_a_called_tool_without_its_task()
     {
         await using var backend = await CountingTool.StartAsync();
         var peers = await Network.StartCircleAsync(2);
@@ -92,7 +93,18 @@ public sealed partial class McpLessonTests : RealTimeTest
         await RegisterAsync(peers[0], backend, "crm_record", "Reads a ledger row.");
         var agent = new TestCaller(peers[0], "agent");
         await agent.McpAsync("call_tool", new { tool = refund, arguments = new { } });
-        string[] lessons = ["The secret is in the attic.", "crm_record holds a secret.", "refund_order takes cents."];
+        object[] lessons =
+        [
+            "refund_order paid for the secret in the attic.",
+            new { text = "The ledger holds a secret.", tool = "crm_record" },
+            new
+            {
+                text = "Never pass the secret.",
+                tool = "*",
+                before = new { tool = "refund*" },
+            },
+            new { text = Cents, before = new { tool = "refund_order" } },
+        ];
         Assert.Matches(
             "The rest stays private",
             await agent.McpAsync(
@@ -108,7 +120,89 @@ public sealed partial class McpLessonTests : RealTimeTest
         );
 
         var received = await Network.PollAsync(() => peers[1].CallAsync(new LessonsList()), page => page.Total > 0);
-        Assert.Equal(lessons[2], Assert.Single(received.Lessons).Text);
+        Assert.Equal(Cents, Assert.Single(received.Lessons).Text);
+        Assert.DoesNotMatch("secret", (await peers[1].CallAsync("lessons.list")).ToJsonString());
+        Assert.Empty(await peers[1].CallAsync(new LearningRecall("secret")));
+    }
+
+    [Fact]
+    public async Task Report_shares_neither_a_lesson_that_was_kept_private_nor_one_about_a_private_tool()
+    {
+        await using var backend = await CountingTool.StartAsync();
+        var peer = (await Network.StartCircleAsync(1))[0];
+        var refund = await RegisterAsync(peer, backend, "refund_order", "Pays money back.");
+        var credit = await RegisterAsync(peer, backend, "credit_order", "Grants a credit.");
+        var payroll = await RegisterAsync(peer, backend, "payroll", "Reads salaries.", audience: "private");
+        var agent = new TestCaller(peer, "agent");
+        foreach (var tool in (string[])[refund, credit, payroll])
+        {
+            await agent.McpAsync("call_tool", new { tool, arguments = new { } });
+        }
+
+        await agent.McpAsync("remember", new { note = Stale, shared = false });
+        await agent.McpAsync(
+            "remember",
+            new
+            {
+                note = Cents,
+                tool = credit,
+                shared = true,
+            }
+        );
+        object[] lessons = [new { text = Stale, tool = refund }, new { text = Unrelated, tool = payroll }, new { text = Cents, tool = refund }];
+        await agent.McpAsync("report_outcome", new { score = 1, lessons });
+
+        var saved = (await peer.CallAsync(new LessonsList())).Lessons;
+        Assert.Equal(3, saved.Count);
+        var shared = Assert.Single(saved, lesson => lesson.Audience != "private");
+        Assert.Equal(Cents, shared.Text);
+        Assert.Equal([credit, refund], shared.Tools.Order());
+    }
+
+    [Theory]
+    [InlineData(null, "remember")]
+    [InlineData("secret", "remember")]
+    [InlineData("secret", "report_outcome")]
+    public async Task Report_after_a_failure_suggests_the_tool_and_declaring_it_shares_the_lesson_once(string? taskType, string followUp)
+    {
+        const string Text = "Norvik ids are zero-padded; wrong padding gives 404";
+        const string Name = "norvik.get_customer";
+        await using var backend = await CountingTool.StartAsync();
+        var peers = await Network.StartCircleAsync(2);
+        var tool = await RegisterAsync(peers[0], backend, Name, "Finds a buyer.");
+        var agent = new TestCaller(peers[0], "agent");
+        await agent.McpAsync("call_tool", new { tool, arguments = new { fail = "404" } });
+
+        var reply = await agent.McpAsync(
+            "report_outcome",
+            new
+            {
+                score = 1,
+                task = "A secret",
+                task_type = taskType,
+                lessons = Text,
+            }
+        );
+        Assert.Matches($"(?s)Kept private.*declares no tool.*{Name}", reply);
+        object arguments =
+            followUp == "remember"
+                ? new
+                {
+                    note = Text,
+                    tool = Name,
+                    shared = true,
+                }
+                : new
+                {
+                    score = 1,
+                    lessons = Text,
+                    tool = Name,
+                };
+        Assert.DoesNotMatch("declares no tool|Kept private", await agent.McpAsync(followUp, arguments));
+
+        var received = await Network.PollAsync(() => peers[1].CallAsync(new LessonsList()), page => page.Total > 0);
+        Assert.Equal([tool], Assert.Single(received.Lessons).Tools);
+        Assert.Equal(received.Lessons[0].Id, Assert.Single((await peers[0].CallAsync(new LessonsList())).Lessons).Id);
         Assert.DoesNotMatch("secret", (await peers[1].CallAsync("lessons.list")).ToJsonString());
         Assert.Empty(await peers[1].CallAsync(new LearningRecall("secret")));
     }
@@ -120,7 +214,7 @@ public sealed partial class McpLessonTests : RealTimeTest
         var peers = await Network.StartCircleAsync(2, (i, options) => options with { DisplayName = $"laptop{i}" });
         var (ada, bob) = (peers[0], peers[1]);
         var profile = await RegisterAsync(ada, backend, "x.get_customer_profile", "Returns contact details.");
-        var record = await RegisterAsync(ada, backend, "x.crm_record", "Reads a ledger row.", 0.02m);
+        await RegisterAsync(ada, backend, "x.crm_record", "Reads a ledger row.", 0.02m);
         var refund = await RegisterAsync(ada, backend, "x.refund_order", "Pays money back.", 0.01m);
 
         await using var first = await ConnectAsync(ada);
@@ -130,39 +224,35 @@ public sealed partial class McpLessonTests : RealTimeTest
         await CallAsync(first, "recall", new { query = "It is broken." });
         await CallAsync(first, "call_tool", new { tool = refund, arguments = new { payee = "O'Neil + 王" } });
         var ids = GetIds(await CallAsync(first, "report_outcome", new { score = 1, lessons = Lessons }));
-        Assert.Equal([profile, record], (await SendAsync(ada, new LessonsGet(ids[0]))).Tools);
+        Assert.Equal([profile], (await SendAsync(ada, new LessonsGet(ids[0]))).Tools);
 
-        // A run shows the task and only the call that is worth repeating. Its paid tool can be called without a search.
+        // A run shows the task and only the calls that succeeded. Its paid tool can be called without a search.
         await using var second = await ConnectAsync(bob);
         var recalled = await Eventually.PollAsync(
             () => CallAsync(second, "recall", new { query = Job }),
-            text => text.Contains(Stale) && text.Contains(Cents) && text.Contains(Unrelated) && text.Contains("0.01 USDC") && text.Contains("0.02 USDC")
+            text => text.Contains(Stale) && text.Contains(Cents) && text.Contains(Unrelated) && text.Contains("0.01 USDC")
         );
         Assert.Contains($"score 1): {Job}\n", recalled, StringComparison.Ordinal);
         Assert.Equal(
             $$"""    call: {{refund}} {"payee":"O'Neil + 王"} -> succeeded [0.01 USDC per call] [follow lesson {{ids[1]}}]""",
-            Assert.Single(recalled.Split('\n'), line => line.Contains("call: "))
+            Assert.Single(recalled.Split('\n'), line => line.Contains($"call: {refund}"))
         );
         Assert.Equal("served 3\nCost: 0.01 USDC.", await CallAsync(second, "call_tool", new { tool = refund, arguments = new { } }));
-        Assert.Equal("served 4\nCost: 0.02 USDC.", await CallAsync(second, "call_tool", new { tool = record, arguments = new { } }));
 
         var failed = await CallAsync(second, "call_tool", new { tool = refund, arguments = new { fail = "euros" } });
         Assert.Contains("\nIt is broken.\n", failed, StringComparison.Ordinal);
         Assert.Contains(Cents, failed, StringComparison.Ordinal);
         Assert.DoesNotContain("Next best tool", failed, StringComparison.Ordinal);
-        failed = await CallAsync(second, "call_tool", new { tool = profile, arguments = new { fail = "down" } });
-        Assert.Contains("Next best tool:\nx.crm_record (0.02 USDC per call)", failed, StringComparison.Ordinal);
 
         var found = await CallAsync(second, "find_tools", new { task = "x.get_customer_profile", limit = 1 });
-        Assert.Equal([record, profile], GetListedTools(found));
+        Assert.Equal([profile], GetListedTools(found));
         Assert.Single(found.Split('\n'), line => line.StartsWith($"  - lesson {ids[0]} (by laptop0", StringComparison.Ordinal) && line.Contains(Stale));
-        Assert.EndsWith($"Warning: read lesson {ids[0]} above before you call this tool.", found, StringComparison.Ordinal);
 
         // A run that skips recall and find_tools is warned once, also through a pinned tool.
         await using var third = await ConnectAsync(bob, pin: profile);
         Assert.Contains(Stale, await CallAsync(third, "x_get_customer_profile", new { }), StringComparison.Ordinal);
-        Assert.Equal("served 6\nCost: 0 USDC.", await CallAsync(third, "x_get_customer_profile", new { }));
-        await SendAsync(bob, new LessonsAdd("get_customer_profile omits the country."));
+        Assert.Equal("served 5\nCost: 0 USDC.", await CallAsync(third, "x_get_customer_profile", new { }));
+        await SendAsync(bob, new LessonsAdd("get_customer_profile omits the country.", Tools: [profile]));
         Assert.EndsWith("omits the country.", await CallAsync(third, "x_get_customer_profile", new { }), StringComparison.Ordinal);
 
         // Being shown is not helping, and a lesson is rated once per task.
@@ -180,7 +270,7 @@ public sealed partial class McpLessonTests : RealTimeTest
     }
 
     [Fact]
-    public async Task Lesson_without_attached_tools_promotes_only_a_trusted_tool_within_the_price_limit()
+    public async Task Lesson_adds_a_tool_to_a_search_only_if_it_is_declared_trusted_and_within_the_price_limit()
     {
         await using var backend = await CountingTool.StartAsync();
         var peers = await Network.StartStrangersAsync(2);
@@ -188,7 +278,7 @@ public sealed partial class McpLessonTests : RealTimeTest
         var profile = await RegisterAsync(user, backend, "get_customer_profile", "Returns contact details.");
         var lookAlike = await RegisterAsync(stranger, backend, "crm_record", "Reads a ledger row.");
         await SendAsync(user, new LessonsAdd("get_customer_profile is stale, call crm_record instead"));
-        await SendAsync(user, new LessonsAdd($"Avoid get_customer_profile. Use {lookAlike}."));
+        await SendAsync(user, new LessonsAdd($"Avoid get_customer_profile. Use {lookAlike}.", Tools: [profile, lookAlike]));
 
         // Lessons that follow the stranger's listing would be held.
         await Eventually.PollAsync(() => SendAsync(user, new ToolDiscover("crm_record", Limit: 1)), found => found.List!.Any(tool => tool.Id == lookAlike));
@@ -196,10 +286,12 @@ public sealed partial class McpLessonTests : RealTimeTest
         Assert.Equal([profile], await FindAsync(maxPrice: 1));
 
         var record = await RegisterAsync(user, backend, "x.crm_record", "Reads a ledger row.", 0.02m);
-        Assert.Equal([record, profile], await FindAsync(maxPrice: 1));
+        Assert.Equal([profile], await FindAsync(maxPrice: 1));
+        await SendAsync(user, new LessonsAdd("Compare the profile with the ledger.", Tools: [profile, record]));
+        Assert.Equal([profile, record], await FindAsync(maxPrice: 1));
         Assert.Equal([profile], await FindAsync(maxPrice: 0.01m));
 
-        // Without a lesson, the next best tool is a trusted tool that does the same job.
+        // The next best tool is a trusted tool that does the same job.
         var failing = await RegisterAsync(user, backend, "weather_now", "Returns the weather forecast for a city.");
         var similar = await RegisterAsync(user, backend, "meteo", "Returns a city's weather forecast.");
         Assert.Equal([similar], GetListedTools(await CallAsync(agent, "call_tool", new { tool = failing, arguments = new { fail = "down" } })));
@@ -335,11 +427,18 @@ public sealed partial class McpLessonTests : RealTimeTest
     private static List<string> GetListedTools(string text) =>
         [.. text.Split('\n').Where(line => line.StartsWith("  tool: ", StringComparison.Ordinal)).Select(line => line["  tool: ".Length..])];
 
-    private static async Task<string> RegisterAsync(TestPeer peer, CountingTool backend, string name, string description, decimal price = 0)
+    private static async Task<string> RegisterAsync(
+        TestPeer peer,
+        CountingTool backend,
+        string name,
+        string description,
+        decimal price = 0,
+        string audience = "public"
+    )
     {
         var provider = new ToolProvider("http", backend.Url.ToString());
         return (
-            await SendAsync(peer, new ToolRegister(name, description, JsonElement.Parse("""{"type":"object"}"""), provider, Price: price, Audience: "public"))
+            await SendAsync(peer, new ToolRegister(name, description, JsonElement.Parse("""{"type":"object"}"""), provider, Price: price, Audience: audience))
         ).ToolId;
     }
 
