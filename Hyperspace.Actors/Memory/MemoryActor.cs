@@ -403,7 +403,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
 
     private void ReplyWithNotes(RecallQuery query, IReadOnlyList<MemoryNote> ranked)
     {
-        var ordered = NoteVersions.PutNewerFirst(ranked, query.Terms);
+        var ordered = NoteVersions.PutNewerFirst(ranked, query.Terms, query.Vectors);
         Sender.Tell(new MemoriesFound([.. NoteOrder.PutReplacementsFirst(ordered, id => _reader.ReadMatching(id, query.Filter)).Take(query.Limit)]));
     }
 

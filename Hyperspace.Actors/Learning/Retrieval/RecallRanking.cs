@@ -52,7 +52,9 @@ internal static class RecallRanking
 
         // The runs behind a generated lesson must not lift it above a reported one.
         var score = Math.Min(lesson?.Score ?? 0.5, lesson is { IsGenerated: true } ? 0.5 : 1);
-        var support = hit.Confirmations + ((hit.Entry as RunEntry)?.Reward ?? 0);
+
+        // Copies of an outdated note must not lift it above its newer version.
+        var support = (hit.Note is null ? hit.Confirmations : 0) + ((hit.Entry as RunEntry)?.Reward ?? 0);
         var evidence = (support + (2 * score)) / (support + 2);
         var recency = Math.Pow(0.5, Math.Max(0, (now - hit.CreatedAt) / RecencyHalfLife));
         return (1 + (EvidenceWeight * (evidence - 0.5)) + (RecencyWeight * recency))

@@ -173,10 +173,11 @@ public sealed class RecallSearch
     }
 
     // With equal scores, the ranking puts the newer note first.
-    private static IEnumerable<RecallHit> PreferNewer(List<RecallHit> hits, SearchQuery query)
+    private IEnumerable<RecallHit> PreferNewer(List<RecallHit> hits, SearchQuery query)
     {
         var ranked = hits.OrderByDescending(hit => hit.Score).Select(hit => hit.Note! with { Score = hit.Score }).ToList();
-        return from note in NoteVersions.PutNewerFirst(ranked, query.Terms) join hit in hits on note.Id equals hit.Id select hit with { Score = note.Score };
+        var ordered = NoteVersions.PutNewerFirst(ranked, query.Terms, _vectors);
+        return from note in ordered join hit in hits on note.Id equals hit.Id select hit with { Score = note.Score };
     }
 
     /// <summary>Scores the notes. A replaced note is omitted, and its replacement gets the better of the two matches.</summary>

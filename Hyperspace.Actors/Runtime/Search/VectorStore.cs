@@ -197,6 +197,28 @@ public sealed class VectorStore : IDisposable
         return baseline == 0 ? cosines : cosines.ToDictionary(item => item.Key, item => Math.Max(0, item.Value - baseline) / (1 - baseline));
     }
 
+    /// <summary>
+    /// Returns the mean cosine between each part of an item and the closest part of another item. Returns null if an embedding is missing, or if the model is
+    /// not the default one, for which thresholds are set.
+    /// </summary>
+    internal double? CompareItems(VectorKind kind, string id, string otherId)
+    {
+        lock (_gate)
+        {
+            var items = _items[kind];
+            if (
+                !Model.IsDefault
+                || items.GetValueOrDefault(id)?.Vectors is not [_, ..] parts
+                || items.GetValueOrDefault(otherId)?.Vectors is not [_, ..] others
+            )
+            {
+                return null;
+            }
+
+            return parts.Average(part => others.Max(other => part.Length == other.Length ? TensorPrimitives.Dot(part, other) : 0));
+        }
+    }
+
     /// <summary>Embeds the waiting items. Stops at the first failure, and the next search starts again.</summary>
     /// <param name="tokenId">The ID of the scoped token that pays for a mesh model, or null.</param>
     internal Task EmbedPendingAsync(string? tokenId = null)

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;
 
@@ -36,14 +37,15 @@ public sealed class NoteVersionsTests : RealTimeTest
     ];
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Newer_note_outranks_its_contradiction_but_not_a_note_on_another_subject(bool hasModel)
+    [InlineData(false, 180)]
+    [InlineData(true, 180)]
+    [InlineData(false, 0)]
+    public async Task Newer_note_outranks_its_contradiction_but_not_a_note_on_another_subject(bool hasModel, int days)
     {
         const string Europe = "The Europe cluster has 12 machines.";
         var peer = await Network.StartAsync("ada", o => hasModel ? o with { Learning = o.Learning with { Embedder = OnnxModel.Default } } : o);
         await StoreAsync(peer, Pairs.Select(pair => pair.Old).Append(Europe));
-        peer.Clock.Skip(TimeSpan.FromDays(180));
+        peer.Clock.Skip(TimeSpan.FromDays(days, seconds: 1));
         await StoreAsync(peer, Pairs.Select(pair => pair.New).Append("The Asia cluster has 4 machines."));
 
         var cases = Pairs.Select(pair => (pair.Query, Best: pair.New)).Append((Query: "Europe cluster machines", Best: Europe));
@@ -51,6 +53,34 @@ public sealed class NoteVersionsTests : RealTimeTest
         {
             Assert.Equal(expected.Best, (await peer.CallAsync(new MemoryRecall(expected.Query, Limit: 1)))[0].Content);
             Assert.Equal(expected.Best, (await peer.CallAsync(new LearningRecall(expected.Query)))[0].Text);
+        });
+    }
+
+    [Fact]
+    public async Task Reworded_correction_outranks_a_repeated_note_but_a_similar_note_does_not()
+    {
+        (string Query, string Old, string New, bool IsCorrection)[] cases =
+        [
+            ("who owns the billing service", "Maria owns the billing service.", "Tom took over billing from Maria.", true),
+            ("how long are logs retained", "Logs are retained for 30 days.", "Logs are kept for 400 days.", true),
+            ("where does Priya live", "Priya lives in Berlin.", "Priya moved to Madrid.", true),
+            ("is dark mode enabled", "Dark mode is enabled for all users.", "Dark mode is disabled for all users.", true),
+            ("sandbox Redis port", "The sandbox Redis listens on port 6379.", "The production Redis now listens on port 6380.", false),
+            ("webhook retry count", "Webhooks are retried five times.", "Webhooks are signed with HMAC.", false),
+            ("gateway read timeout", "The gateway read timeout is 30 seconds.", "The gateway write timeout is 60 seconds.", false),
+            ("payroll date", "The payroll date is the 25th.", "What is the payroll date for interns?", false),
+            ("shard 3 host", "Shard 3 is on the host orion.", "Shard 4 is on the host vega.", false),
+        ];
+        var peer = await Network.StartAsync("ada", o => o with { Learning = o.Learning with { Embedder = OnnxModel.Default } });
+        await StoreAsync(peer, cases.SelectMany(pair => new[] { pair.Old, pair.Old }));
+        await StoreAsync(peer, cases.Select(pair => pair.New));
+        await peer.Get<VectorStore>().EmbedPendingAsync();
+
+        await Assert.AllAsync(cases, async pair =>
+        {
+            var best = pair.IsCorrection ? pair.New : pair.Old;
+            Assert.Equal(best, (await peer.CallAsync(new MemoryRecall(pair.Query, Limit: 1)))[0].Content);
+            Assert.Equal(best, (await peer.CallAsync(new LearningRecall(pair.Query)))[0].Text);
         });
     }
 
