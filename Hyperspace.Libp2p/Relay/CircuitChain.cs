@@ -26,7 +26,7 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan QueueDelay = TimeSpan.FromMilliseconds(250);
 
-    // Guards all mutable state. Only IsStalled, WasRejected and IsControlOnly may be read without it, because each is a single flag.
+    // Guards all mutable state. The auto-properties may be read without it, because each is a single flag or reference.
     private readonly Lock _gate = new();
     private readonly List<Circuit> _circuits = [];
     private readonly Queue<Segment> _unacknowledged = new();
@@ -41,6 +41,8 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     private int _unacknowledgedBytes;
     private int _arrivedBytes;
     private int _bytesToAcknowledge;
+    private long _reservedBytes;
+    private long _usedAllowance;
     private bool _hasNewFrames;
     private bool _isClosed;
 
@@ -66,6 +68,15 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
 
     /// <summary>Whether the newest circuit is <see cref="RelayLimit.IsControlOnly"/>.</summary>
     public bool IsControlOnly { get; private set; }
+
+    /// <summary>The newest circuit's allowance, or null if its relay states none.</summary>
+    public RelayAllowance? Allowance { get; private set; }
+
+    /// <summary>Whether a message of either peer has exceeded the <see cref="Allowance"/>.</summary>
+    public bool LacksRoom { get; private set; }
+
+    // Data in flight would be sent again after the move, and charged twice.
+    private bool WantsToMove => LacksRoom && _unacknowledgedBytes < SegmentBytes;
 
     /// <summary>Returns whether a circuit has room for its handshake and several segments.</summary>
     public static bool CanUse(RelayLimit limit) => limit.Bytes is 0 or >= 4 * SegmentBytes;
@@ -98,6 +109,10 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
 
             _circuits.Add(circuit);
             IsControlOnly = upgraded.Limit.IsControlOnly;
+            Allowance = upgraded.Limit.Allowance;
+            LacksRoom = false;
+            _usedAllowance = HandshakeBytes;
+            _reservedBytes = 0;
             IsStalled = false;
             WasRejected = false;
             _end.Restart(_isClosed ? CloseTimeout : Timeout.InfiniteTimeSpan);
@@ -108,7 +123,27 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
 
     /// <summary>Waits until another circuit is needed. Opening it takes several round trips, so this happens long before the last one is full.</summary>
     public Task WaitForDemandAsync(CancellationToken cancellationToken) =>
-        WaitAsync(() => IsStalled || _circuits is not [.., var last] || Math.Max(last.Sent, last.Received) >= last.Budget / 4, cancellationToken);
+        WaitAsync(
+            () => IsStalled || WantsToMove || _circuits is not [.., var last] || Math.Max(last.Sent, last.Received) >= last.Budget / 4,
+            cancellationToken
+        );
+
+    /// <summary>Reserves room for a whole message, because a partial one would waste the <see cref="Allowance"/>. Returns an error or null.</summary>
+    public RelayCapException? Reserve(int bytes)
+    {
+        lock (_gate)
+        {
+            if (!IsControlOnly && Allowance?.Validate(bytes, _usedAllowance + _reservedBytes) is { } error)
+            {
+                LacksRoom = true;
+                Notify();
+                return error;
+            }
+
+            _reservedBytes += bytes;
+            return null;
+        }
+    }
 
     /// <summary>Requests another circuit, because a relay may have failed without closing the current ones.</summary>
     public void MarkStalled() => Update(() => IsStalled = true);
@@ -307,7 +342,10 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
             }
         }
 
+        frame.LacksRoom = WantsToMove;
         circuit.Sent += SizeOf(frame.Data);
+        _usedAllowance += TrafficMeter.GetWireBytes(SizeOf(frame.Data));
+        _reservedBytes = Math.Max(0, _reservedBytes - frame.Data.Length);
         _bytesToAcknowledge = 0;
         Notify();
         return frame;
@@ -326,6 +364,8 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
         _hasNewFrames = true;
         IsStalled = false;
         circuit.Received += SizeOf(frame.Data);
+        _usedAllowance += TrafficMeter.GetWireBytes(SizeOf(frame.Data));
+        LacksRoom |= frame.LacksRoom && Allowance is not null && circuit == _circuits.LastOrDefault();
         var hasUnreadData = !frame.Data.IsEmpty && frame.Sequence >= _received;
         if (hasUnreadData && _arrived.TryAdd(frame.Sequence, frame.Data))
         {

@@ -200,7 +200,7 @@ internal sealed class CircuitTransport : ITransport
 
             if (request.HasType && RelayMessages.ParsePeerId(request.Peer) is { } source)
             {
-                return (RelayStatus.Ok, source, RelayLimit.FromWire(request.Limit));
+                return (RelayStatus.Ok, source, RelayLimit.FromWire(request.Limit, request.Allowance));
             }
 
             return (RelayStatus.MalformedMessage, null, default);

@@ -36,8 +36,20 @@ internal sealed class RelayBudget(long bytesPerDay, DailyBytes total)
     /// Returns whether a circuit may run without a limit. At least the last 10% of the budget and of each network's share is a reserve for control
     /// messages, so that peers can still meet and be refunded.
     /// </summary>
-    public bool AllowsUnlimited(IPAddress source, DateTimeOffset now) =>
-        Find(source, now) is { } account && account.Spent < DataShare && total.Get(now) < bytesPerDay - Math.Max(bytesPerDay / 10, Reserve);
+    public bool AllowsUnlimited(IPAddress source, DateTimeOffset now) => GetAllowance(source, now).Bytes > 0;
+
+    /// <summary>Returns the bytes that a source can spend before it reaches a reserve.</summary>
+    public RelayAllowance GetAllowance(IPAddress source, DateTimeOffset now)
+    {
+        if (Find(source, now) is not { } account)
+        {
+            return new(Bytes: 0, Share: 0);
+        }
+
+        var own = Math.Max(0, DataShare - account.Spent);
+        var shared = Math.Max(0, bytesPerDay - Math.Max(bytesPerDay / 10, Reserve) - total.Get(now));
+        return own < shared ? new(own, Share) : new(shared, Share: 0);
+    }
 
     /// <summary>
     /// Charges bytes to the budget. Returns how long to wait before forwarding them, or null if they exceed the budget or the source's share. The source then

@@ -46,7 +46,7 @@ internal static class RelayClient
                 throw new RelayRefusedException($"Relay {relay.RemotePeer} refused a circuit to {target}: {status}.", status);
             }
 
-            return (stream, RelayLimit.FromWire(response.Limit));
+            return (stream, RelayLimit.FromWire(response.Limit, response.Allowance));
         }
         catch
         {

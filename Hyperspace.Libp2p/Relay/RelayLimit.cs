@@ -9,8 +9,14 @@ public readonly record struct RelayLimit(TimeSpan Duration, ulong Bytes, bool Is
     /// <summary>Whether the circuit has a limit. Only protocols that opt in can run over a limited connection.</summary>
     public bool IsLimited => Duration > TimeSpan.Zero || Bytes > 0;
 
-    internal static RelayLimit FromWire(Wire.Limit? limit) =>
-        limit is null ? default : new RelayLimit(TimeSpan.FromSeconds(limit.Duration), limit.Data, limit.ControlOnly);
+    /// <summary>The relay's remaining budget for the circuit, or null if the relay states none.</summary>
+    internal RelayAllowance? Allowance { get; init; }
+
+    internal static RelayLimit FromWire(Wire.Limit? limit, Wire.Allowance? allowance = null)
+    {
+        limit ??= new();
+        return new(TimeSpan.FromSeconds(limit.Duration), limit.Data, limit.ControlOnly) { Allowance = RelayAllowance.FromWire(allowance) };
+    }
 
     /// <summary>Returns the protobuf form, or null if there are no limits.</summary>
     internal Wire.Limit? ToWire()

@@ -39,6 +39,7 @@ internal static class RelayMessages
             Type = HopMessage.Types.Type.Status,
             Status = (uint)status,
             Limit = limit.ToWire(),
+            Allowance = limit.Allowance?.ToWire(),
         };
 
     public static StopMessage CreateStopStatus(RelayStatus status) => new() { Type = StopMessage.Types.Type.Status, Status = (uint)status };

@@ -84,6 +84,8 @@ public sealed class RelayService
     // With a budget, only the reserve has limited circuits.
     private RelayLimit StrangerLimit => _options.CircuitLimit with { IsControlOnly = _budget is not null };
 
+    private DateTime Today => _time.GetUtcNow().UtcDateTime.Date;
+
     private bool IsOverCap => _switch.Traffic.Budget.State.IsServingPaused || _budget?.IsSpent(_time.GetUtcNow()) == true;
 
     /// <summary>Starts or stops offering the HOP protocol, and notifies connected peers. Open circuits are not affected.</summary>
@@ -252,8 +254,10 @@ public sealed class RelayService
             return;
         }
 
+        var day = Today;
         var limit = GetLimit(InvolvesMember(circuit), ip);
-        await using var stop = await OpenStopAsync(circuit, limit, cancellationToken).ConfigureAwait(false);
+        var announced = limit with { Allowance = GetAllowance(circuit, ip) };
+        await using var stop = await OpenStopAsync(circuit, announced, cancellationToken).ConfigureAwait(false);
         if (stop is null)
         {
             await RespondAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.ConnectionFailed), cancellationToken).ConfigureAwait(false);
@@ -262,7 +266,7 @@ public sealed class RelayService
 
         try
         {
-            await RespondAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.Ok, limit), cancellationToken).ConfigureAwait(false);
+            await RespondAsync(hop, RelayMessages.CreateHopStatus(RelayStatus.Ok, announced), cancellationToken).ConfigureAwait(false);
         }
         catch
         {
@@ -274,9 +278,20 @@ public sealed class RelayService
         var kind = InvolvesMember(circuit) ? TrafficKind.Exempt : TrafficKind.Served;
         hop.CountAs(account, kind);
         stop.CountAs(account, kind);
-        CircuitMeter meter = (bytes, token) => MeterAsync(circuit, ip, limit, bytes, token);
+        CircuitMeter meter = (bytes, token) => IsAllowanceOutdated() ? new(false) : MeterAsync(circuit, ip, limit, bytes, token);
         var end = await CircuitPipe.RunAsync(hop, stop, limit, _options.BufferSize, _time, meter, cancellationToken).ConfigureAwait(false);
         _logger.LogDebug("Circuit from {Source} to {Target} ended: {End}", circuit.Source, circuit.Target, end);
+
+        // The peers would keep to the old allowance. Their next circuit states the new one.
+        bool IsAllowanceOutdated() => announced.Allowance is not null && (Today != day || InvolvesMember(circuit));
+    }
+
+    private RelayAllowance? GetAllowance(Circuit circuit, IPAddress source)
+    {
+        lock (_gate)
+        {
+            return InvolvesMember(circuit) ? null : _budget?.GetAllowance(source, _time.GetUtcNow());
+        }
     }
 
     private bool InvolvesMember(Circuit circuit) => _options.IsMember(circuit.Source) || _options.IsMember(circuit.Target);
@@ -334,6 +349,7 @@ public sealed class RelayService
                 Type = StopMessage.Types.Type.Connect,
                 Peer = new Peer { Id = ByteString.CopyFrom(circuit.Source.Bytes.Span) },
                 Limit = limit.ToWire(),
+                Allowance = limit.Allowance?.ToWire(),
             };
             await RelayMessages.WriteAsync(stop, request, timeout.Token).ConfigureAwait(false);
             var response = await RelayMessages.ReadAsync(stop, StopMessage.Parser, timeout.Token).ConfigureAwait(false);

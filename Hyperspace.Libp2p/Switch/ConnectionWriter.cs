@@ -73,6 +73,7 @@ internal sealed class ConnectionWriter(PeerConnection connection, Lock gate, Yam
     {
         cancellationToken.ThrowIfCancellationRequested();
         var size = data.Length;
+        stream.SpendAllowance(size);
         var maxPending = data.Length < SliceBytes / 2 ? MaxPendingBytes : SliceBytes;
         var isCharged = false;
         for (var hasTurn = false; ; hasTurn = true)

@@ -31,6 +31,7 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     private ReaderState _reader;
     private bool _received;
     private int _reservedRelayBytes;
+    private int _reservedAllowance;
     private volatile RelayUse _relayUse;
 
     // The bytes exchanged with the caller at which its own relay cap is reached.
@@ -159,6 +160,11 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
                 $"Public relays carry at most {TrafficLimits.MaxCappedCalls} concurrent calls to a peer. Retry after a call has ended, or forward a port."
             );
         }
+
+        if (!State.Inbound)
+        {
+            ReserveAllowance(requestBytes);
+        }
     }
 
     public uint GetRelayRoom() => _connection.Limited ? (uint)Cap.GetRoom(Party with { IsOwnCall = true }) : 0;
@@ -167,6 +173,7 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
 
     public void ReserveRelayCap(int bytes)
     {
+        ReserveAllowance(bytes);
         if (!IsUnderRelayCap)
         {
             return;
@@ -194,12 +201,36 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
         return !IsControlOnly && Cap.Spend(Party, bytes - reserved);
     }
 
+    /// <summary>Counts a write toward the <see cref="Relay.RelayAllowance"/>, before its first byte is sent.</summary>
+    /// <exception cref="RelayCapException">The bytes do not fit.</exception>
+    public void SpendAllowance(int bytes)
+    {
+        ReserveAllowance(bytes);
+        _reservedAllowance -= bytes;
+    }
+
     /// <summary>Resets the stream, unless it can still carry an error to the remote caller, and returns the exception to throw.</summary>
     public RelayCapException FailAtRelayCap(bool isInsideWrite)
     {
         var failure = IsControlOnly
-            ? new RelayCapException($"The relay has spent its daily budget for calls. {RelayCap.Remedy}")
+            ? new RelayCapException($"The relay carries no more calls today. {_connection.Chain!.Allowance?.Cause} {RelayCap.Remedy}")
             : RelayCap.CreateError(_connection.IsWithStranger, State.Inbound);
+        return Fail(failure, isInsideWrite);
+    }
+
+    private void ReserveAllowance(int bytes)
+    {
+        var missing = Math.Max(0, bytes - _reservedAllowance);
+        if (_relayUse != RelayUse.Control && _connection.Chain?.Reserve(missing) is { } failure)
+        {
+            throw Fail(failure, isInsideWrite: false);
+        }
+
+        _reservedAllowance += missing;
+    }
+
+    private RelayCapException Fail(RelayCapException failure, bool isInsideWrite)
+    {
         _relayUse = RelayUse.Control;
         if (isInsideWrite || !State.Inbound)
         {

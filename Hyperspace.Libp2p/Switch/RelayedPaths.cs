@@ -118,7 +118,7 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
             var isWanted = !closed.IsCancellationRequested && (connection.IsUsable || connection.StreamCount > 0);
             if (isWanted && await TryDialAsync(connection.RemotePeer, SelectRelays(connection, chain, failures)).ConfigureAwait(false) is { } next)
             {
-                Continue(connection, next, age.TimedOut || chain.IsStalled ? ChainFrameKind.Replace : ChainFrameKind.Extend);
+                Continue(connection, next, age.TimedOut || chain.IsStalled || chain.LacksRoom ? ChainFrameKind.Replace : ChainFrameKind.Extend);
                 return next.Limit;
             }
 
@@ -135,7 +135,7 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
     {
         var all = GetRelayAddresses(connection.RemotePeer).ToList();
         var others = all.FindAll(address => GetRelay(address) != GetRelay(connection.RemoteAddress));
-        if (chain.IsControlOnly && failures == 0 && others.Count > 0)
+        if ((chain.IsControlOnly || chain.LacksRoom) && failures == 0 && others.Count > 0)
         {
             return [.. others];
         }

@@ -13,7 +13,7 @@ public enum RelayUse
     Call,
 }
 
-/// <summary>Thrown when a request or a response does not fit into the <see cref="RelayCap"/>.</summary>
+/// <summary>Thrown when a request or a response does not fit into the <see cref="RelayCap"/> or into a relay's remaining budget.</summary>
 public sealed class RelayCapException(string message) : IOException(message);
 
 /// <summary>The traffic of one request, which determines its part of the <see cref="RelayCap"/>.</summary>

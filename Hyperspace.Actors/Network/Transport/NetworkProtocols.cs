@@ -132,7 +132,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
         var known = connections.Find(peer)?.Addresses ?? [];
         if (path is null && known.Any(address => connections.GetLastDialFailure(address)?.Kind == DialFailureKind.RelayExhausted))
         {
-            return $"Cannot connect to {peer}. Its relay has spent its daily budget, or is busy. {RelayCap.Remedy}";
+            return $"Cannot connect to {peer}. Its relay is busy, or has spent its daily budget or this address's share of it. {RelayCap.Remedy}";
         }
 
         var advice = new ConnectivityAdvice(connections.Connectivity.Results, connections.ListenAddresses, options);

@@ -92,6 +92,43 @@ public class RelayBudgetTests
     }
 
     [Fact]
+    public async Task Allowance_is_stated_again_on_the_next_day()
+    {
+        var time = new FakeTimeProvider(Noon.AddHours(12).AddSeconds(-1));
+        await using var relay = (await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { DailyBudget = 4_000_000 }, time)).Peer;
+        await using var target = await RelayPeer.StartWithChainsAsync();
+        await using var dialer = await RelayPeer.StartWithChainsAsync();
+        await dialer.Switch.DialAsync(await target.ListenAtAsync(relay.Address));
+        await dialer.EchoAsync(target.PeerId, new byte[150_000]);
+
+        time.Advance(TimeSpan.FromSeconds(2));
+        await dialer.EchoAsync(target.PeerId, [1]);
+
+        // Yesterday's allowance had room for about 100 kB. Today's also pays for the unacknowledged segments, which are sent again.
+        var chain = target.ConnectionTo(dialer.PeerId).Chain!;
+        Assert.Null(chain.Reserve(200_000));
+        Assert.NotNull(chain.Reserve(200_000));
+    }
+
+    [Fact]
+    public async Task Connection_moves_to_another_relay_after_a_message_exceeds_the_allowance()
+    {
+        await using var small = (await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { DailyBudget = 4_000_000 })).Peer;
+        await using var large = (await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { DailyBudget = 400_000_000 })).Peer;
+        await using var target = await RelayPeer.StartWithChainsAsync();
+        await using var dialer = await RelayPeer.StartWithChainsAsync();
+        await dialer.Switch.DialAsync(await target.ListenAtAsync(small.Address));
+        dialer.Switch.AddAddresses(target.PeerId, [await target.ListenAtAsync(large.Address)]);
+        await dialer.EchoAsync(target.PeerId, [1]);
+        var chain = target.ConnectionTo(dialer.PeerId).Chain!;
+
+        Assert.NotNull(chain.Reserve(3_000_000));
+        await dialer.EchoAsync(target.PeerId, [1]);
+
+        await Eventually.TrueAsync(() => chain.Reserve(3_000_000) is null);
+    }
+
+    [Fact]
     public async Task Relay_with_a_spent_budget_refuses_the_reservations_of_strangers()
     {
         await using var relay = (await RelayPeer.StartRelayAsync(RelayPeer.HighLimits with { DailyBudget = 0 })).Peer;

@@ -111,22 +111,62 @@ public sealed class RelayLimitTests : VirtualTimeTest
         Assert.True(buyer.Get<Libp2pSwitch>().Traffic.RelayCap.Admits(isStranger: true));
     }
 
+    [Theory]
+    [InlineData(Product.Tool, true)]
+    [InlineData(Product.KeyedTool, true)]
+    [InlineData(Product.Tool, false)]
+    public async Task Result_above_a_volunteers_share_is_withheld_and_refunded_and_small_calls_pass(Product product, bool isPaid)
+    {
+        await StartAsync(resultBytes: 3_000_000, budget: 4_000_000);
+        _market.Release();
+        var before = RelayedBytes;
+
+        List<Order> orders = [await _market.BuyAsync(product, isPaid)];
+        _market.Result = "small";
+        for (var call = 0; call < 5; call++)
+        {
+            orders.Add(await _market.BuyAsync(Product.Tool));
+            Assert.Null(orders[^1].Error);
+        }
+
+        Assert.Matches("A message of 3 MB exceeds .* each address 500 kB a day", orders[0].Error);
+        Assert.InRange(RelayedBytes - before, 0, 100_000);
+        await AssertOnlyResultsArePaidAsync([.. orders]);
+    }
+
+    [Fact]
+    public async Task Concurrent_results_and_a_large_request_stay_within_a_volunteers_share()
+    {
+        await StartAsync(resultBytes: 250_000, budget: 4_000_000);
+        var buying = Task.WhenAll(Enumerable.Range(0, 3).Select(_ => _market.BuyAsync(Product.Tool)));
+        await Network.UntilAsync(() => _market.Started == 3);
+        _market.Release();
+
+        Assert.Single(await buying, order => order.Error is null);
+        await AssertOnlyResultsArePaidAsync(await buying);
+
+        // A model's prompt is a large request.
+        Assert.Contains("that the relay can still carry", (await _market.BuyAsync(Product.Model)).Error, StringComparison.Ordinal);
+        Assert.Equal(3, _market.Started);
+    }
+
     [Fact]
     public async Task Volunteer_sends_no_more_than_its_budget_and_the_lost_result_is_refunded_from_its_reserve()
     {
-        const int Share = 1_000_000;
-        await StartAsync(resultBytes: 300_000, Share * RelayServiceLimits.BudgetShares);
+        const int Budget = 1_000_000 * RelayServiceLimits.BudgetShares;
+        await StartAsync(resultBytes: 300_000, Budget);
         _market.Release();
         var delivered = await _market.BuyAsync(Product.Tool);
-        _market.Result = new('r', 3_000_000);
 
+        // Other addresses spend the budget after the relay has stated this circuit's allowance.
+        const int Spent = Budget - (2 * SwitchLimits.MaxCircuitWindow) - 100_000;
+        _market.Relay!.RelayTraffic!.Relayed.Spend(Spent, Spent, Network.Time.GetUtcNow());
         var lost = await _market.BuyAsync(Product.Tool);
 
-        // Each of the two peers can open circuits with its own share.
         Assert.Null(delivered.Error);
         Assert.Contains(RelayCap.Remedy, lost.Error, StringComparison.Ordinal);
-        Assert.InRange(RelayedBytes, Share / 2, 2 * Share);
-        Assert.Contains(RelayCap.Remedy, (await _market.BuyAsync(Product.Tool)).Error, StringComparison.Ordinal);
+        Assert.InRange(RelayedBytes, 300_000, Budget - Spent);
+        Assert.Contains("budget for all addresses", (await _market.BuyAsync(Product.Tool)).Error, StringComparison.Ordinal);
         Assert.Equal(2, _market.Started);
         await AssertOnlyResultsArePaidAsync(delivered, lost);
     }

@@ -17,8 +17,15 @@ export default async function (lab) {
     for (let call = 0; call < 3; call++) {
       const error = await trade.tryCall(3_000_000);
       console.log(`  the volunteer has sent ${(await sent()).bytes} bytes: ${error}`);
-      assert.match(error, /Forward a port/);
+      assert.match(error, /message of 3 MB exceeds.*each address 500 kB a day.*Forward a port/);
     }
+
+    for (let call = 0; call < 5; call++) await trade.call();
+
+    // Results that fit still end at the share.
+    let error;
+    for (let call = 0; call < 20 && !error; call++) error = await trade.tryCall(50_000);
+    assert.match(error, /each address 500 kB a day/);
 
     // Both shares, the data in flight when they ended, and the volunteer's own traffic with the two peers.
     assert.ok((await sent()).bytes < 2_500_000);

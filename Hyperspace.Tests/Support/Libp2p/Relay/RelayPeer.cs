@@ -12,6 +12,9 @@ internal static class RelayPeer
     /// <summary>Starts a peer that can dial and listen through relays and is not directly reachable.</summary>
     public static Task<TestSwitch> StartAsync() => StartAsync(isRelayOnly: true);
 
+    /// <summary>Starts a peer like <see cref="StartAsync()"/> whose connections continue across circuits.</summary>
+    public static Task<TestSwitch> StartWithChainsAsync() => StartAsync(isRelayOnly: true, TestSwitch.Echo);
+
     /// <summary>Starts a peer that also runs a relay service.</summary>
     public static async Task<(TestSwitch Peer, RelayService Service)> StartRelayAsync(RelayServiceOptions? options = null, TimeProvider? time = null)
     {
@@ -46,9 +49,9 @@ internal static class RelayPeer
     /// <summary>Returns the connection to a peer, and asserts that there is exactly one.</summary>
     internal static PeerConnection ConnectionTo(this TestSwitch from, PeerId to) => Assert.Single(from.Switch.GetConnections(to));
 
-    private static async Task<TestSwitch> StartAsync(bool isRelayOnly)
+    private static async Task<TestSwitch> StartAsync(bool isRelayOnly, string? neighborProtocol = null)
     {
-        var peer = await TestSwitch.StartAsync(o => isRelayOnly ? o with { ListenAddresses = [] } : o);
+        var peer = await TestSwitch.StartAsync(o => isRelayOnly ? o with { ListenAddresses = [], NeighborProtocol = neighborProtocol } : o);
         peer.Switch.UseRelays();
         peer.Switch.Handle(TestSwitch.Echo, TestSwitch.EchoAsync, 1000, runOnLimited: true);
         return peer;
