@@ -6,6 +6,9 @@ namespace Hyperspace.Host.Common;
 /// <param name="exitCode">The process exit code: 1 for a failure, 2 for a usage error.</param>
 internal sealed class CommandException(string message, string? code = null, int exitCode = 1) : Exception(message)
 {
+    /// <summary>The code of a command that Ctrl-C has ended.</summary>
+    public const string CanceledCode = "CANCELED";
+
     private const int UsageExitCode = 2;
 
     public string? Code { get; } = code;
@@ -14,6 +17,9 @@ internal sealed class CommandException(string message, string? code = null, int 
 
     /// <summary>The JSON-RPC error number, or null if the peer did not return this error.</summary>
     public int? JsonRpcCode { get; init; }
+
+    /// <summary>Creates the error for Ctrl-C. A command that can pay states in <paramref name="outcome"/> whether money moved.</summary>
+    public static CommandException Canceled(string outcome) => new($"The command was canceled. {outcome}", CanceledCode);
 
     /// <summary>Creates a usage error for an invalid value on the command line or in the environment.</summary>
     public static CommandException Usage(string message) => new(message, "USAGE", UsageExitCode);

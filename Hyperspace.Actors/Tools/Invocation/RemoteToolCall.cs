@@ -328,6 +328,12 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         var run = outcome is null
             ? ToolRunResult.Failure(error.Code, $"The provider accepted the payment, but the result was lost. {error.Message} {GetLostResultAdvice(purchase)}")
             : ToolRunResult.FromOutcome(outcome);
+        if (run.Error == ToolRunResult.Canceled.Error && Deadline.IsCancellationRequested)
+        {
+            // Only the caller knows whether it canceled the call or timed out.
+            run = ToolRunResult.Failure(ErrorCodes.Timeout, $"The tool was stopped. {TimedOut().Message}");
+        }
+
         if (!run.Ok && !payment.Refunded.IsZero)
         {
             run = run with { Error = $"{run.Error} {payment.Refunded} was refunded." };

@@ -26,10 +26,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
 
     /// <summary>The result of a run that its caller stopped.</summary>
     public static ToolRunResult Canceled { get; } =
-        Failure(
-            ErrorCodes.Timeout,
-            "The tool was stopped, because the call timed out or was canceled. To wait longer, make a new call with a higher timeoutMs."
-        );
+        Failure(ErrorCodes.Timeout, "The tool was stopped, because the call timed out or was canceled. To run it again, make a new call.");
 
     /// <summary>The state in which the call found the tool's backend.</summary>
     public BackendStatus Backend { get; init; }

@@ -10,24 +10,38 @@ internal static class ChannelCommand
     public static Command Create() =>
         new("channel", "Manage payment channels.")
         {
-            new ApiCommand<MicropaymentsChannelOpen>("open", "Open a channel to a payee.").With(r => r.Currency, r => r.Chain).Shows(PrintChannel),
+            new ApiCommand<MicropaymentsChannelOpen>("open", "Open a channel to a payee.").With(r => r.Currency, r => r.Chain).Runs(ChangeAsync),
             new ApiCommand<MicropaymentsChannelPay>("pay", "Send a payment over a channel. Exits with code 1 if the outcome of the payment is unknown.")
                 .With(r => r.Memo)
                 .Option(r => r.RequestId, "--request-id")
-                .Shows(PrintPayment, payment => payment.Outcome != "accepted"),
-            new ApiCommand<MicropaymentsChannelTopUp>("topup", "Add funds to a channel's deposit.").Shows(PrintChannel),
-            new ApiCommand<MicropaymentsChannelClose>("close", "Close a channel. An escrow refunds the unspent deposit. On credit, the debt remains.").Shows(
-                PrintChannel
+                .Runs(PayAsync),
+            new ApiCommand<MicropaymentsChannelTopUp>("topup", "Add funds to a channel's deposit.").Runs(ChangeAsync),
+            new ApiCommand<MicropaymentsChannelClose>("close", "Close a channel. An escrow refunds the unspent deposit. On credit, the debt remains.").Runs(
+                ChangeAsync
             ),
             new ApiCommand<MicropaymentsChannelList>("list", "List incoming and outgoing channels.").Shows(PrintChannels),
             new ApiCommand<MicropaymentsChannelGet>("get", "Show a channel's details.").Shows(PrintChannel),
         };
 
+    private static Task ChangeAsync(CommandContext cli, IRequest<Channel> request)
+    {
+        cli.OutcomeIfCanceled = "The peer may still move the deposit. Check 'hyperspace channel list' before you repeat the command.";
+        return cli.ShowAsync(request, PrintChannel);
+    }
+
+    private static Task PayAsync(CommandContext cli, MicropaymentsChannelPay request)
+    {
+        var id = request.RequestId ?? TransferClient.CreateId();
+        cli.OutcomeIfCanceled = $"The payment may still complete, and is not refunded. {GetRetryAdvice(id)}";
+        return cli.ShowAsync(request with { RequestId = id }, PrintPayment, payment => payment.Outcome != "accepted");
+    }
+
+    private static string GetRetryAdvice(string id) => $"To get the outcome, repeat the command with --request-id {id}. You will not be charged twice.";
+
     private static void PrintPayment(ChannelPayment payment)
     {
         Print.Fields(payment);
-        var remedy = $"To get the outcome, repeat the command with --request-id {payment.RequestId}. You will not be charged twice.";
-        Print.Notices(payment.Outcome == "accepted" ? null : $"The payee has not confirmed the payment. {remedy}");
+        Print.Notices(payment.Outcome == "accepted" ? null : $"The payee has not confirmed the payment. {GetRetryAdvice(payment.RequestId)}");
     }
 
     private static void PrintChannels(IReadOnlyList<Channel> channels) =>

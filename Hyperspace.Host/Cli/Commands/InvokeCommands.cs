@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
@@ -13,6 +14,8 @@ internal static class InvokeCommands
 {
     private const int MaxStrangerDescriptionLength = 200;
     private const string DefaultBudget = "0.1";
+    private const string NothingPaid = "Nothing was paid.";
+    private const int RefundTimeoutMs = 5000;
 
     public static Command Discover() =>
         new ApiCommand<ToolDiscover>("discover", "Find tools on this peer, in your circles and on the network. The query never leaves this peer.")
@@ -77,9 +80,30 @@ internal static class InvokeCommands
 
     private static async Task FetchAsync(CommandContext cli, MicropaymentsFetch request, DirectoryInfo? folder)
     {
-        var result = await cli.Api.CallInSessionAsync(request.SessionId, request.MaxPrice, id => cli.CallAsync(request with { SessionId = id }), cli.Token);
-        cli.ExitCode = result.Status is >= 200 and < 400 ? 0 : 1;
-        await cli.PrintAsync(result, _ => PrintResponse(result, folder));
+        cli.OutcomeIfCanceled = NothingPaid;
+        string? sessionId = null;
+        try
+        {
+            var result = await cli.Api.CallInSessionAsync(request.SessionId, request.MaxPrice, SendAsync, cli.Token);
+            cli.ExitCode = result.Status is >= 200 and < 400 ? 0 : 1;
+            await cli.PrintAsync(result, _ => PrintResponse(result, folder));
+        }
+        catch (OperationCanceledException) when (sessionId is not null)
+        {
+            // The peer continues the request, which can pay until its session has ended.
+            var session = await cli.Api.CallAsync(new StateGet(sessionId), CancellationToken.None);
+            throw CommandException.Canceled(
+                session is { EndedAt: not null, Budget: { Spent: 0, Reserved: 0 } }
+                    ? NothingPaid
+                    : $"The request continues, and a payment of up to {request.MaxPrice} USDC is not refunded. {GetCostAdvice(sessionId)}"
+            );
+        }
+
+        Task<Fetched> SendAsync(string id)
+        {
+            sessionId = id;
+            return cli.CallAsync(request with { SessionId = id });
+        }
     }
 
     private static async Task InvokeInSessionAsync(CommandContext cli, ToolInvoke request, string? budget, DirectoryInfo? folder)
@@ -89,6 +113,7 @@ internal static class InvokeCommands
             throw CommandException.Usage(error);
         }
 
+        cli.OutcomeIfCanceled = NothingPaid;
         var call = await cli.ResolveAsync(request with { Folder = LocalToolsOption.WorkingFolder });
         var result = await cli.Api.CallInSessionAsync(
             request.SessionId,
@@ -114,13 +139,48 @@ internal static class InvokeCommands
         var key = call.IdempotencyKey ?? $"{Contracts.Tools.ToolCommands.GeneratedKeyPrefix}{Guid.CreateVersion7():N}";
         var running = cli.Api.CallAsync(call with { IdempotencyKey = key }, CancellationToken.None);
         await ((Task)running).WaitAsync(cli.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!running.IsCompleted)
+        return running.IsCompleted ? await running : await CancelAsync(cli, call, key, running);
+    }
+
+    private static async Task<ToolResult> CancelAsync(CommandContext cli, ToolInvoke call, string key, Task<ToolResult> running)
+    {
+        await cli.Api.CallAsync(new ToolCancel(call.SessionId, key), CancellationToken.None);
+        ToolResult result;
+        try
         {
-            await cli.Api.CallAsync(new ToolCancel(call.SessionId, key), CancellationToken.None);
+            result = await running;
+            if (call.IdempotencyKey is not null && result is { Ok: false, Cost: > 0 })
+            {
+                // A call with the user's own key returns before the provider responds. Its repeat has the refund, and runs nothing.
+                result = await cli.Api.CallAsync(call with { TimeoutMs = RefundTimeoutMs }, CancellationToken.None);
+            }
+        }
+        catch (CommandException e) when (e.Code is ErrorCodes.Timeout or ErrorCodes.PaymentPending or ErrorCodes.PeerUnreachable or ErrorCodes.NotFound)
+        {
+            var session = await cli.Api.CallAsync(new StateGet(call.SessionId), CancellationToken.None);
+            throw CommandException.Canceled(
+                session.Budget is { Spent: 0, Reserved: 0 } ? NothingPaid : $"No refund has been confirmed. {GetCostAdvice(call.SessionId)}"
+            );
         }
 
-        return await running;
+        if (result.Ok)
+        {
+            Print.Notices("The call finished before it could be canceled, so nothing was refunded.");
+        }
+
+        var outcome = result switch
+        {
+            { Cost: > 0 } => $"{result.Cost} USDC was paid, and the provider has not refunded it. {GetCostAdvice(call.SessionId)}",
+            { Refunded: > 0 } => $"{result.Refunded} USDC was refunded.",
+            _ => NothingPaid,
+        };
+
+        // The API reports every stopped call as a timeout. Any other error ended the call before Ctrl-C did.
+        var isStopped = ErrorText.HasCode(result.Error, ErrorCodes.Timeout);
+        return isStopped ? result with { Error = ErrorText.Format(CommandException.CanceledCode, $"The call was canceled. {outcome}") } : result;
     }
+
+    private static string GetCostAdvice(string sessionId) => $"For the final cost, run 'hyperspace session get {sessionId}'.";
 
     private static void PrintTools(IReadOnlyList<Tool> tools) =>
         new Table<Tool>()
@@ -140,7 +200,8 @@ internal static class InvokeCommands
 
         ResultFiles.SaveBlocks(result.Blocks, folder);
         var error = result.Error is null ? null : CliErrorTranslator.FormatError(parsed, result.Error);
-        var outcome = result.Ok ? "ok" : "failed";
+        var failure = ErrorText.HasCode(result.Error, CommandException.CanceledCode) ? "canceled" : "failed";
+        var outcome = result.Ok ? "ok" : failure;
         Print.Notices(result.LeftOut, error);
         Print.Notices($"{outcome} in {result.DurationMs} ms, cost {result.Cost}");
     }

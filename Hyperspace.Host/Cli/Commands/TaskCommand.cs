@@ -63,7 +63,10 @@ internal static class TaskCommand
 
         async Task FollowAsync(CommandContext cli, IRequest<TaskResult> request, bool waits)
         {
+            cli.OutcomeIfCanceled = "The task may be running and spending its budget. Check 'hyperspace task list'.";
             var task = await cli.CallAsync(request);
+            cli.OutcomeIfCanceled =
+                $"The task keeps running, and can spend up to {task.Budget} USDC. To stop it, run 'hyperspace task cancel {ShortIds.ForTask(task.TaskId)}'.";
             if (waits)
             {
                 task = await WaitForCompletionAsync(cli.Api, task.TaskId, cli.Token);

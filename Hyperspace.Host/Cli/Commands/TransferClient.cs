@@ -70,7 +70,7 @@ internal sealed class TransferClient
         }
         catch (OperationCanceledException)
         {
-            throw new CommandException($"Stopped waiting. The transfer may still complete. Check {ListCommand} before you send again.");
+            throw CommandException.Canceled($"The transfer may still complete. Check {ListCommand} before you send again.");
         }
     }
 

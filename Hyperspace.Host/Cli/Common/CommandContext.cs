@@ -26,6 +26,9 @@ internal sealed class CommandContext(ParseResult parsed, CancellationToken token
     /// <summary>The exit code for a handler that returns normally.</summary>
     public int ExitCode { get; set; }
 
+    /// <summary>The state of the payment that Ctrl-C reports from now on, or null for a command that does not pay.</summary>
+    public string? OutcomeIfCanceled { get; set; }
+
     public T? Get<T>(Option<T> option) => parsed.GetValue(option);
 
     public T Get<T>(Argument<T> argument) => parsed.GetValue(argument)!;

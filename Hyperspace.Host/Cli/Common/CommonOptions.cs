@@ -4,6 +4,7 @@ using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Client;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Common;
 
@@ -12,6 +13,9 @@ namespace Hyperspace.Host.Cli.Common;
 /// </summary>
 internal static class CommonOptions
 {
+    // Shorter than the timeout after which CommandRunner exits without a message.
+    private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(17);
+
     public static Option<DirectoryInfo> Data { get; } =
         new("--data")
         {
@@ -53,8 +57,15 @@ internal static class CommonOptions
             async (parsed, cancellationToken) =>
             {
                 using var cli = new CommandContext(parsed, cancellationToken);
-                await handler(cli);
-                return cli.ExitCode;
+                try
+                {
+                    await WaitAsync(handler(cli), cli);
+                    return cli.ExitCode;
+                }
+                catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested && cli.OutcomeIfCanceled is { } outcome)
+                {
+                    throw CommandException.Canceled(outcome);
+                }
             }
         );
 
@@ -113,7 +124,26 @@ internal static class CommonOptions
             JsonRpcException => CommandException.Usage(e.Message),
             IOException or UnauthorizedAccessException => new($"{e.Message} Check the path and its permissions."),
             InvalidDataException or IdentityStoreException => new(e.Message),
-            OperationCanceledException when cancellationToken.IsCancellationRequested => new("The command was canceled before it completed."),
+            OperationCanceledException when cancellationToken.IsCancellationRequested => new(
+                "The command was canceled before it completed.",
+                CommandException.CanceledCode
+            ),
             _ => null,
         };
+
+    /// <summary>Waits for a handler. A canceled command that can pay must report even if its peer does not respond.</summary>
+    private static async Task WaitAsync(Task running, CommandContext cli)
+    {
+        await running.WaitAsync(cli.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (cli.OutcomeIfCanceled is not null)
+        {
+            await running.WaitAsync(CancelTimeout, RealTime.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!running.IsCompleted)
+            {
+                throw CommandException.Canceled("The peer has not confirmed that, so it may still pay. Check 'hyperspace ledger balances'.");
+            }
+        }
+
+        await running;
+    }
 }
