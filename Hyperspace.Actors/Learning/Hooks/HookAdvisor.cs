@@ -34,7 +34,7 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
         var calls = new CallObserver(outcomes, context.Observed);
         var recognized = await calls.RecognizeAsync(observed).ConfigureAwait(false);
         var session = Observe(context, recognized);
-        var isResult = observed is HookEvent.ToolFinished && !context.IsProbe;
+        var isResult = observed is HookEvent.ToolFinished;
         if (isResult)
         {
             await calls.RecordAsync(session.Errors).ConfigureAwait(false);
@@ -208,11 +208,6 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
     private HookSession Update(HookContext context, Func<HookSession, HookSession> transition)
     {
         var session = _sessions.Update(context.Id, transition);
-        if (context.IsProbe)
-        {
-            return session;
-        }
-
         foreach (var observation in session.Observations)
         {
             if (observation.Result == OutcomeResult.Used)

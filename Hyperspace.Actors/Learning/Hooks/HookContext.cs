@@ -13,9 +13,6 @@ public sealed record HookContext(string Id, string Session, string? Folder, Proj
     /// <summary>Whether a trigger may stop an action. Otherwise its lesson comes with the action's result.</summary>
     public required bool MayDeny { get; init; }
 
-    /// <summary>Whether the events come from a diagnosis, and so are no evidence about lessons.</summary>
-    public required bool IsProbe { get; init; }
-
     /// <summary>Whether the event's tool calls this peer.</summary>
     public required bool CallsPeer { get; init; }
 

@@ -1,10 +1,14 @@
+using System.Diagnostics;
 using System.Text.Json;
 using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Setup;
+using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.Hooks;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Demo;
@@ -78,7 +82,7 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         await PollAsync(c, new LessonsList(), page => page.Total > 0, "receive A's lesson");
         Report("lesson", $"A's agent records: {lesson.Text}");
         var data = Path.Combine(directory, c.Name);
-        if (SetupDiagnosis.CheckHookRequirements(data) is { } missing)
+        if (HookDiagnosis.CheckRequirements(data) is { } missing)
         {
             Report("skipped", missing.Problem);
             return;
@@ -91,8 +95,34 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
             ["tool_input"] = new { command = Mistake },
         };
         Dictionary<string, object> prompt = new() { ["hook_event_name"] = "UserPromptSubmit", ["prompt"] = "Reset the staging database with make reset-db." };
-        var isStopped = await SetupDiagnosis.ReachesHookAsync(data, [prompt, call], HookText.DenialHeading, cancellationToken);
+        var isStopped = await IsDeniedAsync(data, [prompt, call]);
         Report("stopped", $"C's agent is asked to run `{Mistake}`; its hook stops the command and shows A's lesson", isStopped);
+    }
+
+    /// <summary>Runs the hook with events of Claude Code, and returns whether it denies the last. Retries in new sessions while the peer warms up.</summary>
+    private async Task<bool> IsDeniedAsync(string data, Dictionary<string, object>[] events)
+    {
+        var command = HookCommand.GetArguments(data, ClaudeCodeAdapter.Id);
+        var started = RealTime.Clock.GetTimestamp();
+        while (RealTime.Clock.GetElapsedTime(started) < Timeout)
+        {
+            var session = Guid.NewGuid();
+            var output = "";
+            foreach (var fields in events)
+            {
+                var input = JsonSerializer.Serialize(new Dictionary<string, object>(fields) { ["session_id"] = session, ["cwd"] = data });
+                output = (await ChildProgram.RunAsync(new ProcessStartInfo(command[0], command.Skip(1)), input, cancellationToken)).Text;
+            }
+
+            if (output.Contains(HookText.DenialHeading, StringComparison.Ordinal))
+            {
+                return true;
+            }
+
+            await Task.Delay(PollInterval, RealTime.Clock, cancellationToken);
+        }
+
+        return false;
     }
 
     private async Task DeriveLessonAsync(DemoPeer a, DemoPeer c)

@@ -24,9 +24,6 @@ internal sealed record ClientPlan(
     /// <inheritdoc cref="ClientInstaller.AllowsReading"/>
     public bool AllowsReading { get; private init; }
 
-    /// <summary>Whether the client reaches this peer through the plugin, which uses the default data directory.</summary>
-    public bool UsesPlugin { get; private init; }
-
     /// <summary>Plans the changes for each client on this machine. One client's invalid file does not affect the others.</summary>
     public static List<ClientPlan> ForDetected(string data, bool allowsReading = false) =>
         [.. KnownClients.All.Where(client => client.IsDetected).Select(client => For(client, data, allowsReading))];
@@ -96,11 +93,7 @@ internal sealed record ClientPlan(
             var isOurs = IsSamePath(used, data);
             var server = current.WithDataDirectory(isOurs ? Path.GetFullPath(used) : data);
             var isConnected = isOurs && installer.PlanUninstall().Changed.Count > 0;
-            return new ClientPlan(client, server, isConnected, installer.PlanInstall(server).Changed)
-            {
-                AllowsReading = allowsReading,
-                UsesPlugin = IsSamePath(PeerLocation.DefaultDataDirectory, data) && HookFeature.HasPlugin(client),
-            };
+            return new ClientPlan(client, server, isConnected, installer.PlanInstall(server).Changed) { AllowsReading = allowsReading };
         }
         catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException)
         {

@@ -151,7 +151,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
 
     private async Task<(bool IsPeerBroken, bool IsSetupBroken)> DiagnoseAsync(ApiClient api)
     {
-        Print.Lines("\nChecking the peer, and sending a test lesson through the hook:");
+        Print.Lines("\nChecking the peer, and sending a test event through each hook:");
         var peer = await api.CallAsync(new NodeDiagnose(), cancellationToken);
         var diagnosis = await SetupDiagnosis.ExtendAsync(peer, data, isRunning: true, cancellationToken);
         DoctorCommand.PrintDiagnosis(diagnosis);

@@ -26,6 +26,12 @@ internal static class HookEndpoint
     /// <summary>The host name that distinguishes a hook's request from an API request.</summary>
     public const string HostName = "hyperspace.localhost";
 
+    /// <summary>The session of <c>hyperspace doctor</c>. The peer responds to its events with the data directory, and records nothing.</summary>
+    public const string ProbeSession = "hyperspace-probe";
+
+    /// <summary>The response to a <see cref="ProbeSession"/> if the peer or the agent has turned hooks off.</summary>
+    public const string ProbeOff = "off";
+
     private static readonly TimeSpan StartupTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>Handles the requests of hooks. Call this before the API's access checks are added.</summary>
@@ -47,6 +53,14 @@ internal static class HookEndpoint
         using var document = body is null ? null : Parse(body);
         var input = new HookInput(client, document?.RootElement ?? default);
         var mode = ReadMode(context.Request);
+        if (input.Session == ProbeSession)
+        {
+            var options = context.RequestServices.GetRequiredService<PeerOptions>();
+            var isOff = mode == HookMode.Off || options.Hooks == HookMode.Off;
+            await context.Response.WriteAsync(isOff ? ProbeOff : Uri.EscapeDataString(Path.GetFullPath(options.DataDirectory)), context.RequestAborted);
+            return;
+        }
+
         var parseStatus = document is null ? HttpStatusCode.BadRequest : HttpStatusCode.NoContent;
         context.Response.StatusCode = (int)(body is null ? status : parseStatus);
 

@@ -22,9 +22,6 @@ internal sealed class HookResponder(
     PeerOptions options
 )
 {
-    /// <summary>The prefix of the session IDs of <c>hyperspace doctor</c>, whose events are not evidence about lessons.</summary>
-    public const string ProbeSession = "hyperspace-probe-";
-
     /// <summary>Returns the reason to deny a requested tool, or the context to add after any other event. An empty string means no action.</summary>
     /// <param name="input">The hook's input.</param>
     /// <param name="observed">The input's event.</param>
@@ -42,7 +39,6 @@ internal sealed class HookResponder(
         var context = new HookContext(input.Context, input.Session, input.Folder, directory.GetRequestScope())
         {
             MayDeny = mode == HookMode.Deny && options.Hooks == HookMode.Deny,
-            IsProbe = input.Session.StartsWith(ProbeSession, StringComparison.Ordinal),
             CallsPeer = input.CallsPeer,
             CallsPerContext = input.Adapter.CallsPerContext,
             Notice = RequestScope.IsUnbound ? $"Hyperspace: {RequestScope.UnboundNotice}" : null,

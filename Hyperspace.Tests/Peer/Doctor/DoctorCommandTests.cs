@@ -9,9 +9,12 @@ public sealed class DoctorCommandTests(PeerProcessFixture peer) : IClassFixture<
     [Fact]
     public async Task Loopback_peer_without_peers_is_healthy_and_status_explains_its_reach()
     {
+        // The developer's own hooks reach another peer.
+        Dictionary<string, string> home = new() { ["HOME"] = peer.DataDirectory };
+
         // On a busy machine, an actor can miss a probe. ActorTreeTests checks single probes on virtual time.
         await Eventually.PollAsync(
-            () => Cli.RunAsync(null, "doctor", "--data", peer.DataDirectory),
+            () => Cli.RunAsync(home, "doctor", "--data", peer.DataDirectory),
             doctor => doctor.ExitCode == 0 && doctor.Output.StartsWith("healthy  parts, disk, permission, mcp", StringComparison.Ordinal)
         );
 

@@ -42,6 +42,9 @@ internal sealed partial class ClientLauncher(McpClientConfiguration client, stri
             _ => $"~/'{RelativePath}' {HookUrl} 2>/dev/null; exit 0",
         };
 
+    /// <summary>The program and arguments of a hook that no shell runs.</summary>
+    public IReadOnlyList<string> HookProgram => [.. Program, HookUrl];
+
     private string RelativePath => $"{Folder}/{name}{(client.User.IsWindows ? BatchSuffix : ".sh")}";
 
     private string HookUrl => HookCommand.Marker + client.Name;

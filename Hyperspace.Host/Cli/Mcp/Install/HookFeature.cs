@@ -34,6 +34,16 @@ internal static class HookFeature
         return File.ReadAllText(file).Contains("\"hyperspace@", StringComparison.Ordinal);
     }
 
+    /// <summary>Returns whether an agent's files contain a Hyperspace hook, for any data directory.</summary>
+    public static bool IsInstalled(AgentAdapter agent) =>
+        File.Exists(agent.HookFile) && File.ReadAllText(agent.HookFile).Contains(HookCommand.Marker, StringComparison.Ordinal);
+
+    /// <summary>Returns whether an agent has every hook, exactly as <see cref="Install"/> writes it.</summary>
+    public static bool IsCurrent(AgentAdapter agent, ClientLauncher launcher) =>
+        agent.HookTemplate is { } template
+            ? File.ReadAllText(agent.HookFile) == CreateScript(template, launcher.HookProgram)
+            : !SetHooks(new FileChanges().Edit(agent.HookFile), agent.Hooks, launcher.Hook);
+
     /// <summary>Adds or updates the hooks.</summary>
     public static void Install(AgentAdapter agent, ServerCommand server, ClientLauncher launcher, FileChanges changes)
     {
@@ -45,9 +55,8 @@ internal static class HookFeature
         }
 
         var command = launcher.Hook;
-        var arguments = launcher.Program.Append(HookCommand.Marker + agent.Name);
         var isChanged = agent.HookTemplate is { } template
-            ? ManagedFile.Write(agent.HookFile, CreateScript(template, arguments), changes)
+            ? ManagedFile.Write(agent.HookFile, CreateScript(template, launcher.HookProgram), changes)
             : SetHooks(changes.Edit(agent.HookFile), agent.Hooks, command);
         if (!isChanged)
         {

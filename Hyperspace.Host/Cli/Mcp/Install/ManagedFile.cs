@@ -39,5 +39,6 @@ internal static class ManagedFile
         }
     }
 
-    private static bool IsManaged(string text) => text.Contains(Marker, StringComparison.Ordinal);
+    /// <summary>Returns whether Hyperspace wrote a file's text.</summary>
+    public static bool IsManaged(string text) => text.Contains(Marker, StringComparison.Ordinal);
 }
