@@ -13,6 +13,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Host.Process;
 using Hyperspace.Tests.Micropayments.Charge;
+using Hyperspace.Tests.Network;
 using Hyperspace.Tests.Tools.Invocation;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -46,6 +47,7 @@ public sealed class PersistentActorTests : IDisposable
         var options = new PeerOptions
         {
             DataDirectory = _directory.FullName,
+            SettlementPeriod = TestNetwork.UnbrokenPeriod,
             Pay = new PayOptions { Listen = new IPEndPoint(IPAddress.Loopback, 0) },
             Chains =
             [
