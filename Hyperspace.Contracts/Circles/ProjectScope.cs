@@ -83,6 +83,9 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>The ID of the agent token whose limit applies to the request's payments, or null.</summary>
     public string? TokenId { get; init; }
 
+    /// <summary>The only task types whose lessons, runs and sessions the request may use, or null for all. A remote token names them.</summary>
+    public IReadOnlyList<string>? TaskTypes { get; init; }
+
     /// <summary>Whether the scope includes everything.</summary>
     public bool IsUnrestricted => Kind is ScopeKind.All or ScopeKind.Peer;
 
@@ -94,6 +97,9 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
 
     /// <summary>The audience of the scope's records that stay on this peer.</summary>
     public Audience Private => Audience.PrivateTo(Audience.Owner);
+
+    /// <summary>Returns whether a request in this scope may read and change the data of a task type.</summary>
+    public bool Allows(string taskType) => TaskTypes?.Contains(taskType) ?? true;
 
     /// <summary>Returns whether a request in this scope may see a record.</summary>
     /// <param name="audience">The record's audience.</param>
