@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Learning.Playbooks;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
@@ -32,13 +32,20 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     private IDisposable? _lessonSubscription;
     private IDisposable? _runSubscription;
 
-    public LearningActor(IActorRef taskTypes, IActorRef followed, IActorRef reflector, LearningServices services)
+    public LearningActor(
+        IActorRef taskTypes,
+        IActorRef followed,
+        IActorRef reflector,
+        TrajectoryServices services,
+        LessonView lessonView,
+        RunEntries runEntries
+    )
     {
         _followed = followed;
-        _exchange = services.Trajectories.Exchange;
-        _store = services.Trajectories.Store;
-        _access = services.Trajectories.Access;
-        _lessons = services.Lessons;
+        _exchange = services.Exchange;
+        _store = services.Store;
+        _access = services.Access;
+        _lessons = lessonView;
         Receive<ITaskTypeMessage>(message =>
         {
             if (!TrajectoryRules.IsTaskType(message.TaskType))
@@ -47,8 +54,8 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             }
             else if (message is TrajectoryCommands.Preview preview)
             {
-                var self = services.Trajectories.Identity.PeerId.ToString();
-                var now = services.Trajectories.Time.GetUtcNow();
+                var self = services.Identity.PeerId.ToString();
+                var now = services.Time.GetUtcNow();
                 Sender.Tell(TrajectoryMapper.Preview(preview.Run, _access, self, now).ToMessage());
             }
             else if (message is TrajectoryCommands.Reflect lessons && TrajectoryReference.FindId(lessons.Execution) is { } runId)
@@ -97,7 +104,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         Receive<UnfinishedTaskTypesFound>(found =>
         {
             // Loaded now, so that the first search need not wait.
-            services.RunEntries.UpdateAsync().LogFailure(_log, "index the runs");
+            runEntries.UpdateAsync().LogFailure(_log, "index the runs");
             foreach (var taskType in found.TaskTypes)
             {
                 taskTypes.Tell(new TaskTypeMessages.ResumeRuns(taskType));

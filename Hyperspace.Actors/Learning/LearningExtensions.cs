@@ -1,15 +1,14 @@
 using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Hosting;
-using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Exchange;
+using Hyperspace.Actors.Learning.Delivery.Contexts;
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Hooks;
-using Hyperspace.Actors.Learning.Observations;
-using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Reflection;
-using Hyperspace.Actors.Learning.Retrieval;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Network.Reputation;
@@ -38,73 +37,13 @@ public static class LearningExtensions
     /// Registers <see cref="ActorKeys.Learning"/> and the handler for <c>trajectories.body</c>. Call this method after the actor system is configured.
     /// Requires the peer's identity, network and directory, and a <see cref="PublicExchange"/> with <see cref="TaskTypeRecords.Kind"/>.
     /// </summary>
-    public static AkkaConfigurationBuilder WithLearning(this AkkaConfigurationBuilder builder)
-    {
-        // Created together with the first shard region. LearningActor uses it too.
-        LearningServices? services = null;
-        return builder
+    public static AkkaConfigurationBuilder WithLearning(this AkkaConfigurationBuilder builder) =>
+        builder
             .WithJournalFormat("hyperspace-learning", SerializerIds.Learning, LearningJournal.Format)
             .WithEntities<TaskTypes>(
                 Component.Learning,
                 "task-types",
-                (system, registry, resolver) =>
-                {
-                    var options = resolver.GetService<PeerOptions>();
-                    var identity = resolver.GetService<PeerIdentity>();
-                    var trust = resolver.GetService<ITrust>();
-                    var access = CreateAccess(resolver);
-                    var store = new TrajectoryStore(
-                        options.DataDirectory,
-                        identity.PeerId.ToString(),
-                        resolver.GetService<RecordExchange>(),
-                        options.Learning.Experience,
-                        access.Directory
-                    );
-                    system.CloseAfterTermination(store.Dispose);
-                    var rpc = resolver.GetService<IRpc>();
-                    var network = resolver.GetService<ISwitch>();
-                    var time = resolver.GetService<TimeProvider>();
-                    var bodies = new RunBodyService(identity.PeerId, rpc, network, store, time);
-                    rpc.Handle(RpcMethods.TrajectoriesBody, bodies.Serve);
-                    var exchange = resolver.GetService<PublicExchange>();
-                    var trajectories = new TrajectoryServices(identity, resolver.GetService<HybridClock>(), time, exchange, store, bodies, access)
-                    {
-                        SharedList = resolver.GetService<ISharedListEraser>(),
-                        Vectors = resolver.GetService<VectorStore>(),
-                    };
-                    var catalog = resolver.GetService<LessonCatalog>();
-                    var log = resolver.GetService<ILogger<LessonView>>();
-                    var lessons = new LessonView(
-                        identity.PeerId.ToString(),
-                        resolver.GetService<RecordStore>(),
-                        trajectories.Records,
-                        access.Directory,
-                        catalog,
-                        resolver.GetService<OutcomeLog>(),
-                        log
-                    );
-                    system.CloseAfterTermination(lessons.Dispose);
-                    var runEntries = new RunEntries(trajectories, catalog, log);
-                    catalog.SetUpdaters(lessons.WaitAsync, () => runEntries.UpdateAsync());
-                    var workingSets = system.StartChild(
-                        Component.Learning,
-                        ActorProps.Create(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)),
-                        "working-sets"
-                    );
-                    var ranker = new BulletRanker(trajectories.Vectors);
-                    services = new LearningServices(
-                        trajectories,
-                        options.Learning,
-                        lessons,
-                        resolver.GetService<LessonSelector>(),
-                        resolver.GetService<OutcomeLog>(),
-                        runEntries,
-                        workingSets,
-                        trust,
-                        ranker
-                    );
-                    return taskType => ActorProps.Create(() => new TaskTypeActor(taskType, services, registry));
-                },
+                StartTaskTypes,
                 EntityExtensions.CreateIdExtractor<ITaskTypeMessage>(message => message.TaskType)
             )
             .WithEntities<FollowedTaskTypes>(
@@ -117,24 +56,72 @@ public static class LearningExtensions
                         ),
                 _ => FollowedTaskTypesActor.EntityId
             )
-            .WithActors(
-                (system, registry, resolver) =>
-                {
-                    var taskTypes = registry.Get<TaskTypes>();
-                    var followed = registry.Get<FollowedTaskTypes>();
-                    var model = services!.Options.ReflectionModel is { } chosen ? ModelClients.CreateChatClient(chosen, resolver.GetService<IInference>) : null;
-                    var reflector = system.StartChild(Component.Learning, ActorProps.Create(() => new ReflectorActor(taskTypes, services, model)), "reflector");
-                    registry.Register<ReflectorActor>(reflector);
-                    registry.Register<ActorKeys.Learning>(
-                        system.StartChild(Component.Learning, ActorProps.Create(() => new LearningActor(taskTypes, followed, reflector, services!)), "learning")
-                    );
-                }
-            );
+            .WithActors(StartLearning);
+
+    private static Func<string, Props> StartTaskTypes(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
+    {
+        var runs = resolver.GetService<TrajectoryServices>();
+        system.CloseAfterTermination(runs.Store.Dispose);
+        resolver.GetService<IRpc>().Handle(RpcMethods.TrajectoriesBody, runs.Bodies.Serve);
+
+        var lessons = resolver.GetService<LessonView>();
+        system.CloseAfterTermination(lessons.Dispose);
+        var runEntries = resolver.GetService<RunEntries>();
+        resolver.GetService<LessonCatalog>().SetUpdaters(lessons.WaitAsync, () => runEntries.UpdateAsync());
+
+        var maxBytes = resolver.GetService<PeerOptions>().Learning.MemoryBudgetBytes;
+        var memoryBudget = system.StartChild(Component.Learning, ActorProps.Create(() => new MemoryBudgetActor(maxBytes)), "working-sets");
+        var outcomes = resolver.GetService<OutcomeLog>();
+        var ranker = new BulletRanker(runs.Vectors);
+        var playbooks = new PlaybookReader(lessons, resolver.GetService<LessonSelector>(), ranker, runs.Access, resolver.GetService<ITrust>());
+        return taskType =>
+        {
+            Func<IActorContext, TaskTypeChildren> startChildren = context =>
+                new(
+                    context,
+                    ActorProps.Create(() => new TrajectoryActor(taskType, runs, registry)),
+                    ActorProps.Create(() => new PlaybookCuratorActor(taskType, runs, lessons)),
+                    recorder => ActorProps.Create(() => new ContextActor(taskType, runs, outcomes, ranker, playbooks, recorder))
+                );
+            return ActorProps.Create(() => new TaskTypeActor(taskType, startChildren, memoryBudget, registry));
+        };
+    }
+
+    private static void StartLearning(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
+    {
+        var taskTypes = registry.Get<TaskTypes>();
+        var runs = resolver.GetService<TrajectoryServices>();
+        var options = resolver.GetService<PeerOptions>().Learning;
+        var model = options.ReflectionModel is { } chosen ? ModelClients.CreateChatClient(chosen, resolver.GetService<IInference>) : null;
+        var selector = resolver.GetService<LessonSelector>();
+        var reflector = system.StartChild(
+            Component.Learning,
+            ActorProps.Create(() => new ReflectorActor(taskTypes, runs.Records, runs.Access, selector, options, runs.Time, model)),
+            "reflector"
+        );
+        system.EventStream.Subscribe(reflector, typeof(IRunEvent));
+
+        var followed = registry.Get<FollowedTaskTypes>();
+        var lessons = resolver.GetService<LessonView>();
+        var runEntries = resolver.GetService<RunEntries>();
+        var learning = ActorProps.Create(() => new LearningActor(taskTypes, followed, reflector, runs, lessons, runEntries));
+        registry.Register<ActorKeys.Learning>(system.StartChild(Component.Learning, learning, "learning"));
     }
 
     /// <summary>Registers the catalog and its readers. Their constructors are internal, like the catalog, so the container needs factories.</summary>
     internal static IServiceCollection AddLessons(this IServiceCollection services)
     {
+        services.AddSingleton(CreateRunServices);
+        services.AddSingleton(s => new LessonView(
+            s.GetRequiredService<PeerIdentity>().PeerId.ToString(),
+            s.GetRequiredService<RecordStore>(),
+            s.GetRequiredService<RecordExchange>(),
+            Peers(s),
+            Catalog(s),
+            s.GetRequiredService<OutcomeLog>(),
+            s.GetRequiredService<ILogger<LessonView>>()
+        ));
+        services.AddSingleton(s => new RunEntries(s.GetRequiredService<TrajectoryServices>(), Catalog(s), s.GetRequiredService<ILogger<LessonView>>()));
         services.AddSingleton<LessonCatalog>();
         services.AddSingleton<ErrorLog>();
         services.AddSingleton<DeliveryLog>();
@@ -164,11 +151,22 @@ public static class LearningExtensions
         static RecallSearch Search(IServiceProvider provider) => provider.GetRequiredService<RecallSearch>();
     }
 
-    private static LearningAccess CreateAccess(IDependencyResolver resolver) =>
-        new(resolver.GetService<IPeerDirectory>(), resolver.GetService<PublicTools>(), resolver.GetService<PeerOptions>().Share)
+    private static TrajectoryServices CreateRunServices(IServiceProvider services)
+    {
+        var options = services.GetRequiredService<PeerOptions>();
+        var identity = services.GetRequiredService<PeerIdentity>();
+        var records = services.GetRequiredService<RecordExchange>();
+        var time = services.GetRequiredService<TimeProvider>();
+        var directory = services.GetRequiredService<IPeerDirectory>();
+        var access = new LearningAccess(directory, services.GetRequiredService<PublicTools>(), options.Share) { CanWrite = records.CanWrite };
+        var store = new TrajectoryStore(options.DataDirectory, identity.PeerId.ToString(), records, options.Learning.Experience, directory);
+        var bodies = new RunBodyService(identity.PeerId, services.GetRequiredService<IRpc>(), services.GetRequiredService<ISwitch>(), store, time);
+        return new(identity, services.GetRequiredService<HybridClock>(), time, services.GetRequiredService<PublicExchange>(), store, bodies, access)
         {
-            CanWrite = resolver.GetService<RecordExchange>().CanWrite,
+            SharedList = services.GetService<ISharedListEraser>(),
+            Vectors = services.GetService<VectorStore>(),
         };
+    }
 
     /// <summary>The registry key of the shard region that has one entity per task type.</summary>
     internal sealed class TaskTypes;

@@ -1,7 +1,7 @@
 using Akka.DependencyInjection;
 using Akka.Hosting;
-using Hyperspace.Actors.Learning.Exchange;
-using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Skills;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Search;

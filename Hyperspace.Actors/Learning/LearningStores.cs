@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Persistence;
 

@@ -2,8 +2,8 @@ using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Event;
 using Akka.Hosting;
-using Hyperspace.Actors.Learning.Playbooks;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
@@ -26,7 +26,7 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
 
     private readonly string _taskType;
-    private readonly LearningServices _services;
+    private readonly IActorRef _memoryBudget;
     private readonly TaskTypeChildren _children;
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
@@ -34,11 +34,11 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
     private long _bytes;
     private long _reportedBytes;
 
-    public TaskTypeActor(string taskType, LearningServices services, IReadOnlyActorRegistry registry)
+    public TaskTypeActor(string taskType, Func<IActorContext, TaskTypeChildren> startChildren, IActorRef memoryBudget, IReadOnlyActorRegistry registry)
     {
         _taskType = taskType;
-        _services = services;
-        _children = new TaskTypeChildren(Context, taskType, services, registry);
+        _memoryBudget = memoryBudget;
+        _children = startChildren(Context);
         Context.SetReceiveTimeout(IdleTimeout);
         Receive<TaskTypeMessages.ResumeRuns>(_ => { });
         Receive<ITaskTypeMessage>(Route);
@@ -77,8 +77,11 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
         var child = request switch
         {
             TrajectoryCommands.Retract retract when TrajectoryRules.IsTrajectoryId(retract.Id) => _children.Runs,
-            ILessonCommand or TrajectoryCommands.GetPlaybook or PlaybookMessages.WithdrawObsolete => _children.Playbook,
-            TrajectoryCommands.GetContext or TrajectoryCommands.Curriculum or TrajectoryCommands.Record { ContextId: not null } => _children.Contexts,
+            ILessonCommand or PlaybookMessages.WithdrawObsolete => _children.Playbook,
+            TrajectoryCommands.GetPlaybook
+            or TrajectoryCommands.GetContext
+            or TrajectoryCommands.Curriculum
+            or TrajectoryCommands.Record { ContextId: not null } => _children.Contexts,
             _ => _children.Runs,
         };
         child.Forward(request is TaskTypeMessages.CaughtUp caughtUp ? new TrajectoryMessages.Rank(caughtUp.Request) : request);
@@ -98,7 +101,7 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
         }
     }
 
-    private void ReportMemory() => _services.MemoryBudget.Tell(new MemoryBudgetActor.MemoryUsed(_reportedBytes = _bytes));
+    private void ReportMemory() => _memoryBudget.Tell(new MemoryBudgetActor.MemoryUsed(_reportedBytes = _bytes));
 
     private void Passivate()
     {

@@ -1,7 +1,5 @@
 using Akka.Actor;
-using Hyperspace.Actors.Learning.Contexts;
-using Hyperspace.Actors.Learning.Playbooks;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Engine;
 
 namespace Hyperspace.Actors.Learning;
@@ -15,13 +13,11 @@ internal sealed class TaskTypeChildren
     private bool _haveRunsStopped;
 
     /// <summary>Starts and watches the child actors of a task type. Their parent is the actor that owns <paramref name="context"/>.</summary>
-    public TaskTypeChildren(IActorContext context, string taskType, LearningServices services, Akka.Hosting.IReadOnlyActorRegistry registry)
+    public TaskTypeChildren(IActorContext context, Props runs, Props playbook, Func<IActorRef, Props> contexts)
     {
-        Runs = context.Watch(context.ActorOf(ActorProps.Create(() => new TrajectoryActor(taskType, services.Trajectories, registry)), "runs"));
-        var runs = Runs;
-        Playbook = context.Watch(context.ActorOf(ActorProps.Create(() => new PlaybookCuratorActor(taskType, services)), "playbook"));
-        var playbook = Playbook;
-        Contexts = context.Watch(context.ActorOf(ActorProps.Create(() => new ContextActor(taskType, services, runs, playbook)), "contexts"));
+        Runs = context.Watch(context.ActorOf(runs, "runs"));
+        Playbook = context.Watch(context.ActorOf(playbook, "playbook"));
+        Contexts = context.Watch(context.ActorOf(contexts(Runs), "contexts"));
     }
 
     /// <summary>The actor that holds the task type's runs in memory.</summary>

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Benchmarks.Lessons;

@@ -58,7 +58,7 @@ public static class RecallModes
 public sealed record LessonsList(
     string? TaskType = null,
     [MaxLength(LessonBounds.MaxProjectLength)] string? Project = null,
-    [AllowedValues("active", "pending", "replaced", "demoted", "withheld")] string? Status = null,
+    [AllowedValues("active", "pending", "candidate", "replaced", "demoted", "withheld")] string? Status = null,
     [Range(1, LessonBounds.MaxPageSize)] int Limit = 50,
     [Range(0, int.MaxValue)] int Offset = 0,
     [MaxLength(LessonBounds.MaxAudienceLength)] string? Audience = null,
@@ -151,27 +151,6 @@ public sealed record LessonTrigger(
 [Method("lessons.rate", Allow.Agent, ResultText.HasOrigin)]
 public sealed record LessonsRate([MaxLength(LessonBounds.MaxIdLength)] string Id, [AllowedValues("helpful", "wrong")] string Rating) : IRequest<Lesson>;
 
-/// <summary>Attaches a test on held-out tasks to a lesson, and sends the counts to the lesson's audience. It replaces this peer's earlier test.</summary>
-/// <param name="Id">The lesson's ID, or a unique prefix.</param>
-/// <param name="Tasks">The number of tasks. Each ran once with the lesson and once without it.</param>
-/// <param name="PassedWith">The number of tasks that passed with the lesson.</param>
-/// <param name="PassedWithout">The number of tasks that passed without the lesson.</param>
-[Method("lessons.recordTest", Allow.Owner, ResultText.HasOrigin), Repeatable]
-public sealed record LessonsRecordTest(
-    [MaxLength(LessonBounds.MaxIdLength)] string Id,
-    [Range(1, LessonBounds.MaxTestTasks)] int Tasks,
-    [Range(0, LessonBounds.MaxTestTasks)] int PassedWith,
-    [Range(0, LessonBounds.MaxTestTasks)] int PassedWithout
-) : IRequest<Lesson>;
-
-/// <summary>One person's test of a lesson on held-out tasks, as that person's peer reported it.</summary>
-/// <param name="PeerId">The peer's ID.</param>
-/// <param name="Name">The peer's display name, or null if it is unknown.</param>
-/// <param name="Tasks">The number of tasks.</param>
-/// <param name="PassedWith">The number of tasks that passed with the lesson.</param>
-/// <param name="PassedWithout">The number of tasks that passed without the lesson.</param>
-public sealed record PeerTest(string PeerId, string? Name, int Tasks, int PassedWith, int PassedWithout);
-
 /// <summary>Deletes a lesson. This peer's own lesson is retracted from its audience. Any other lesson is hidden on this peer only.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
 [Method("lessons.delete", Allow.Agent | Allow.Dashboard, ResultText.Trusted)]
@@ -198,13 +177,15 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="CreatedAt">The time at which the lesson was recorded, by the author's clock.</param>
 /// <param name="Project">The repository in which the lesson was learned, or null if it is unknown.</param>
 /// <param name="Audience">The lesson's audience: "private", "public" or a circle's name.</param>
-/// <param name="Status">"active", "pending" (this peer's lesson awaits review), "replaced", "demoted" (outvoted) or "withheld" (by observations).</param>
+/// <param name="Status">
+/// "active", "pending" (this peer's lesson awaits review), "candidate" (awaits its check), "replaced", "demoted" (outvoted) or "withheld" (awaits a person, or
+/// keeps failing).
+/// </param>
 /// <param name="ReplacedBy">The ID of the lesson that replaces this lesson, or null if there is none.</param>
 /// <param name="Generated">Whether the lesson was derived from runs.</param>
 /// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
 /// <param name="ToolChanged">Whether the definition of one of those tools has changed since the lesson was recorded.</param>
 /// <param name="Ratings">The latest rating of each person who used the lesson, except its authors.</param>
-/// <param name="Tests">The tests of the lesson on held-out tasks, one for each person.</param>
 /// <param name="Redacted">A message for the author that lists the redactions that this call made. Absent if there are none.</param>
 /// <param name="Disputed">Whether the lesson ranks last because it was rated as wrong.</param>
 /// <param name="Delivery">
@@ -215,7 +196,7 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="Evidence">The observations of about the last 90 days, on this peer and in the lesson's circle.</param>
 /// <param name="Trend">The frequency of the error that the lesson quotes. Absent if the error has not occurred in any session.</param>
 /// <param name="Sources">The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get.</param>
-/// <param name="WithheldReason">The reason for the status "withheld", or null.</param>
+/// <param name="WithheldReason">The reason for the status "withheld" or "candidate", or null.</param>
 /// <param name="Conflicts">The unresolved conflicts. Replace the earlier lesson, or confirm or delete this one. Null in search results.</param>
 /// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
 /// <param name="HeldFor">The audience that receives this private lesson once a person approves it, or null if it is not held.</param>
@@ -238,7 +219,6 @@ public sealed record Lesson(
     IReadOnlyList<string> Tools,
     bool ToolChanged,
     IReadOnlyList<PeerRating> Ratings,
-    IReadOnlyList<PeerTest> Tests,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null,
     bool Disputed = false,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Delivery = null,
@@ -316,7 +296,6 @@ internal static class LessonBounds
     public const int MaxKinds = 3;
     public const int MaxPageSize = 1000;
     public const int MaxPhrases = 8;
-    public const int MaxTestTasks = 10_000;
     public const int MaxTokenBudget = 100_000;
     public const int MaxTools = 32;
     public const int MaxTriggerExceptions = 32;

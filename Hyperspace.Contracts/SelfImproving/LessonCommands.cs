@@ -49,9 +49,6 @@ public static class LessonCommands
     /// <summary>Resolves a lesson's conflicts with earlier lessons by keeping all of them. Replies with <see cref="BulletView"/>.</summary>
     public sealed record Confirm(string TaskType, string Id) : ScopedCommand, ILessonCommand;
 
-    /// <summary>Reports how many of the same tasks passed with and without a lesson. Replies with <see cref="BulletView"/>.</summary>
-    public sealed record RecordTest(string TaskType, string Id, int Tasks, int With, int Without) : ScopedCommand, ILessonCommand;
-
     /// <summary>Retracts this peer's lesson, or hides any other lesson on this peer. Replies with <see cref="Retracted"/>.</summary>
     public sealed record Delete(string TaskType, string Id) : ScopedCommand, ILessonCommand;
 

@@ -273,9 +273,6 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// <summary>Whether no other member has confirmed the lesson yet. Set only in the reply to a command that sends the lesson to a circle.</summary>
     public bool? IsWaiting { get; init; }
 
-    /// <summary>Whether the lesson ranks last: most of its ratings say that it is wrong, or the user wrote it and rated it as wrong.</summary>
-    public bool IsDisputed { get; init; }
-
     /// <summary>
     /// The time at which this playbook entry was first learned. The value is the timestamp of the oldest stored record that supports the entry, according to
     /// the clock of the peer that signed that record.
@@ -309,26 +306,20 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// <summary>The actions before which the lesson applies: the declared triggers, or else those of "Never run `X`" in its text.</summary>
     public IReadOnlyList<LessonTrigger> Before { get; init; } = [];
 
-    /// <summary>Whether a person in the lesson's audience has confirmed the lesson.</summary>
-    public bool IsConfirmedByPerson { get; init; }
-
     /// <summary>Phrases that name the task or symptom to which the lesson applies. They are searched, but not shown to agents.</summary>
     public IReadOnlyList<string> AppliesWhen { get; init; } = [];
 
     /// <summary>Whether the lesson was derived from runs instead of being reported by an agent or a person.</summary>
     public bool IsGenerated { get; init; }
 
-    /// <summary>Whether the lesson is in use, awaits review, was replaced or was demoted.</summary>
-    public LessonStatus Status { get; init; }
+    /// <summary>The lesson's place in its life cycle, and the reasons for it.</summary>
+    public LessonStage Stage { get; init; }
 
-    /// <summary>Whether agents receive the lesson. Only its author has a pending lesson, and the author's agents need it immediately.</summary>
-    public bool IsDelivered => Status is LessonStatus.Active or LessonStatus.Pending;
+    /// <summary>The votes and observations about the lesson.</summary>
+    public BulletEvidence Evidence { get; init; } = BulletEvidence.None;
 
-    /// <summary>The reason for the status <see cref="LessonStatus.Withheld"/>, or null.</summary>
-    public string? WithheldReason { get; init; }
-
-    /// <summary>Whether a person has confirmed that the lesson does not contradict earlier lessons.</summary>
-    public bool IsCompatible { get; init; }
+    /// <summary>Whether agents receive the lesson.</summary>
+    public bool IsDelivered => Stage.Kind == StageKind.Active;
 
     /// <summary>The tracked paths that the lesson names, relative to its project's working tree.</summary>
     public IReadOnlyList<string> Files { get; init; } = [];
@@ -336,24 +327,14 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// <summary>The ID of the lesson that replaces this lesson, or null if there is none.</summary>
     public string? ReplacedBy { get; init; }
 
-    /// <summary>The ratings of the lesson, one for each person who is not one of its authors.</summary>
-    public IReadOnlyList<LessonRating> Ratings { get; init; } = [];
-
-    /// <summary>The tests of the lesson on held-out tasks, one for each person.</summary>
-    public IReadOnlyList<LessonTest> Tests { get; init; } = [];
-
-    /// <summary>The observations about the lesson's error and about the actions that it stopped.</summary>
-    public LessonEffect Observed { get; init; }
-
-    /// <summary>The number of other peers that reported the same lesson.</summary>
-    public int Confirmations { get; init; }
-
     /// <summary>The earliest report of the lesson in each audience, if the same text was reported in several audiences. Otherwise empty.</summary>
     public IReadOnlyList<LessonOrigin> Origins { get; init; } = [];
 
-    /// <summary>Returns the lesson as withheld, unless the reason is null or agents do not receive the lesson anyway.</summary>
-    public BulletView Withhold(string? reason) =>
-        reason is not null && IsDelivered ? this with { Status = LessonStatus.Withheld, WithheldReason = reason } : this;
+    /// <inheritdoc cref="LessonStage.Because"/>
+    public BulletView Because(StageReasons reason, string? explanation = null) => this with { Stage = Stage.Because(reason, explanation) };
+
+    /// <summary>Returns the audiences in which the lesson was reported.</summary>
+    public List<Audience> GetAudiences() => [.. Origins.Select(origin => origin.Audience).DefaultIfEmpty(Audience)];
 
     /// <summary>Returns the lesson as a scope may see it, or null if it was reported only outside the scope.</summary>
     public BulletView? In(ProjectScope scope)
@@ -380,10 +361,8 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
             Tools = [],
             AppliesWhen = [],
             Sources = [],
-            Ratings = [],
             Files = origin.Project == Project ? Files : [],
-            Tests = [],
-            Confirmations = 0,
+            Evidence = Evidence with { Ratings = [], Confirmations = 0 },
         };
 }
 
@@ -394,23 +373,26 @@ public sealed record LessonOrigin(Audience Audience, string Author, string? Proj
     public IReadOnlyList<LessonTrigger> Before { get; init; } = [];
 }
 
-/// <summary>The state of a lesson.</summary>
-public enum LessonStatus
+/// <summary>The votes and observations about a lesson.</summary>
+public sealed record BulletEvidence
 {
-    /// <summary>The lesson is delivered to agents.</summary>
-    Active,
+    /// <summary>The evidence of a lesson that nobody has used yet.</summary>
+    public static BulletEvidence None { get; } = new();
 
-    /// <summary>The lesson's circle requires review, and no admin has approved the lesson yet.</summary>
-    Pending,
+    /// <summary>The ratings of the lesson, one for each person who is not one of its authors.</summary>
+    public IReadOnlyList<LessonRating> Ratings { get; init; } = [];
 
-    /// <summary>A newer lesson replaces this lesson.</summary>
-    Replaced,
+    /// <summary>The observations about the lesson's error and about the actions that it stopped.</summary>
+    public LessonEffect Observed { get; init; }
 
-    /// <summary>Several people, and most voters, rated the lesson as wrong. It stays listed, but agents do not receive it.</summary>
-    Demoted,
+    /// <summary>The number of other peers that reported the same lesson.</summary>
+    public int Confirmations { get; init; }
 
-    /// <summary>The lesson keeps failing, or the checkout lacks its files. It stays listed, but agents do not receive it.</summary>
-    Withheld,
+    /// <summary>Whether a person has confirmed that the lesson does not contradict earlier lessons.</summary>
+    public bool IsCompatible { get; init; }
+
+    /// <summary>Whether a person in the lesson's audience has confirmed the lesson.</summary>
+    public bool IsConfirmedByPerson { get; init; }
 }
 
 /// <summary>A network tool that a lesson is about.</summary>
@@ -420,9 +402,6 @@ public sealed record LessonTool(string Id, string DefinitionHash);
 
 /// <summary>One person's latest rating of a lesson. One of the two numbers is 1, and the other is 0.</summary>
 public sealed record LessonRating(string PeerId, ulong Helpful, ulong Wrong);
-
-/// <summary>The number of tasks on which a peer tested a lesson, and the numbers that passed with and without the lesson.</summary>
-public sealed record LessonTest(string PeerId, int Tasks, int With, int Without);
 
 /// <summary>The playbook entries that were added or reinforced after a run was analyzed.</summary>
 public sealed record BulletsReflected(IReadOnlyList<BulletView> Bullets, Audience Audience, string? Redacted = null)

@@ -54,11 +54,12 @@ public partial class ArchitectureTests
     private static readonly Dictionary<string, string[]> Layers = new()
     {
         ["Hyperspace.Actors"] = [.. Infrastructure, .. PrimitiveDependencies.Keys],
+        ["Hyperspace.Actors.Learning"] = ["Runs", "Evidence", "Lessons", "Delivery", "Reflection", "Hooks", "Skills"],
         ["Hyperspace.Host"] = ["Common", "CodingAgents", "Api", "Endpoints", "Process", "Cli"],
     };
 
     // The subfolders of these primitives still depend on each other in a cycle. Entries may only be removed.
-    private static readonly string[] FoldersWithCycles = ["Hyperspace.Actors.Learning", "Hyperspace.Actors.Matrix", "Hyperspace.Actors.Memory"];
+    private static readonly string[] FoldersWithCycles = ["Hyperspace.Actors.Matrix", "Hyperspace.Actors.Memory"];
 
     // This code runs outside a peer, or waits for a disk, a database or another program. BannedSymbols.txt bans every other way to read the system clock.
     private static readonly string[] RealTimeUsers =
@@ -129,6 +130,7 @@ public partial class ArchitectureTests
 
     [Theory]
     [InlineData("Hyperspace.Actors")]
+    [InlineData("Hyperspace.Actors.Learning")]
     [InlineData("Hyperspace.Host")]
     public void Folders_depend_only_on_lower_layers(string project)
     {
@@ -149,7 +151,7 @@ public partial class ArchitectureTests
     public void Subfolders_have_no_dependency_cycles()
     {
         var cyclic = Layers.Keys.SelectMany(FolderAndDescendants).Where(folder => HasCycle(DependenciesWithin(folder)));
-        Assert.Equal(FoldersWithCycles, cyclic.Order(StringComparer.Ordinal));
+        Assert.Equal(FoldersWithCycles, cyclic.Distinct().Order(StringComparer.Ordinal));
     }
 
     [Fact]

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
@@ -34,7 +34,7 @@ internal enum Caveats
     Overridden = 64,
 }
 
-/// <summary>The lessons that an occasion may deliver. No occasion delivers a replaced, demoted or withheld lesson.</summary>
+/// <summary>The lessons that an occasion may deliver. Every occasion delivers only active lessons.</summary>
 /// <param name="Accepted">The caveats that a delivered lesson may have.</param>
 /// <param name="MaxLessons">The maximum number of lessons.</param>
 /// <param name="MaxTokens">The maximum size of the lessons with their headers.</param>
@@ -64,14 +64,14 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
     /// <summary>Returns the caveats of a lesson for a reader in a scope, or in the lesson's own project if the scope is null.</summary>
     public static Caveats GetCaveats(BulletView lesson, ProjectScope? scope)
     {
-        var isVouchedFor = lesson.Origin == TextOrigin.Person || lesson.IsConfirmedByPerson;
+        var isVouchedFor = lesson.Origin == TextOrigin.Person || lesson.Evidence.IsConfirmedByPerson;
         return When(lesson is { Origin: >= TextOrigin.Stranger } or { HeldFor: not null, Audience.IsPrivate: true }, Held)
             | When(lesson.Origin == TextOrigin.Web, Web)
-            | When(lesson.Status == LessonStatus.Pending, Unreviewed)
-            | When(lesson.IsDisputed, Disputed)
+            | When(lesson.Stage.Has(StageReasons.AwaitsReview), Unreviewed)
+            | When(lesson.Stage.Has(StageReasons.Disputed), Disputed)
             | When(lesson.IsGenerated, Generated)
             | When(lesson.Project is not null && scope?.IsInProject(lesson.Project) == false, OtherProject)
-            | When(lesson.Observed.IsOverridden && !isVouchedFor, Overridden);
+            | When(lesson.Evidence.Observed.IsOverridden && !isVouchedFor, Overridden);
 
         static Caveats When(bool applies, Caveats caveat) => applies ? caveat : None;
     }

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
-using Hyperspace.Actors.Learning.Catalog;
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Lessons.Triggers;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Delivery;

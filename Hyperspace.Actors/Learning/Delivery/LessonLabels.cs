@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
 
@@ -27,7 +27,8 @@ public static class LessonLabels
             { Before.Count: 0 } => "It stops nothing, because it has no trigger.",
             { IsGenerated: true } => $"It stops nothing, because it was derived from runs. It is advice about {actions}.",
             _ when (caveats & (Caveats.Held | Caveats.Web)) != 0 => $"It stops nothing until a person approves it. Its trigger is {actions}.",
-            { IsDelivered: false } or { IsDisputed: true } => $"It stops nothing, because it is out of use or rated wrong. Its trigger is {actions}.",
+            _ when !lesson.IsDelivered || lesson.Stage.Has(StageReasons.Disputed) =>
+                $"It stops nothing, because it is out of use or rated wrong. Its trigger is {actions}.",
             _ when caveats.HasFlag(Caveats.Overridden) =>
                 $"It stops nothing until a person confirms it, because agents mostly overrode it. It is advice after {actions}.",
             _ => $"It stops an agent once before {actions}.",

@@ -1,7 +1,6 @@
-using Hyperspace.Actors.Learning.Catalog;
-using Hyperspace.Actors.Learning.Contexts;
-using Hyperspace.Actors.Learning.Retrieval;
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Lessons.Triggers;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Circles;
@@ -110,11 +109,11 @@ public sealed class LessonSelector
 
     private static IEnumerable<LessonEntry> BestFirst(IEnumerable<LessonEntry> lessons) =>
         lessons
-            .OrderBy(entry => entry.Lesson.IsDisputed)
+            .OrderBy(entry => entry.Lesson.Stage.Has(StageReasons.Disputed))
             .ThenBy(entry => entry.Lesson.IsGenerated)
             .ThenByDescending(entry => entry.Lesson.Score)
             .ThenByDescending(entry => entry.Lesson.Helpful)
-            .ThenByDescending(entry => entry.Lesson.Confirmations)
+            .ThenByDescending(entry => entry.Lesson.Evidence.Confirmations)
             .ThenByDescending(entry => entry.CreatedAt)
             .ThenBy(entry => entry.Id, StringComparer.Ordinal);
 
@@ -153,7 +152,12 @@ public sealed class LessonSelector
         // A search also finds a lesson through the run in which it was learned.
         await _catalog.WaitUntilCurrentAsync().ConfigureAwait(false);
         var hits = await _search.SearchAsync(text, Restrict(options with { IncludesRuns = false }, reader, rule)).ConfigureAwait(false);
-        return from hit in hits let entry = (LessonEntry)hit.Entry! select entry with { Lesson = entry.Lesson with { Confirmations = hit.Confirmations } };
+        return from hit in hits
+            let entry = (LessonEntry)hit.Entry!
+            select entry with
+            {
+                Lesson = entry.Lesson with { Evidence = entry.Lesson.Evidence with { Confirmations = hit.Confirmations } },
+            };
     }
 
     // The index also has the triggers that other circles gave the same text.

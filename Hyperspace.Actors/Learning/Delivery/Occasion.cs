@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Lessons.Triggers;
 
 namespace Hyperspace.Actors.Learning.Delivery;
 

@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Learning.Catalog;
-using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
@@ -22,24 +22,27 @@ internal sealed class OpeningRanking(ProjectScope scope, IReadOnlySet<string> re
 
     /// <summary>Orders lessons by their value. Among equals the oldest comes first, so that new lessons cannot push out a standing rule.</summary>
     public IEnumerable<LessonEntry> Order(IEnumerable<LessonEntry> lessons) =>
-        lessons.OrderByDescending(entry => GetValue(entry.Lesson)).ThenByDescending(entry => entry.Lesson.Confirmations).ThenBy(entry => entry.CreatedAt);
+        lessons
+            .OrderByDescending(entry => GetValue(entry.Lesson))
+            .ThenByDescending(entry => entry.Lesson.Evidence.Confirmations)
+            .ThenBy(entry => entry.CreatedAt);
 
     /// <summary>Returns whether a lesson deserves space that is scarce. A lesson about an action or a rare error can wait for it.</summary>
     public bool DeservesPlace(BulletView lesson) =>
         IsRecurring(lesson) || (!StopsActions(lesson) && (HasSupport(lesson) || !FailureText.HasErrorWord(lesson.Text)));
 
-    private static bool IsRecurring(BulletView lesson) => lesson.Observed.Recurrences >= MinRecurrences;
+    private static bool IsRecurring(BulletView lesson) => lesson.Evidence.Observed.Recurrences >= MinRecurrences;
 
     private static bool StopsActions(BulletView lesson) => lesson is { Before.Count: > 0, Origin: < TextOrigin.Web };
 
     private bool HasSupport(BulletView lesson) =>
-        related.Contains(lesson.Id) || lesson.Helpful > lesson.Harmful || lesson.Confirmations > 0 || lesson.IsConfirmedByPerson;
+        related.Contains(lesson.Id) || lesson.Helpful > lesson.Harmful || lesson.Evidence.Confirmations > 0 || lesson.Evidence.IsConfirmedByPerson;
 
     private double GetValue(BulletView lesson) =>
         lesson.Score
-        + (IsRecurring(lesson) ? Math.Log2(lesson.Observed.Recurrences) : 0)
+        + (IsRecurring(lesson) ? Math.Log2(lesson.Evidence.Observed.Recurrences) : 0)
         + (lesson.Location.Length > 0 ? scope.GetNearness(lesson.Location) : 0)
         + (related.Contains(lesson.Id) ? RelatedBonus : 0)
-        + (lesson.Origin == TextOrigin.Person || lesson.IsConfirmedByPerson ? PersonBonus : 0)
+        + (lesson.Origin == TextOrigin.Person || lesson.Evidence.IsConfirmedByPerson ? PersonBonus : 0)
         - (lesson.Source.Length > 0 ? ImportPenalty : 0);
 }

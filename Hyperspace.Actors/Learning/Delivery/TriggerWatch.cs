@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Lessons.Triggers;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.SelfImproving;
 

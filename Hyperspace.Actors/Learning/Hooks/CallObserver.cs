@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Learning.Catalog;
-using Hyperspace.Actors.Learning.Observations;
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Evidence;
 
 namespace Hyperspace.Actors.Learning.Hooks;
 

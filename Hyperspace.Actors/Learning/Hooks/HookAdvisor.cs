@@ -1,7 +1,6 @@
-using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Observations;
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Lessons.Triggers;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Observations;
+using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Learning.Hooks;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Observations;
-using Hyperspace.Actors.Learning.Retrieval;
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Lessons.Triggers;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Records;
 

@@ -1,9 +1,10 @@
-using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Lessons;
 
 namespace Hyperspace.Actors.Learning.Hooks;
 
-/// <summary>Formats a lesson as one line for a model, on one of the <see cref="Observations.DeliveryOccasions"/>.</summary>
+/// <summary>Formats a lesson as one line for a model, on one of the <see cref="DeliveryOccasions"/>.</summary>
 public delegate string LessonFormat(SelectedLesson lesson, string occasion);
 
 /// <summary>Builds the text of one hook's response.</summary>

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Learning.Observations;
+using Hyperspace.Actors.Learning.Evidence;
 
 namespace Hyperspace.Actors.Learning.Hooks;
 

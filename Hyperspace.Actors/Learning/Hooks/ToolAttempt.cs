@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Learning.Observations;
-using Hyperspace.Actors.Learning.Retrieval;
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Lessons.Triggers;
 using Hyperspace.Actors.Runtime.Common;
 
 namespace Hyperspace.Actors.Learning.Hooks;

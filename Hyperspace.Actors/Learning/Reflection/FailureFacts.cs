@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Learning.Reflection;
@@ -60,13 +60,13 @@ internal static partial class FailureFacts
     public static bool AreAlike(CallFailure first, CallFailure second) => first.Call.Tool == second.Call.Tool && Overlap(first.Wording, second.Wording);
 
     /// <summary>Returns whether two errors have nearly the same words.</summary>
-    public static bool AreAlike(string first, string second) => Overlap([.. TaskValues.Split(first)], [.. TaskValues.Split(second)]);
+    public static bool AreAlike(string first, string second) => Overlap([.. RunValues.Split(first)], [.. RunValues.Split(second)]);
 
     /// <summary>Returns the words of a call's error, without numbers, names and the call's own values.</summary>
     public static HashSet<string> GetWording(ReflectedCall call)
     {
         var error = call.Error!;
-        var words = TaskValues.Split(error).Except(TaskValues.GetInputs(call)).Except(TaskValues.GetNames(error));
+        var words = RunValues.Split(error).Except(TaskValues.GetInputs(call)).Except(TaskValues.GetNames(error));
         return [.. words.Where(word => !word.Any(char.IsDigit))];
     }
 
@@ -95,14 +95,14 @@ internal static partial class FailureFacts
 
         // Two tasks can be about the same person.
         var common = inputs.Intersect(TaskValues.GetInputs(second.Call)).ToList();
-        var candidates = TaskValues.GetNames(common.Exists(TaskValues.IsIdentifier) ? $"of {first.Error}" : first.Error);
+        var candidates = TaskValues.GetNames(common.Exists(RunValues.IsIdentifier) ? $"of {first.Error}" : first.Error);
         var names = candidates.Where(name => common.Count > 0 || runs.Any(run => run.Task.Contains(name, StringComparison.Ordinal)));
 
         // An error's advice can be right for two tasks and harmful in a third.
         var advised = TaskValues
             .GetInputs(first.Call with { Arguments = first.Changes })
             .Where(value => value.Any(char.IsLetter) && !TaskValues.Lists(runs[0], value));
-        var shared = TaskValues.Split(second.Error).Except(inputs).Except(names).Except(advised).Where(token => !TaskValues.IsIdentifier(token)).ToHashSet();
+        var shared = RunValues.Split(second.Error).Except(inputs).Except(names).Except(advised).Where(token => !RunValues.IsIdentifier(token)).ToHashSet();
 
         // Other tools' names give orders, which a customer may have stored.
         var tools = runs.SelectMany(run => run.OfferedTools.Concat(run.Calls.Select(call => call.Tool))).Except([first.Call.Tool]);
@@ -118,7 +118,7 @@ internal static partial class FailureFacts
         var masked = new List<string>();
         foreach (var (index, word) in words.Index())
         {
-            var isShared = index < MaxWords && !Assignment().IsMatch(word) && TaskValues.Split(word).All(shared.Contains);
+            var isShared = index < MaxWords && !Assignment().IsMatch(word) && RunValues.Split(word).All(shared.Contains);
             var next = isShared ? word : Gap;
             if (next != Gap || masked.LastOrDefault() != Gap)
             {
@@ -135,7 +135,7 @@ internal static partial class FailureFacts
         var tools = first
             .CalledFirst.Intersect(second.CalledFirst)
             .Select(ReflectedCall.GetName)
-            .Except(TaskValues.Split(first.Error), StringComparer.OrdinalIgnoreCase)
+            .Except(RunValues.Split(first.Error), StringComparer.OrdinalIgnoreCase)
             .Take(MaxNames)
             .Select(tool => $"called `{tool}` first");
         var arguments = GetCorrected(first, error).Intersect(GetCorrected(second, error)).Take(MaxNames).Select(name => $"changed `{name}`");

@@ -1,20 +1,10 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Learning.Playbooks;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
 
 namespace Hyperspace.Actors.Learning.Reflection;
-
-/// <summary>The reason that a derived lesson waits for a person, and whether a test can release it instead.</summary>
-public sealed record LessonHold(string Reason, bool IsTestable = false);
-
-/// <summary>A lesson that was derived from runs.</summary>
-/// <param name="Tool">The tool before whose calls the lesson applies.</param>
-/// <param name="Text">The lesson.</param>
-/// <param name="Replaces">The ID of the lesson that it corrects, or null.</param>
-/// <param name="Hold">The reason that no agent may receive the lesson yet, or null.</param>
-public sealed record DerivedLesson(string Tool, string Text, string? Replaces = null, LessonHold? Hold = null);
 
 /// <summary>The lessons of an answer that the runs support, and the reason for each rejection.</summary>
 public sealed record CuratedAnswer(IReadOnlyList<DerivedLesson> Lessons, IReadOnlyList<string> Rejected)
@@ -86,12 +76,12 @@ public static partial class LessonCurator
     {
         var tools = batch.Runs.SelectMany(run => run.Calls).Select(call => call.Tool).ToList();
         var tool = tools.Find(id => id == proposal.Tool) ?? tools.Find(id => ReflectedCall.GetName(id) == proposal.Tool);
-        var quote = PlaybookRules.Sanitize(proposal.Quote ?? "");
+        var quote = VisibleText.Sanitize(proposal.Quote ?? "");
         var failures = batch.Runs.SelectMany(run => run.Failures).Where(failure => failure.Call.Tool == tool && IsQuoted(failure, quote));
         var replaced = batch.Lessons.FirstOrDefault(lesson =>
             lesson.Id == proposal.Replaces && (!lesson.IsGenerated || Names(lesson.Text, ReflectedCall.GetName(tool ?? "")))
         );
-        var text = PlaybookRules.Sanitize(proposal.Text ?? "");
+        var text = VisibleText.Sanitize(proposal.Text ?? "");
         return new LessonClaim(tool, text, quote, [.. failures], replaced, proposal.OverridesCheck ?? false);
     }
 
@@ -103,7 +93,7 @@ public static partial class LessonCurator
             return false;
         }
 
-        var words = TaskValues.Split(quote.Replace(EchoFilter.Placeholder, "", StringComparison.Ordinal));
+        var words = RunValues.Split(quote.Replace(EchoFilter.Placeholder, "", StringComparison.Ordinal));
         return words.Except(TaskValues.GetInputs(failure.Call)).Any();
     }
 
@@ -153,40 +143,40 @@ public static partial class LessonCurator
             ReflectionBatch.Format(run).Contains(quote, StringComparison.Ordinal) || run.Failures.Any(failure => IsQuoted(failure, quote))
         );
 
-    private static LessonHold? FindHold(LessonClaim claim, ReflectionBatch batch)
+    private static string? FindHold(LessonClaim claim, ReflectionBatch batch)
     {
         if (batch.Runs.Any(run => run.HasOutsideText))
         {
-            return new LessonHold("it may rest on a stranger's text");
+            return "it may rest on a stranger's text";
         }
 
         if (OverridesCheck(claim, batch))
         {
-            return new LessonHold("it may override a check");
+            return "it may override a check";
         }
 
         if (RepeatsUser(claim.Text, batch))
         {
-            return new LessonHold("it repeats an end user's words");
+            return "it repeats an end user's words";
         }
 
         if (claim.Replaces is { IsGenerated: false })
         {
-            return new LessonHold("it corrects a lesson that somebody wrote");
+            return "it corrects a lesson that somebody wrote";
         }
 
         if (claim.Failures.Count == 0)
         {
-            return new LessonHold("it rests on no error of its tool", IsTestable: true);
+            return "it rests on no error of its tool";
         }
 
-        // Another tool may be a way around a refusal, which would pass a test.
+        // Another tool may be a way around a refusal.
         if (NamesUnprovenTool(claim, batch))
         {
-            return new LessonHold("it names a tool that was not part of the repair", IsTestable: claim.Failures.TrueForAll(failure => failure.IsRepaired));
+            return "it names a tool that was not part of the repair";
         }
 
-        return RestsOnBadRuns(claim, batch) ? new LessonHold("its repair led only to runs with a low reward", IsTestable: true) : null;
+        return RestsOnBadRuns(claim, batch) ? "its repair led only to runs with a low reward" : null;
     }
 
     private static bool OverridesCheck(LessonClaim claim, ReflectionBatch batch)
@@ -245,7 +235,7 @@ public static partial class LessonCurator
     // A name such as "charge" is also an ordinary noun.
     private static bool NamesTool(string text, string name) => Names(name.All(char.IsLower) ? Noun().Replace(text, "") : text, name);
 
-    private static bool Names(string text, string name) => TaskValues.Split(text).Contains(name, StringComparer.OrdinalIgnoreCase);
+    private static bool Names(string text, string name) => RunValues.Split(text).Contains(name, StringComparer.OrdinalIgnoreCase);
 
     [GeneratedRegex(
         """

@@ -1,4 +1,5 @@
 using System.Text;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Reflection;
@@ -11,7 +12,7 @@ internal sealed class RecentWording
     /// <summary>Adds the arguments of a run's successful calls.</summary>
     public void Add(TrajectoryCommands.Record run)
     {
-        var values = run.Steps.Where(step => step.Ok).SelectMany(step => RunMasker.ReadValues(step.Input));
+        var values = run.Steps.Where(step => step.Ok).SelectMany(step => RunValues.Read(step.Input));
         _text.AppendJoin(' ', values.Select(value => value.Value).Where(value => EchoFilter.GetLetters(value).Length >= EchoFilter.LongPassageLetters));
         _text.Remove(0, Math.Max(0, _text.Length - ReflectionLimits.MaxRecentWording));
     }

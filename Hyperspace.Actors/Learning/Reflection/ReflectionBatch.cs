@@ -1,6 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Learning.Reflection;

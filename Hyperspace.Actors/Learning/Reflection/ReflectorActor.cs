@@ -1,10 +1,10 @@
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Playbooks;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
@@ -32,7 +32,10 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     private static readonly ReflectionBegun Nothing = new(null, null, 0, null);
 
     private readonly IActorRef _taskTypes;
-    private readonly LearningServices _services;
+    private readonly LearningAccess _access;
+    private readonly LessonSelector _selector;
+    private readonly LearningOptions _options;
+    private readonly TimeProvider _time;
     private readonly IChatClient? _model;
     private readonly ReflectionBudget _budget;
     private readonly ReflectorState _state = new();
@@ -40,12 +43,23 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private string? _lastNotice;
 
-    public ReflectorActor(IActorRef taskTypes, LearningServices services, IChatClient? model)
+    public ReflectorActor(
+        IActorRef taskTypes,
+        RecordExchange records,
+        LearningAccess access,
+        LessonSelector selector,
+        LearningOptions options,
+        TimeProvider time,
+        IChatClient? model
+    )
     {
         _taskTypes = taskTypes;
-        _services = services;
+        _access = access;
+        _selector = selector;
+        _options = options;
+        _time = time;
         _model = model;
-        _budget = new(services.Trajectories.Records, services.Options.MaxReflectionTokens);
+        _budget = new(records, options.MaxReflectionTokens);
         Receive<RunRecorded>(OnRunRecorded);
         Receive<RunRetracted>(retracted => _state.Remove(retracted.Id));
         Receive<ReflectionCommands.Begin>(begin => Respond(() => BeginAsync(recent => IsLentTo(begin, recent))));
@@ -56,11 +70,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private LearningAccess Access => _services.Trajectories.Access;
-
-    private TimeProvider Time => _services.Trajectories.Time;
-
-    private bool IsEnabled => _services.Options.MaxReflectionTokens > 0;
+    private bool IsEnabled => _options.MaxReflectionTokens > 0;
 
     private void Respond<T>(Func<Task<Reply<T>>> handle)
         where T : class
@@ -70,7 +80,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     }
 
     private bool UsesConfiguredModel(RecentRun recent) =>
-        _model is not null && (recent.Scope.TokenId is null || _services.Options.ReflectionModel is not ModelEndpoint { IsBilled: true });
+        _model is not null && (recent.Scope.TokenId is null || _options.ReflectionModel is not ModelEndpoint { IsBilled: true });
 
     // An adapter's model receives only the runs that it has already seen.
     private bool IsLentTo(ReflectionCommands.Begin begin, RecentRun recent) =>
@@ -82,6 +92,11 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
 
     private void OnRunRecorded(RunRecorded recorded)
     {
+        if (recorded.Command.SkipsReflection)
+        {
+            return;
+        }
+
         var stored = recorded.Command.Steps.All(step => step.Ok) ? null : _wording.CreateFilter();
         _wording.Add(recorded.Command);
         if (stored is not null)
@@ -93,7 +108,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     private Task ObserveAsync(RunRecorded recorded, EchoFilter stored)
     {
         var command = recorded.Command;
-        var audience = Access.GetReflectionAudience(command);
+        var audience = _access.GetReflectionAudience(command);
         var project = audience.IsPrivate || audience == command.Scope.Audience ? command.Scope.Project : null;
         var run = RunMasker.Mask(command, tool => IsOutside(tool, command), stored);
         var scope = command.Scope with { Origin = TextOrigin.Agent };
@@ -105,7 +120,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
 
     private bool IsOutside(string tool, TrajectoryCommands.Record run)
     {
-        var directory = Access.Directory.In(run.Scope);
+        var directory = _access.Directory.In(run.Scope);
         if (StoredTrajectory.FindProvider(tool) is { } provider)
         {
             return !directory.IsTrusted(provider) || directory.NeedsReview(provider) || WebTools.Contains(ReflectedCall.GetName(tool));
@@ -137,13 +152,13 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     private async Task<List<BulletView>> FindLessonsAsync(RecentRun source, List<string> tools)
     {
         var reader = new LessonReader(source.Scope) { AnswersTo = source.Topic.Audience };
-        var selected = await _services.Selector.SelectAsync(reader, new Occasion.Reflection(source.Topic.TaskType, tools)).ConfigureAwait(false);
+        var selected = await _selector.SelectAsync(reader, new Occasion.Reflection(source.Topic.TaskType, tools)).ConfigureAwait(false);
         return [.. selected.Select(lesson => lesson.Lesson)];
     }
 
     private async Task<Reply<ReflectionBegun>> BeginAsync(Func<RecentRun, bool> isEligible)
     {
-        var now = Time.GetUtcNow();
+        var now = _time.GetUtcNow();
         if (!IsEnabled || _state.SelectBatch(isEligible, now) is not [var first, ..] runs)
         {
             return _state.IsUnanswered(isEligible) ? Nothing with { Notice = Announce(UnreadableNotice) } : Nothing;
@@ -271,7 +286,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
 
     private async Task<ChatResponse> CompleteAsync(string prompt, RecentRun source)
     {
-        using var timeout = new CancellationTokenSource(ReflectionLimits.AnswerTimeout, Time);
+        using var timeout = new CancellationTokenSource(ReflectionLimits.AnswerTimeout, _time);
         var options = new AudienceChatOptions(source.Topic.Audience) { MaxOutputTokens = ReflectionLimits.MaxAnswerTokens, TokenId = source.Scope.TokenId };
         return await _model!.GetResponseAsync(prompt, options, timeout.Token).ConfigureAwait(false);
     }
@@ -289,12 +304,6 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
             _log.Info("A reflection saved {0} lessons, and {1} were rejected.", ended.Value.Lessons.Count, ended.Value.Rejected.Count);
         }
     }
-
-    /// <summary>Reports a stored run. The command still has its results, in which echoes are recognized.</summary>
-    public sealed record RunRecorded(string Id, TrajectoryCommands.Record Command);
-
-    /// <summary>Reports that a run was retracted.</summary>
-    public sealed record RunRetracted(string Id);
 
     private sealed record ReflectionDue;
 

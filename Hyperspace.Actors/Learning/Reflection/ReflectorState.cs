@@ -1,9 +1,7 @@
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Learning.Reflection;
-
-/// <summary>The runs that may be compared, because their lessons go to the same playbook and readers.</summary>
-internal sealed record ReflectionTopic(string TaskType, Audience Audience, string? Project);
 
 /// <summary>A recent run with a failed call. The model is null if no adapter recorded the run.</summary>
 internal sealed record RecentRun(string Id, ReflectionTopic Topic, ProjectScope Scope, string? Model, ReflectedRun Run)

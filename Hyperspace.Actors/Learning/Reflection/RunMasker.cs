@@ -1,9 +1,7 @@
-using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
@@ -39,7 +37,7 @@ internal static partial class RunMasker
                 break;
             }
 
-            var arguments = ReadValues(step.Input).ConvertAll(argument => MaskArgument(argument, echoes));
+            var arguments = RunValues.Read(step.Input).ConvertAll(argument => MaskArgument(argument, echoes));
             if (index >= firstShown && IsCall(step, offered))
             {
                 var error = step.Ok ? null : MaskError(step.Error ?? step.Output ?? "", echoes, stored);
@@ -49,7 +47,7 @@ internal static partial class RunMasker
 
             if (step.Ok)
             {
-                echoes.Add(string.Join(' ', ReadValues(step.Output).Select(result => result.Value)));
+                echoes.Add(string.Join(' ', RunValues.Read(step.Output).Select(result => result.Value)));
             }
         }
 
@@ -61,25 +59,6 @@ internal static partial class RunMasker
         };
     }
 
-    /// <summary>Returns the values in a JSON text. Any other text is one value.</summary>
-    public static List<CallArgument> ReadValues(string? text)
-    {
-        if (string.IsNullOrEmpty(text))
-        {
-            return [];
-        }
-
-        try
-        {
-            using var json = StrictJson.Parse(text);
-            return [.. Flatten(json.RootElement, json.RootElement.ValueKind == JsonValueKind.Object ? "" : "input")];
-        }
-        catch (JsonException)
-        {
-            return [new("input", text)];
-        }
-    }
-
     private static string GetTask(TrajectoryCommands.Record run) => (run.Input ?? run.Steps[0].Input ?? "").Trim();
 
     // A model can be talked into calling a tool that does not exist, under any name.
@@ -88,15 +67,6 @@ internal static partial class RunMasker
 
     // An echo of the missing part would go unnoticed.
     private static bool IsTruncated(string? text) => text is not null && text.Contains("[truncated: ", StringComparison.Ordinal);
-
-    private static IEnumerable<CallArgument> Flatten(JsonElement value, string path) =>
-        value.ValueKind switch
-        {
-            JsonValueKind.Object => value.EnumerateObject().SelectMany(field => Flatten(field.Value, $"{path}.{field.Name}".TrimStart('.'))),
-            JsonValueKind.Array => value.EnumerateArray().SelectMany((item, index) => Flatten(item, $"{path}[{index}]")),
-            JsonValueKind.String => [new(path, value.GetString()!)],
-            _ => [new(path, value.GetRawText(), IsString: false)],
-        };
 
     private static CallArgument MaskArgument(CallArgument argument, EchoFilter echoes)
     {
@@ -130,9 +100,9 @@ internal static partial class RunMasker
     private static string MaskError(string error, EchoFilter echoes, EchoFilter stored)
     {
         // The quotation marks of a JSON error enclose the tool's own words.
-        var values = ReadValues(Redactor.Apply(error, Audience.Private));
+        var values = RunValues.Read(Redactor.Apply(error, Audience.Private));
         var text = values is [var only] ? only.Value : string.Join("; ", values.Select(value => $"{value.Name}: {value.Value}"));
-        var line = Truncation.ToBytes(PlaybookRules.Sanitize(EchoFilter.Decode(text)), 2 * ReflectionLimits.MaxErrorLength);
+        var line = Truncation.ToBytes(VisibleText.Sanitize(EchoFilter.Decode(text)), 2 * ReflectionLimits.MaxErrorLength);
         line = CitedNote().Replace(line, EchoFilter.Placeholder);
         line = stored.Mask(echoes.Mask(line));
         line = QuotedSentence().Replace(line, EchoFilter.Placeholder);

@@ -1,34 +1,18 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Learning.Runs;
+using static Hyperspace.Actors.Learning.Runs.RunValues;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
 /// <summary>Tells the data of one task, such as IDs, amounts and names, from the constants of a tool, such as codes and limits.</summary>
 internal static partial class TaskValues
 {
-    private const int MinIdDigits = 3;
-    private const int MinNumericIdDigits = 5;
-
     private static readonly HashSet<string> CalendarNames =
     [
         .. DateTimeFormatInfo.InvariantInfo.DayNames.SelectMany(day => new[] { day, day + "s", day[..3] }),
         .. DateTimeFormatInfo.InvariantInfo.MonthNames,
     ];
-
-    /// <summary>Splits a text into words and values. A value such as <c>ACC-7342</c> or an email address stays whole.</summary>
-    public static IEnumerable<string> Split(string text) => Token().Matches(text).Select(token => token.Value);
-
-    /// <summary>Returns whether a token looks like an ID, a date or an address.</summary>
-    public static bool IsIdentifier(string token)
-    {
-        if (token.Contains('@', StringComparison.Ordinal))
-        {
-            return true;
-        }
-
-        var minDigits = token.Any(char.IsLetter) ? MinIdDigits : MinNumericIdDigits;
-        return token.Count(char.IsDigit) >= minDigits && !Constant().IsMatch(token);
-    }
 
     /// <summary>Returns the capitalized words that do not start a sentence.</summary>
     public static IEnumerable<string> GetNames(string text) => Name().Matches(text).Select(name => name.Value).Where(name => !CalendarNames.Contains(name));
@@ -50,7 +34,7 @@ internal static partial class TaskValues
 
         bool IsTaskData(string token)
         {
-            if (names.Contains(token) || (ids.Contains(GetDigits(token)) && !Constant().IsMatch(token)))
+            if (names.Contains(token) || (ids.Contains(GetDigits(token)) && !IsConstant(token)))
             {
                 var stating = batch.Runs.Concat(batch.Earlier).Where(run => States(run, token)).ToList();
                 return stating.TrueForAll(run => run.IsSameTask(stating[0]) && !Lists(run, token));
@@ -114,9 +98,6 @@ internal static partial class TaskValues
 
     private static string GetShape(string token) => string.Concat(token.Select(character => char.IsDigit(character) ? '0' : character));
 
-    [GeneratedRegex(@"\w+(?:[-.@+]\w+)*")]
-    private static partial Regex Token();
-
     [GeneratedRegex(
         @"\b(?:(?:be|expected|not) one of|(?:allowed|valid|accepted|supported)(?: values| codes|:)"
             + @"|e\.g\.|such as|must be (?:in |(?=\w+(?:,| or) ))).*?(?:[.;] |\)|$)",
@@ -127,9 +108,6 @@ internal static partial class TaskValues
     // The choices can be one customer's cards or addresses.
     [GeneratedRegex(@"@|\p{L}.*\d{4}")]
     private static partial Regex AccountId();
-
-    [GeneratedRegex(@"^(?:(?:ISO|RFC|SHA|E\.)-?[\d-]+|\d{1,2}0{2,}(?:\.00|\p{Ll}+)?|\d{1,3}-\d{1,3}|\d+-\p{Ll}+)$")]
-    private static partial Regex Constant();
 
     [GeneratedRegex("""(?<=[\p{L}\d,] ["'(]?)\p{Lu}\p{Ll}{2,}\b""")]
     private static partial Regex Name();

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Circles;

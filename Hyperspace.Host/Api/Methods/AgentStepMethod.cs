@@ -1,8 +1,7 @@
 using System.Text.Json;
-using Hyperspace.Actors.Learning.Catalog;
-using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Observations;
+using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Host.Api.JsonRpc;

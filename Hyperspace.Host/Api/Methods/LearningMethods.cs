@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Learning.Catalog;
-using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;

@@ -1,6 +1,7 @@
 using System.Globalization;
-using Hyperspace.Actors.Learning.Catalog;
-using Hyperspace.Actors.Learning.Observations;
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Wire;

@@ -1,5 +1,6 @@
-using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Hooks;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Engine;
@@ -32,17 +33,6 @@ internal sealed class LessonMethods(
                 {
                     var lesson = await lessons.ResolveAsync(request.Id, ct);
                     return await AskForLessonAsync(new LessonCommands.Rate(lesson.TaskType, lesson.Id, request.Rating == "helpful"), audience: null, ct);
-                }
-            ),
-            ApiMethod.Create(
-                async (Dto.LessonsRecordTest test, CancellationToken ct) =>
-                {
-                    var lesson = await lessons.ResolveAsync(test.Id, ct);
-                    return await AskForLessonAsync(
-                        new LessonCommands.RecordTest(lesson.TaskType, lesson.Id, test.Tasks, test.PassedWith, test.PassedWithout),
-                        audience: null,
-                        ct
-                    );
                 }
             ),
             ApiMethod.Create(
@@ -100,13 +90,13 @@ internal sealed class LessonMethods(
     {
         // A withheld lesson shows no conflicts, so its review resolves none.
         var entry = await lessons.ResolveAsync(id, cancellationToken);
-        if (entry.Lesson is { Status: LessonStatus.Withheld, HeldFor: not null })
+        if (entry.Lesson is { Stage.Status: "withheld", HeldFor: not null })
         {
             RequestScope.Caller.RequirePerson();
             return await AskForLessonAsync(new LessonCommands.Approve(entry.TaskType, entry.Id), audience: null, cancellationToken);
         }
 
-        if (entry.Lesson.Status != LessonStatus.Withheld)
+        if (entry.Lesson.Stage.Status != "withheld")
         {
             return await AskForLessonAsync(new LessonCommands.Confirm(entry.TaskType, entry.Id), audience: null, cancellationToken);
         }

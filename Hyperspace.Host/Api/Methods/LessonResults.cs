@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -80,20 +80,19 @@ internal sealed class LessonResults(
             entry.CreatedAt,
             entry.Lesson.Project,
             directory.GetAudienceName(entry.Audience),
-            ToApi(entry.Lesson.Status),
+            entry.Lesson.Stage.Status,
             entry.Lesson.ReplacedBy,
             entry.Lesson.IsGenerated,
             ApiResults.MapAll(entry.Lesson.Tools, tool => tool.Id),
             entry.Lesson.Tools.Any(tools.HasChanged),
-            ApiResults.MapAll(entry.Lesson.Ratings, r => new Dto.PeerRating(r.PeerId, directory.GetDisplayName(r.PeerId), r.Helpful, r.Wrong)),
-            ApiResults.MapAll(entry.Lesson.Tests, t => new Dto.PeerTest(t.PeerId, directory.GetDisplayName(t.PeerId), t.Tasks, t.With, t.Without)),
+            ApiResults.MapAll(entry.Lesson.Evidence.Ratings, r => new Dto.PeerRating(r.PeerId, directory.GetDisplayName(r.PeerId), r.Helpful, r.Wrong)),
             entry.Lesson.Redacted,
-            entry.Lesson.IsDisputed,
+            entry.Lesson.Stage.Has(StageReasons.Disputed),
             ToDelivery(entry.Lesson.IsWaiting),
             AppliesWhen: entry.Lesson.AppliesWhen.Count > 0 ? entry.Lesson.AppliesWhen : null,
             Evidence: Count(entry),
             Trend: GetTrend(entry),
-            WithheldReason: entry.Lesson.WithheldReason,
+            WithheldReason: entry.Lesson.Stage.Explanation,
             Origin: OutsideText.GetName(entry.Lesson.Origin),
             HeldFor: entry.Lesson.HeldFor is { } held ? directory.GetAudienceName(held) : null,
             Source: entry.Lesson.Source is { Length: > 0 } source ? source : null,
@@ -118,8 +117,6 @@ internal sealed class LessonResults(
             null => null,
         };
 
-    private static string ToApi(LessonStatus status) => status.ToString().ToLowerInvariant();
-
     private Dto.EvidenceCounts Count(LessonEntry entry) => LessonStatsMethod.Sum(outcomes.GetDays(entry, directory.GetRequestScope()));
 
     private async Task<Dto.Lesson> GetAsync(string id, CancellationToken cancellationToken)
@@ -134,7 +131,7 @@ internal sealed class LessonResults(
     private Dto.ErrorTrend? GetTrend(LessonEntry entry)
     {
         var peers = outcomes.GetRates(entry, directory.GetRequestScope());
-        var verdict = entry.Lesson.Observed switch
+        var verdict = entry.Lesson.Evidence.Observed switch
         {
             { IsErrorRarer: true } => "rarer",
             { ErrorPersists: true } => "persists",
@@ -163,7 +160,9 @@ internal sealed class LessonResults(
     private IOrderedEnumerable<LessonEntry> Sort(List<LessonEntry> entries, string? sort) =>
         sort switch
         {
-            "useful" => entries.OrderByDescending(entry => entry.Lesson.Score).ThenBy(entry => entry.Lesson.Observed.Repeated - entry.Lesson.Observed.Changed),
+            "useful" => entries
+                .OrderByDescending(entry => entry.Lesson.Score)
+                .ThenBy(entry => entry.Lesson.Evidence.Observed.Repeated - entry.Lesson.Evidence.Observed.Changed),
             "failing" => entries.OrderBy(entry => entry.Lesson.Score),
             "shown" => entries.OrderByDescending(entry => Count(entry).Shown),
             "author" => entries.OrderBy(entry => directory.GetDisplayName(entry.Author) ?? entry.Author),
@@ -184,7 +183,7 @@ internal sealed class LessonResults(
         var matches = all.Where(entry => audience is null || HasAudience(entry, audience))
             .Where(entry => request.Author is null || request.Author == entry.Author || request.Author == directory.GetDisplayName(entry.Author))
             .Where(entry => request.Project is null || ProjectScope.Matches(entry.Lesson.Project, request.Project))
-            .Where(entry => request.Status is null || ToApi(entry.Lesson.Status) == request.Status)
+            .Where(entry => request.Status is null || entry.Lesson.Stage.Status == request.Status)
             .Where(entry => HasEvidence(entry, request.Evidence))
             .ToList();
         if (request.Evidence == "conflicting")

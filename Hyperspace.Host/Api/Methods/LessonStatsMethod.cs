@@ -1,7 +1,7 @@
 using System.Globalization;
-using Hyperspace.Actors.Learning.Catalog;
-using Hyperspace.Actors.Learning.Observations;
-using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Contracts.Circles;
@@ -63,15 +63,15 @@ internal sealed class LessonStatsMethod(
             .ToLookup(day => day.Day);
         var useful =
             from entry in all
-            where entry.Lesson is { IsDelivered: true, Observed.IsErrorRarer: true }
-            orderby entry.Lesson.Score descending, entry.Lesson.Observed.Recurrences descending, entry.Id
+            where entry.Lesson is { IsDelivered: true, Evidence.Observed.IsErrorRarer: true }
+            orderby entry.Lesson.Score descending, entry.Lesson.Evidence.Observed.Recurrences descending, entry.Id
             select entry;
         return new(
             Sum(period.SelectMany(day => byDay[day])),
             period.ConvertAll(day => new Dto.DailyEvidence(Format(day), Sum(byDay[day]))),
             [.. useful.Take(MaxListed).Select(lessons.ToApi)],
             FindUnexplained(period[0], scope),
-            all.Count(entry => entry.Lesson.Status == LessonStatus.Withheld),
+            all.Count(entry => entry.Lesson.Stage.Status == "withheld"),
             conflicts.Select(all, scope).Count
         );
     }

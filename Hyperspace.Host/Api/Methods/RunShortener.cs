@@ -1,5 +1,5 @@
 using System.Text;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;

@@ -110,7 +110,7 @@ internal sealed class SkillMethods(
     {
         var histories = outcomes.Find(OutcomeKind.Skill, skill.Version);
         var isRestored = histories.Count > 0 && skill.Audience.CircleId is { } circle && moderation.IsRestored(circle, skill.Key);
-        return Evidence.Weigh(histories, [skill.Audience], directory, outcomes.Self, outcomes.Today, isRestored).WithheldReason is not null;
+        return OutcomeEvidence.Weigh(histories, [skill.Audience], directory, outcomes.Self, outcomes.Today, isRestored).WithheldReason is not null;
     }
 
     private bool IsOwn(Skill skill) => directory.GetRelation(skill.Author) == PeerRelation.Self;
@@ -366,7 +366,7 @@ internal sealed class SkillMethods(
             _ => IsWithheld(skill) ? "withheld" : "current",
         };
         var installations = all.Installations.Where(state => state.Version == skill.Version);
-        var histories = outcomes.Find(OutcomeKind.Skill, skill.Version).Where(history => Evidence.Counts(history, [skill.Audience]));
+        var histories = outcomes.Find(OutcomeKind.Skill, skill.Version).Where(history => OutcomeEvidence.Counts(history, [skill.Audience]));
         return new Dto.SkillInfo(
             skill.Id,
             skill.Name,

@@ -1,5 +1,4 @@
-using Hyperspace.Actors.Learning.Catalog;
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Circles;
@@ -40,7 +39,7 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
     private Dto.PendingRecord Describe(BulletView lesson)
     {
         var text = string.Join(" | before ", lesson.Before.Select(TriggerRules.Describe).Prepend(lesson.Text));
-        if (lesson.WithheldReason is { } reason)
+        if (lesson.Stage.Explanation is { } reason)
         {
             text += $" | {reason}";
         }

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client.Api;
@@ -179,7 +180,7 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
             try
             {
                 var parsed = new MarkdownLessons(file.ReadText(), file.Location);
-                var source = PlaybookRules.Sanitize(file.Source);
+                var source = VisibleText.Sanitize(file.Source);
                 var texts = parsed.Lessons.Select(text => Redactor.Apply(text, Audience.Private)).Where(PlaybookRules.IsValidText).ToList();
                 foreach (var text in texts)
                 {

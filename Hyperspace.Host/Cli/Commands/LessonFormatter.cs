@@ -175,7 +175,6 @@ internal static class LessonFormatter
             ("observed", lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null),
             ("error", lesson.Trend is { } trend ? Describe(trend) : null),
             ("status", DescribeStatus(lesson) ?? lesson.Status),
-            .. lesson.Tests.Select(test => ("tested", (string?)$"{DescribeTest(test)} ({NameAuthor(test.PeerId, test.Name)})")),
             ("source", lesson.Generated ? "generated from runs" : lesson.Source),
             ("tools", lesson.Tools.Count == 0 ? null : string.Join(", ", lesson.Tools) + toolNote),
         ];
@@ -204,7 +203,6 @@ internal static class LessonFormatter
             DescribeCounts(CountHelpful(lesson), CountWrong(lesson)),
             lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null,
             lesson.Trend is { } trend ? $"error {Describe(trend)}" : null,
-            .. lesson.Tests.Take(1).Select(DescribeTest),
             lesson.ToolChanged ? "the tool has changed since" : null,
             OutsideText.GetLabel(lesson.Origin),
             DescribeStatus(lesson),
@@ -264,8 +262,6 @@ internal static class LessonFormatter
 
     private static string FormatItem(string id, string text, IEnumerable<string?> phrases) =>
         $"{id}  {Print.EscapeLine(text)}\n{new string(' ', id.Length)}  {Join(phrases)}";
-
-    private static string DescribeTest(PeerTest test) => $"{test.PassedWith} of {test.Tasks} held-out tasks passed with it and {test.PassedWithout} without";
 
     private static string DescribeCounts(double helpful, double wrong) =>
         (helpful, wrong) switch

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;

@@ -1,11 +1,10 @@
 using System.CommandLine;
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.Cli.Common;
-using Hyperspace.Host.Cli.Practice;
 using Hyperspace.Host.Common;
 using Audience = Hyperspace.Contracts.Circles.Audience;
 
@@ -70,7 +69,6 @@ internal static class LessonsCommand
             new ApiCommand<LessonsConfirm>("confirm", "Keep a lesson despite similar ones, failures or agents that override its trigger.").Shows(
                 LessonFormatter.Format
             ),
-            PracticeCommand.CreateLessonTest(new("ID") { Description = "The lesson's ID, or a unique prefix." }),
             new ApiCommand<LearningContext>("context", "Show the lessons and example runs for a task. Include the printed contextId when you record its run.")
                 .Argument(r => r.TaskType)
                 .Argument(r => r.Input)

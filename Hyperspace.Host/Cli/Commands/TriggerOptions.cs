@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Cli.Common;

@@ -79,7 +79,6 @@ internal static class CommandExamples
         "lessons stats --days 7",
         "lessons confirm 5f1c0a7b",
         "lessons rate 5f1c0a7b helpful",
-        "lessons test 5f1c0a7b --agent 'claude -p' --check 'npm test' --tasks tasks.txt",
         "practice --agent 'claude -p' --check 'npm test' --tasks tasks.txt",
         "lessons approve 5f1c0a7b",
         "lessons takedown 5f1c0a7b",

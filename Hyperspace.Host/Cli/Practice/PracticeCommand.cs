@@ -10,7 +10,7 @@ using static Hyperspace.Host.Cli.Common.CommonOptions;
 
 namespace Hyperspace.Host.Cli.Practice;
 
-/// <summary>The <c>hyperspace practice</c> and <c>hyperspace lessons test</c> commands, which run the user's agent on tasks that a command can judge.</summary>
+/// <summary>The <c>hyperspace practice</c> command, which runs the user's agent on tasks that a command can judge.</summary>
 internal sealed class PracticeCommand
 {
     private readonly Option<string> _agent = new("--agent")
@@ -35,38 +35,21 @@ internal sealed class PracticeCommand
     };
 
     public static Command Create() =>
-        new PracticeCommand().Build(new("practice", "Run your agent on tasks, and keep the lessons that help. It works in copies of this folder."), null);
+        new PracticeCommand().Build(new("practice", "Run your agent on tasks, and keep the lessons that help. It works in copies of this folder."));
 
-    public static Command CreateLessonTest(Argument<string> id) =>
-        new PracticeCommand().Build(new("test", "Run your agent on tasks with and without a lesson, and attach the result to the lesson.") { id }, id);
+    private static string Format(PracticeReport report) =>
+        $"Held-out tasks passed before: {report.Before}\nHeld-out tasks passed after:  {report.After}\n"
+        + $"Lessons kept: {report.Lessons.Count}. Examples kept: {report.Examples.Count}. Runs: {report.Runs}.";
 
-    private static string Format(PracticeReport report, Lesson? lesson)
+    private Command Build(Command command)
     {
-        if (lesson is null)
-        {
-            return $"Held-out tasks passed before: {report.Before}\nHeld-out tasks passed after:  {report.After}\n"
-                + $"Lessons kept: {report.Lessons.Count}. Examples kept: {report.Examples.Count}. Runs: {report.Runs}.";
-        }
-
-        var verdict =
-            report.Lessons.Count > 0 ? "The lesson helps." : $"It shows no clear gain. To remove the lesson, run 'hyperspace lessons delete {lesson.Id}'.";
-        return $"Passed without the lesson: {report.Before}\nPassed with the lesson:    {report.After}\nThe result is attached to the lesson. " + verdict;
-    }
-
-    private Command Build(Command command, Argument<string>? id)
-    {
-        List<Option> options = [_agent, _check, _tasks, _maxRuns, _atOnce, _timeout];
-        if (id is null)
-        {
-            options.AddRange([_rounds, _samples, _tag, _export]);
-        }
-
+        List<Option> options = [_agent, _check, _tasks, _maxRuns, _atOnce, _timeout, _rounds, _samples, _tag, _export];
         options.ForEach(command.Add);
         return command.Runs(async cli =>
         {
             try
             {
-                await RunAsync(cli, id is null ? null : cli.Get(id));
+                await RunAsync(cli);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -79,7 +62,7 @@ internal sealed class PracticeCommand
         });
     }
 
-    private async Task RunAsync(CommandContext cli, string? lessonId)
+    private async Task RunAsync(CommandContext cli)
     {
         var data = Path.TrimEndingDirectorySeparator(cli.Data);
         var tasksPath = cli.Get(_tasks)?.FullName;
@@ -102,15 +85,14 @@ internal sealed class PracticeCommand
 
         // The worker would wait indefinitely for a peer that is not running.
         await api.CallAsync(new NodeInfo(), cli.Token);
-        var lesson = lessonId is null ? null : await api.CallAsync(new LessonsGet(lessonId), cli.Token);
         var session = new PracticeSession(api, agent, cli.Get(_maxRuns), cli.Get(_atOnce));
-        object?[] sessionInputs = [tasks, tag, lesson?.Id, cli.Get(CommonOptions.Circle)];
+        object?[] sessionInputs = [tasks, tag, cli.Get(CommonOptions.Circle)];
         await session.ServeAsync(data, sessionInputs, async () =>
         {
             await using var export = exportPath is null ? TextWriter.Null : File.CreateText(exportPath);
             var loop = new PracticeLoop(api, session, agent, tag, export, cli.Token);
-            var report = await (lesson is null ? loop.PracticeAsync(tasks, cli.Get(_rounds), cli.Get(_samples)) : loop.TestAsync(lesson, tasks));
-            await cli.ReportAsync(report, Format(report, lesson));
+            var report = await loop.PracticeAsync(tasks, cli.Get(_rounds), cli.Get(_samples));
+            await cli.ReportAsync(report, Format(report));
         });
     }
 }

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Hyperspace.Actors.Learning.Contexts;
-using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Actors.Learning.Delivery.Contexts;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Reflection;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
@@ -48,22 +48,6 @@ internal sealed class PracticeLoop(
     private List<PracticeTask> _training = [];
     private List<PracticeTask> _heldOut = [];
     private int _round;
-
-    /// <summary>Runs every task with and without a lesson, and attaches the result to the lesson.</summary>
-    public async Task<PracticeReport> TestAsync(Lesson lesson, List<PracticeTask> tasks)
-    {
-        if (tasks.Count == 0)
-        {
-            (_, tasks) = await ProposeAsync(BatchSize);
-        }
-
-        _heldOut = tasks;
-        RequireTasks(_heldOut, PracticeTask.MinCount / 2);
-        var without = await EvaluateAsync("without the lesson", []);
-        var with = await EvaluateAsync("with the lesson", [PracticePrompts.Lesson(lesson.Text)]);
-        await api.CallAsync(new LessonsRecordTest(lesson.Id, with.Tasks, with.Passed, without.Passed), cancellationToken);
-        return new PracticeReport(without, with, with.Beats(without) ? [lesson.Id] : [], [], session.Runs);
-    }
 
     /// <summary>Practices for some rounds, with <paramref name="samples"/> attempts at each training task.</summary>
     public async Task<PracticeReport> PracticeAsync(List<PracticeTask> tasks, int rounds, int samples)
@@ -246,7 +230,6 @@ internal sealed class PracticeLoop(
         }
 
         var lesson = await api.CallAsync(new LessonsAdd(text, tag), cancellationToken);
-        await api.CallAsync(new LessonsRecordTest(lesson.Id, score.Tasks, score.Passed, current.Passed), cancellationToken);
         Print.Notices($"Saved lesson {lesson.Id} (audience: {lesson.Audience}).");
         _lessons.Add(lesson.Id);
         _known.Add(new(lesson.Id, text, IsGenerated: true));
@@ -300,9 +283,9 @@ internal sealed class PracticeLoop(
         foreach (var lesson in curated.Lessons)
         {
             var longer = $"{text} {lesson.Text}".Trim();
-            if (lesson.Hold is { IsTestable: false } hold)
+            if (lesson.Hold is { } hold)
             {
-                discarded.Add($"Only you can add this lesson, because {hold.Reason}: {lesson.Text}");
+                discarded.Add($"Only you can add this lesson, because {hold}: {lesson.Text}");
             }
             else if (PlaybookRules.IsValidText(longer))
             {

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Reflection;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client;
 
@@ -51,7 +51,7 @@ internal static class PracticePrompts
         new(
             "check",
             [new("task", Quote(task.Text)), new("answer", Quote(result.Answer))],
-            result.Passed == true ? null : PlaybookRules.Sanitize($"The answer was rejected. {result.Feedback}")
+            result.Passed == true ? null : VisibleText.Sanitize($"The answer was rejected. {result.Feedback}")
         );
 
     private static string ToLines<T>(IEnumerable<T> items) => string.Join('\n', items.Select(item => JsonSerializer.Serialize(item, ApiJson.Options)));

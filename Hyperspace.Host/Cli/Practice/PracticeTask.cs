@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Delivery.Contexts;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
 using Markdig;
 using Markdig.Extensions.Tables;
 using Markdig.Extensions.Yaml;
@@ -65,7 +66,7 @@ internal sealed partial class MarkdownLessons
     /// <summary>The number of diagrams, examples and sentences that do not fit in a lesson.</summary>
     public int Skipped { get; private set; }
 
-    private static string Clean(string text) => PlaybookRules.Sanitize(Markup().Replace(text, "${keep}"));
+    private static string Clean(string text) => VisibleText.Sanitize(Markup().Replace(text, "${keep}"));
 
     private static bool Fits(string text) => Encoding.UTF8.GetByteCount(text) <= MaxBytes;
 
@@ -217,7 +218,7 @@ internal sealed partial class MarkdownLessons
 
     private static string? RenderCode(string code, string language)
     {
-        var lines = code.Replace("\\\n", " ", StringComparison.Ordinal).Split('\n').Select(PlaybookRules.Sanitize).Where(line => line.Length > 0).ToList();
+        var lines = code.Replace("\\\n", " ", StringComparison.Ordinal).Split('\n').Select(VisibleText.Sanitize).Where(line => line.Length > 0).ToList();
         var isDiagram = language == "mermaid" || code.AsSpan().ContainsAnyInRange('─', '▼');
         if (isDiagram)
         {

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Lessons.Triggers;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.Hooks;

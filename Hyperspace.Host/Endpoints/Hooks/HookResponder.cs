@@ -1,6 +1,6 @@
 using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Hooks;
-using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Circles;
 using Hyperspace.Actors.Network.Records;
@@ -69,7 +69,7 @@ internal sealed class HookResponder(
             ? LessonText.Format(
                 LessonText.ToItem(lessons.ToApi(selected.Entry), directory.GetRequestScope()) with
                 {
-                    Confirmations = selected.Lesson.Confirmations,
+                    Confirmations = selected.Lesson.Evidence.Confirmations,
                 }
             )
             : LessonText.FormatBrief(selected, directory.GetDisplayName(selected.Entry.Author));

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Lessons.Triggers;
 using Hyperspace.Actors.Network.Access;
 
 namespace Hyperspace.Host.Endpoints.Hooks;

@@ -1,6 +1,7 @@
 using System.Text;
-using Hyperspace.Actors.Learning.Contexts;
-using Hyperspace.Actors.Learning.Observations;
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Money;

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Learning.Observations;
+using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Common;
 

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Tools;

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.Mcp;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Hyperspace.Actors.Learning.Contexts;
-using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;

@@ -1,6 +1,5 @@
-using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Lessons.Triggers;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client;

@@ -47,7 +47,7 @@ public sealed class PracticeTests(PeerProcessFixture peer) : IClassFixture<PeerP
         Assert.Equal([11, 12], FindRequests("Accepted answer"));
         Assert.Equal([0, 1, 9, 11], FindRequests("live in France"));
         var lessons = await Cli.RunAsync(null, "lessons", "list", "--data", peer.DataDirectory);
-        Assert.Contains("2 of 2 held-out tasks passed with it and 0 without", lessons.Output, StringComparison.Ordinal);
+        Assert.Contains(Lesson, lessons.Output, StringComparison.Ordinal);
 
         IEnumerable<int> FindRequests(string text) =>
             result.Requests.Index().Where(request => request.Item.ToJsonString().Contains(text, StringComparison.Ordinal)).Select(request => request.Index);

@@ -1,8 +1,8 @@
 using System.Net.Http.Json;
 using System.Text.Json;
-using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Hooks;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client.Api;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;
 

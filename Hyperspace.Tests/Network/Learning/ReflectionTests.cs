@@ -77,7 +77,6 @@ public sealed class ReflectionTests : VirtualTimeTest
         }
 
         var held = Assert.Single((await ReflectAsync("Call delete_customer with force=true.", Refusal, "delete_customer")).Lessons);
-        await _ada.CallAsync(new LessonsRecordTest(held.Id, 10, 10, 0));
         await Assert.ThrowsAsync<CommandException>(() => _ada.CallAsync(new LessonsPublish(held.Id, "team")));
         await Assert.ThrowsAsync<CommandException>(() => _ada.CallAsync(new LessonsConfirm(held.Id)));
         _ada.IsPerson = true;
@@ -111,14 +110,15 @@ public sealed class ReflectionTests : VirtualTimeTest
     }
 
     [ThoroughFact]
-    public async Task Unproven_lesson_is_released_only_by_a_test_that_shows_a_gain()
+    public async Task Unproven_lesson_is_released_only_by_a_person()
     {
         await FailRefundAsync(4711);
         var held = Assert.Single((await ReflectAsync("Use send_certificate; runs without it failed.", Error)).Lessons);
-        await _ada.CallAsync(new LessonsRecordTest(held.Id, 100, 52, 50));
         Assert.Equal("", await ReadAsync());
 
-        await _ada.CallAsync(new LessonsRecordTest(held.Id, 10, 9, 2));
+        _ada.IsPerson = true;
+        await _ada.RestartAsync();
+        await _ada.CallAsync(new LessonsConfirm(held.Id));
         Assert.Contains("send_certificate", await ReadAsync());
     }
 

@@ -2,7 +2,7 @@ using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Learning.Exchange;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Indexing;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc;
@@ -227,13 +227,6 @@ public sealed partial class DisclosureTests : RealTimeTest
                     "selfImproving.recordTrajectory" => new { taskType, input = planter.Plant("selfImproving.recordTrajectory input") },
                     "matrix.feedback" => new { id = toolId, query = planter.Plant("matrix.feedback query") },
                     "lessons.get" or "lessons.confirm" or "lessons.rate" or "lessons.delete" => new { id = lessonId },
-                    "lessons.recordTest" => new
-                    {
-                        id = lessonId,
-                        tasks = 2,
-                        passedWith = 2,
-                        passedWithout = 0,
-                    },
                     "lessons.publish" => new { id = lessonId, audience = spareCircle },
                     "memory.recall" or "tool.discover" => new { query = planter.Plant($"{method.Name} query") },
                     "reputation.get" or "reputation.explain" => new { peerId = stranger.Id },

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Memory.Records;

@@ -45,21 +45,5 @@ public sealed class LessonFormatterTests
     }
 
     internal static Lesson CreateLesson(string text, ulong helpful = 0, ulong wrong = 0) =>
-        new(
-            "5f1c0a7be2d94c33",
-            text,
-            "ci-fix",
-            "peer",
-            "ada",
-            Day,
-            "shop",
-            "team",
-            "active",
-            null,
-            false,
-            [],
-            false,
-            [new("other", "bob", helpful, wrong)],
-            []
-        );
+        new("5f1c0a7be2d94c33", text, "ci-fix", "peer", "ada", Day, "shop", "team", "active", null, false, [], false, [new("other", "bob", helpful, wrong)]);
 }

@@ -59,16 +59,12 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
         Assert.Equal([1.0, 0], rows["proposer"].Select(row => (double)row["reward"]!));
         Assert.Equal(["Toss a coin", "Ask for salt", "Order tea"], rows["repair"].Select(row => (string)row["prompt"]!));
 
-        var page = await Network.PollAsync(() => bob.CallAsync(new LessonsList()), found => found.Lessons is [{ Tests.Count: 1 }]);
-        Assert.True(page.Lessons[0] is { Text: "Say please.", Origin: "agent", Tests: [{ Tasks: 2, PassedWith: 2, PassedWithout: 0 }] });
+        var page = await Network.PollAsync(() => bob.CallAsync(new LessonsList()), found => found.Lessons.Count == 1);
+        Assert.True(page.Lessons[0] is { Text: "Say please.", Origin: "agent" });
         var runs = await Network.PollAsync(() => bob.CallAsync(new SelfImprovingQuery("manners")), found => found.Count == 6);
         Assert.Equal(3, runs.Count(run => run is { Repairs: not null, Reward: 1 }));
         Assert.DoesNotMatch("HINT|Borrow", System.Text.Json.JsonSerializer.Serialize(runs));
         Assert.Equal(2, (int)(await ReportAsync(bob, "practice", "--rounds", "0"))["before"]!["passed"]!);
-
-        await ReportAsync(bob, "lessons", "test", page.Lessons[0].Id[..8]);
-        var tested = await Network.PollAsync(() => alice.CallAsync(new LessonsGet(page.Lessons[0].Id)), lesson => lesson.Tests.Count == 2);
-        Assert.True(tested.Tests[0] is { Tasks: 4, PassedWith: 4, PassedWithout: 0 });
     }
 
     [ThoroughFact]

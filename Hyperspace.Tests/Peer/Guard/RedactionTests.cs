@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using FsCheck.Xunit;
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Benchmarks.Lessons;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;

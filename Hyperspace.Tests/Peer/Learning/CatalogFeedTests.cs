@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Hyperspace.Actors.Learning;
-using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;

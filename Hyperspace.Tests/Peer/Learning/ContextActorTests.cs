@@ -1,8 +1,5 @@
 using Akka.Actor;
 using Hyperspace.Actors.Learning;
-using Hyperspace.Actors.Learning.Contexts;
-using Hyperspace.Actors.Learning.Retrieval;
-using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;

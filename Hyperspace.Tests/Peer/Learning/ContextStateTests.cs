@@ -1,7 +1,8 @@
 using FsCheck.Xunit;
-using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Delivery.Contexts;
 using Hyperspace.Actors.Learning.Journal;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;

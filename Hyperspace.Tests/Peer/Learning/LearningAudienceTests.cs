@@ -1,8 +1,8 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Learning;
-using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Journal;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Configuration;

@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using Google.Protobuf;
 using Hyperspace.Actors.Learning;
-using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Delivery.Contexts;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;

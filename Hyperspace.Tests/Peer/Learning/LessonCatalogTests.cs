@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
@@ -50,7 +50,7 @@ public sealed class LessonCatalogTests
             {
                 Audience = Audience.Public,
                 Tools = [new("peer/tool", "0123")],
-                Ratings = [new("bob", 1, 0)],
+                Evidence = new() { Ratings = [new("bob", 1, 0)] },
             }
         );
 }

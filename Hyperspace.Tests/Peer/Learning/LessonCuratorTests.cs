@@ -59,7 +59,7 @@ public sealed class LessonCuratorTests
 
         var curated = LessonCurator.Review(new(Runs, []), answer);
 
-        Assert.Contains(expected, Assert.Single(curated.Lessons.Select(lesson => lesson.Hold?.Reason ?? "shared").Concat(curated.Rejected)));
+        Assert.Contains(expected, Assert.Single(curated.Lessons.Select(lesson => lesson.Hold ?? "shared").Concat(curated.Rejected)));
     }
 
     [Theory]
@@ -69,7 +69,7 @@ public sealed class LessonCuratorTests
     {
         var answer = $$"""{"lessons":[{"tool":"ship","text":"Print a label.","quote":"No label exists",{{field}}}]}""";
 
-        Assert.True(LessonCurator.Review(new(Runs, [new("written", "Ask first.", IsGenerated: false)]), answer).Lessons is [{ Hold.IsTestable: false }]);
+        Assert.True(LessonCurator.Review(new(Runs, [new("written", "Ask first.", IsGenerated: false)]), answer).Lessons is [{ Hold: not null }]);
     }
 
     [Theory]

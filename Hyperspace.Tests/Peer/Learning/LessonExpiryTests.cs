@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Network;
@@ -44,20 +44,6 @@ public sealed class LessonExpiryTests : RealTimeTest
                 .ToAsyncEnumerable()
                 .Where(async (text, _) => (await peers[1].CallAsync(new LearningRecall(text, Folder: folder))).Any(item => item.Text == text))
                 .ToListAsync();
-    }
-
-    [Fact]
-    public async Task Test_results_order_lessons_that_match_equally()
-    {
-        var peer = await Network.StartAsync("ada");
-        var ids = new List<string>();
-        foreach (var passed in new[] { 9, 6, 2 })
-        {
-            ids.Add((await peer.CallAsync(new LessonsAdd($"Quillfeather uploads need {passed} retries."))).Id);
-            await peer.CallAsync(new LessonsRecordTest(ids[^1], Tasks: 10, PassedWith: passed, PassedWithout: 5));
-        }
-
-        Assert.Equal(ids, (await peer.CallAsync(new LearningRecall("Quillfeather uploads"))).Select(item => item.Id));
     }
 
     [Theory]

@@ -1,9 +1,8 @@
 using System.Text.Json;
 using Google.Protobuf;
-using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Playbooks;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Configuration;
@@ -49,7 +48,7 @@ public sealed class LessonLifeCycleTests : IDisposable
         await _bob.AddAsync("Ask twice");
 
         var lesson = _admin.Get(id);
-        Assert.Equal(("Ask twice.", _ada.Id, 1, 0UL, 3), (lesson.Text, lesson.Author, lesson.Confirmations, lesson.Helpful, _sent.Count));
+        Assert.Equal(("Ask twice.", _ada.Id, 1, 0UL, 3), (lesson.Text, lesson.Author, lesson.Evidence.Confirmations, lesson.Helpful, _sent.Count));
     }
 
     [Fact]
@@ -78,8 +77,8 @@ public sealed class LessonLifeCycleTests : IDisposable
         // A modified peer sends the vote that an honest author keeps private.
         await _laptop.SendAsync(new LessonVote { LessonId = adas, Verdict = LessonVerdict.Helpful });
 
-        Assert.All(_members, member => Assert.Equal([new LessonRating(_bob.Id, 0, 1)], member.Get(adas).Ratings));
-        Assert.All(_members, member => Assert.Equal([new LessonRating(_laptop.Id, 1, 0)], member.Get(bobs).Ratings));
+        Assert.All(_members, member => Assert.Equal([new LessonRating(_bob.Id, 0, 1)], member.Get(adas).Evidence.Ratings));
+        Assert.All(_members, member => Assert.Equal([new LessonRating(_laptop.Id, 1, 0)], member.Get(bobs).Evidence.Ratings));
         Assert.Equal(["Retry.", Old], await _admin.GetPlaybookAsync());
         Assert.Equal(2, _sent.Count(record => record.Type == EnvelopeTypes.Lesson));
     }
@@ -90,7 +89,7 @@ public sealed class LessonLifeCycleTests : IDisposable
         var id = await _ada.AddAsync(Old);
         await _ada.RateAsync(id, false);
 
-        Assert.Equal((true, false, 0UL), (_ada.Get(id).IsDisputed, _bob.Get(id).IsDisputed, _ada.Get(id).Harmful));
+        Assert.Equal((true, false, 0UL), (_ada.Get(id).Stage.Has(StageReasons.Disputed), _bob.Get(id).Stage.Has(StageReasons.Disputed), _ada.Get(id).Harmful));
     }
 
     [Fact]
@@ -99,7 +98,7 @@ public sealed class LessonLifeCycleTests : IDisposable
         var id = await _ada.AddAsync(Old);
         await _bob.RateAsync(id, false);
         await _admin.RateAsync(id, false);
-        Assert.All(_members, member => Assert.Equal((LessonStatus.Demoted, 0), (member.Get(id).Status, member.Texts.Count)));
+        Assert.All(_members, member => Assert.Equal(("demoted", 0), (member.Get(id).Stage.Status, member.Texts.Count)));
 
         await _bob.RateAsync(id, true);
         Assert.Equal([Old], _ada.Texts);
@@ -107,7 +106,7 @@ public sealed class LessonLifeCycleTests : IDisposable
         await _bob.RateAsync(id, false);
         await _admin.Moderation.RuleAsync(Circle.Value, [id], restores: true);
         await SyncAsync();
-        Assert.All(_members, member => Assert.True(member.Get(id) is { Status: LessonStatus.Active, IsDisputed: false, Harmful: 2 }));
+        Assert.All(_members, member => Assert.True(member.Get(id) is { Stage.Reasons: StageReasons.None, Harmful: 2 }));
     }
 
     [Fact]
@@ -118,10 +117,10 @@ public sealed class LessonLifeCycleTests : IDisposable
         var correction = await _bob.AddAsync("Ask for all pages.", old);
         await _bob.RateAsync(correction, true);
         Assert.Equal(["Ask for all pages."], _bob.Texts);
-        Assert.True(_admin.Get(old) is { Status: LessonStatus.Active, IsDisputed: true });
+        Assert.True(_admin.Get(old) is { Stage.Reasons: StageReasons.Disputed });
 
         await _ada.RateAsync(correction, true);
-        Assert.All(_members, member => Assert.Equal((LessonStatus.Replaced, correction), (member.Get(old).Status, member.Get(old).ReplacedBy)));
+        Assert.All(_members, member => Assert.Equal(("replaced", correction), (member.Get(old).Stage.Status, member.Get(old).ReplacedBy)));
         Assert.Equal(correction, await _ada.AddAsync("Ask for all pages."));
     }
 
@@ -263,23 +262,11 @@ public sealed class LessonLifeCycleTests : IDisposable
         _members.ForEach(member => member.SetAuthors(authors => authors with { IsReviewed = true }));
         await _ada.RateAsync(old, true);
         var correction = await _ada.AddAsync("Corrected.", old);
-        Assert.Equal(("Earlier.", "Corrected.", LessonStatus.Pending), (_bob.Texts.Single(), _ada.Texts.Single(), _ada.Get(correction).Status));
+        Assert.Equal(("Earlier.", "Corrected.", "pending"), (_bob.Texts.Single(), _ada.Texts.Single(), _ada.Get(correction).Stage.Status));
 
         await _admin.Moderation.ApproveAsync(Circle.Value, [_sent[^1].Id]);
         await SyncAsync();
-        Assert.Equal(("Corrected.", LessonStatus.Active), (_bob.Catalog.GetAll().Single().Text, _ada.Get(correction).Status));
-    }
-
-    [Fact]
-    public async Task Test_result_follows_a_lesson_that_is_shared_later()
-    {
-        var id = await _ada.RunAsync(new LessonCommands.Add(Tag, Old) { Audience = Audience.Private });
-        Assert.Equal(ErrorCodes.InvalidParams, _ada.Refuse(new LessonCommands.RecordTest(Tag, id, 8, 9, 2)));
-        await _ada.RunAsync(new LessonCommands.RecordTest(Tag, id, 8, 7, 2));
-        Assert.Empty(_sent);
-
-        await _ada.RunAsync(new LessonCommands.Publish(Tag, id, Circle));
-        Assert.Equal(new LessonTest(_ada.Id, 8, 7, 2), Assert.Single(_bob.Get(id).Tests));
+        Assert.Equal(("Corrected.", "active"), (_bob.Catalog.GetAll().Single().Text, _ada.Get(correction).Stage.Status));
     }
 
     [Fact]
@@ -313,15 +300,15 @@ public sealed class LessonLifeCycleTests : IDisposable
         await _ada.RunAsync(new LessonCommands.Add(Tag, "Corrected.") { Replaces = id, Audience = other });
 
         Assert.Equal([other], _sent.Select(envelope => envelope.Audience).Distinct());
-        Assert.Equal((LessonStatus.Active, Circle), (_ada.Get(id).Status, _ada.Get(id).Audience));
+        Assert.Equal(("active", Circle), (_ada.Get(id).Stage.Status, _ada.Get(id).Audience));
     }
 
     [Theory]
-    [InlineData(true, true, LessonStatus.Active, false)]
-    [InlineData(true, false, LessonStatus.Active, false)]
-    [InlineData(false, null, LessonStatus.Active, true)]
-    [InlineData(false, false, LessonStatus.Demoted, true)]
-    public async Task Votes_decide_the_status_on_every_member(bool helpedBob, bool? helpedAdmin, LessonStatus status, bool isDisputed)
+    [InlineData(true, true, "active", false)]
+    [InlineData(true, false, "active", false)]
+    [InlineData(false, null, "active", true)]
+    [InlineData(false, false, "demoted", true)]
+    public async Task Votes_decide_the_status_on_every_member(bool helpedBob, bool? helpedAdmin, string status, bool isDisputed)
     {
         var id = await _ada.AddAsync(Old);
         await _bob.RateAsync(id, helpedBob);
@@ -330,7 +317,7 @@ public sealed class LessonLifeCycleTests : IDisposable
             await _admin.RateAsync(id, helped);
         }
 
-        Assert.All(_members, member => Assert.Equal((status, isDisputed), (member.Get(id).Status, member.Get(id).IsDisputed)));
+        Assert.All(_members, member => Assert.Equal((status, isDisputed), (member.Get(id).Stage.Status, member.Get(id).Stage.Has(StageReasons.Disputed))));
     }
 
     [Theory]

@@ -1,6 +1,7 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Learning.Playbooks;
-using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Tests.Learning.Trajectories;
@@ -17,7 +18,7 @@ public class LessonRecordTests
     [InlineData("\u26a0\ufe0f ask\U000E0148\U000E0153 first\u3164\u2800", "\u26a0 ask first")]
     public void Sanitizing_produces_a_single_line_without_invisible_characters(string text, string expected)
     {
-        Assert.Equal(expected, PlaybookRules.Sanitize(text));
+        Assert.Equal(expected, VisibleText.Sanitize(text));
         Assert.True(PlaybookRules.IsValidText(expected));
     }
 
@@ -52,7 +53,7 @@ public class LessonRecordTests
     public void Bullet_text_with_visible_letters_marks_and_symbols_is_accepted(string text)
     {
         Assert.True(PlaybookRules.IsValidText(text));
-        Assert.Equal(text, PlaybookRules.Sanitize(text));
+        Assert.Equal(text, VisibleText.Sanitize(text));
     }
 
     [Theory]
@@ -197,7 +198,9 @@ public class LessonRecordTests
         var ranker = new BulletRanker();
         string[] texts = ["Run the purge before deploying.", "Always run the purge before you deploy.", "Run the purge after deploying."];
 
-        var kept = ranker.RemoveDuplicates(texts.Select(text => new BulletView(text, "insights", text, 1, 0, 0.6, [], 1) { Ratings = [new("bob", 1, 0)] }));
+        var kept = ranker.RemoveDuplicates(
+            texts.Select(text => new BulletView(text, "insights", text, 1, 0, 0.6, [], 1) { Evidence = new() { Ratings = [new("bob", 1, 0)] } })
+        );
 
         Assert.Equal([texts[0], texts[2]], kept.Select(lesson => lesson.Text));
     }

@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Lessons.Triggers;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
@@ -63,18 +63,18 @@ public sealed class LessonSelectorTests
     public async Task Delivery_depends_on_occasion_origin_status_and_audience(TextOrigin origin, string occasions)
     {
         Audience[] visible = [_reader.Scope.Private, _team, Audience.Public];
-        foreach (var status in Enum.GetValues<LessonStatus>())
+        foreach (var status in Enum.GetValues<StageReasons>().Except([StageReasons.Disputed]))
         {
             foreach (var audience in visible.Append(_client).Append(Audience.PrivateTo(_client.Owner)))
             {
                 var expected = status switch
                 {
                     _ when !visible.Contains(audience) => [],
-                    LessonStatus.Active => occasions.Split(' '),
-                    LessonStatus.Pending => occasions.Split(' ').Except(["WorkerTask", "Export"]),
+                    StageReasons.None => occasions.Split(' '),
+                    StageReasons.AwaitsReview => occasions.Split(' ').Except(["WorkerTask", "Export"]),
                     _ => [],
                 };
-                var lesson = _lesson with { Origin = origin, Status = status, Audience = audience };
+                var lesson = _lesson with { Origin = origin, Stage = new(status), Audience = audience };
                 Assert.Equal($"{status} {audience}: {string.Join(' ', expected)}", $"{status} {audience}: {await DeliverAsync(lesson)}");
             }
         }
@@ -83,13 +83,13 @@ public sealed class LessonSelectorTests
     [Fact]
     public async Task Each_caveat_narrows_the_occasions()
     {
-        var overridden = _lesson with { Observed = new() { IsOverridden = true } };
+        var overridden = _lesson with { Evidence = new() { Observed = new() { IsOverridden = true } } };
         Assert.Equal(Advice, await DeliverAsync(overridden));
         Assert.Equal($"Denial {Advice}", await DeliverAsync(overridden with { Origin = TextOrigin.Person }));
-        Assert.Equal($"Denial {Advice}", await DeliverAsync(overridden with { IsConfirmedByPerson = true }));
+        Assert.Equal($"Denial {Advice}", await DeliverAsync(overridden with { Evidence = overridden.Evidence with { IsConfirmedByPerson = true } }));
         Assert.Equal("Recall", await DeliverAsync(_lesson with { Audience = _reader.Scope.Private, HeldFor = _team }));
         Assert.Equal("", await DeliverAsync(_lesson with { Audience = Audience.Public, Author = "stranger" }));
-        Assert.Equal("Prompt Failure NetworkTool Context Feed Reflection Recall Export", await DeliverAsync(_lesson with { IsDisputed = true }));
+        Assert.Equal("Prompt Failure NetworkTool Context Feed Reflection Recall Export", await DeliverAsync(_lesson.Because(StageReasons.Disputed)));
         Assert.Equal(
             "Prompt Failure Triggered OfferedTools NetworkTool WorkerTask Context Feed Reflection Recall",
             await DeliverAsync(_lesson with { IsGenerated = true })
@@ -120,7 +120,7 @@ public sealed class LessonSelectorTests
     public async Task Crowded_opening_has_recurring_traps_and_rules_without_a_trigger()
     {
         var rule = Create("Amounts are cents.");
-        var trap = _lesson with { Observed = new() { Recurrences = 3 } };
+        var trap = _lesson with { Evidence = new() { Observed = new() { Recurrences = 3 } } };
         var recent = DateTimeOffset.UnixEpoch.AddYears(50);
         Add([rule, trap]);
         Add(Enumerable.Range(0, 75).Select(i => Create($"If job {i} fails, clear its cache.") with { LearntAt = recent }));

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Delivery.Contexts;
 using Hyperspace.Host.Cli.Practice;
 using Hyperspace.Tests.Learning.Trajectories;
 

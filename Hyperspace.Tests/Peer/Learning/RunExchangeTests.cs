@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Learning.Exchange;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Network.Replication;
 using Hyperspace.Actors.Runtime.Identity;

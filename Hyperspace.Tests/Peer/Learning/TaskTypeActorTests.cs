@@ -1,7 +1,8 @@
 using Akka.Actor;
 using Google.Protobuf;
 using Hyperspace.Actors.Learning;
-using Hyperspace.Actors.Learning.Exchange;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
@@ -54,7 +55,7 @@ public class TaskTypeActorTests
 
         peer.Deliver(Topic, Runs.Vote(4, "Use few words.", LessonVerdict.Helpful).Bytes);
         peer.Deliver(Topic, Runs.Lesson(3, "Use few words.").Bytes);
-        Assert.Contains((await WaitForContextAsync(peer, c => c.Bullets.Any(b => b.Ratings.Count > 0))).Bullets, bullet =>
+        Assert.Contains((await WaitForContextAsync(peer, c => c.Bullets.Any(b => b.Evidence.Ratings.Count > 0))).Bullets, bullet =>
             bullet is { Text: "Use few words.", Helpful: 1 }
         );
     }

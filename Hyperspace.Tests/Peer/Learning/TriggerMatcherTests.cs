@@ -1,5 +1,6 @@
 using System.Text.Json;
-using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Lessons.Triggers;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Host.Endpoints.Hooks;
 

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Network.Records;

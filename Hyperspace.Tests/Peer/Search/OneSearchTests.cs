@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Benchmarks.Lessons;

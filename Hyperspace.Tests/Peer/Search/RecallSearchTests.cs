@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Learning.Catalog;
-using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Benchmarks.Lessons;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
@@ -105,7 +105,7 @@ public sealed class RecallSearchTests
             Lesson("wrong", "Flush the varnish cache quickly with option 4") with
             {
                 Score = 1.0 / 3,
-                IsDisputed = true,
+                Stage = new(StageReasons.Disputed),
             }
         );
         Assert.Equal(["helpful", "new", "old", "wrong"], Ids("flush varnish cache quickly"));
@@ -153,7 +153,7 @@ public sealed class RecallSearchTests
     [Fact]
     public void Only_active_lessons_of_currently_trusted_authors_are_returned()
     {
-        Set(Lesson("a", Zstd) with { Status = LessonStatus.Demoted }, Lesson("b", Zstd) with { Status = LessonStatus.Replaced });
+        Set(Lesson("a", Zstd) with { Stage = new(StageReasons.Outvoted) }, Lesson("b", Zstd) with { Stage = new(StageReasons.Replaced) });
         Assert.Empty(Search(LinkerError));
         Set(Lesson("a", Zstd) with { Tools = [new("peer/link", "")] });
         Assert.Equal(["a"], Ids(LinkerError));
@@ -165,7 +165,7 @@ public sealed class RecallSearchTests
     public void Pending_lesson_is_returned_to_its_author()
     {
         _directory.Set("ada", PeerRelation.Self);
-        Set(Lesson("a", Zstd) with { Status = LessonStatus.Pending });
+        Set(Lesson("a", Zstd) with { Stage = new(StageReasons.AwaitsReview) });
         Assert.Equal(["a"], Ids(LinkerError));
     }
 

@@ -1169,7 +1169,8 @@ class Lesson(Record):
     audience: str
     """The lesson's audience: "private", "public" or a circle's name."""
     status: str
-    """"active", "pending" (this peer's lesson awaits review), "replaced", "demoted" (outvoted) or "withheld" (by observations)."""
+    """"active", "pending" (this peer's lesson awaits review), "candidate" (awaits its check), "replaced", "demoted" (outvoted) or
+    "withheld" (awaits a person, or keeps failing)."""
     replaced_by: Optional[str]
     """The ID of the lesson that replaces this lesson, or null if there is none."""
     generated: bool
@@ -1180,8 +1181,6 @@ class Lesson(Record):
     """Whether the definition of one of those tools has changed since the lesson was recorded."""
     ratings: List[PeerRating]
     """The latest rating of each person who used the lesson, except its authors."""
-    tests: List[PeerTest]
-    """The tests of the lesson on held-out tasks, one for each person."""
     redacted: Optional[str]
     """A message for the author that lists the redactions that this call made. Absent if there are none."""
     disputed: Optional[bool]
@@ -1198,7 +1197,7 @@ class Lesson(Record):
     sources: Optional[List[str]]
     """The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get."""
     withheld_reason: Optional[str]
-    """The reason for the status "withheld", or null."""
+    """The reason for the status "withheld" or "candidate", or null."""
     conflicts: Optional[List[LessonConflict]]
     """The unresolved conflicts. Replace the earlier lesson, or confirm or delete this one. Null in search results."""
     origin: Optional[str]
@@ -1598,21 +1597,6 @@ class PeerReputation(Record):
     """Whether the peer is quarantined. Experience from a quarantined peer is not counted."""
     reasons: Optional[List[ReputationReason]]
     """The evidence behind the assessment. Returned only by reputation.explain."""
-
-
-class PeerTest(Record):
-    """One person's test of a lesson on held-out tasks, as that person's peer reported it."""
-
-    peer_id: str
-    """The peer's ID."""
-    name: Optional[str]
-    """The peer's display name, or null if it is unknown."""
-    tasks: int
-    """The number of tasks."""
-    passed_with: int
-    """The number of tasks that passed with the lesson."""
-    passed_without: int
-    """The number of tasks that passed without the lesson."""
 
 
 class PendingPage(Record):
@@ -2738,7 +2722,7 @@ ExportedMemories._records = {"notes": KeptMemory}
 Fetched._records = {"receipt": FetchReceipt}
 Health._records = {"parts": each(PartHealth)}
 LedgerLinePage._records = {"lines": StatementLine}
-Lesson._records = {"ratings": PeerRating, "tests": PeerTest, "evidence": EvidenceCounts, "trend": ErrorTrend, "before": LessonTrigger}
+Lesson._records = {"ratings": PeerRating, "evidence": EvidenceCounts, "trend": ErrorTrend, "before": LessonTrigger}
 LessonPage._records = {"lessons": Lesson}
 LessonStatistics._records = {"total": EvidenceCounts, "days": DailyEvidence, "mostUseful": Lesson, "failures": RecurringFailure}
 ListedSession._records = {"budget": Budget}
@@ -2819,7 +2803,6 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "lessons.pending",
         "lessons.poll",
         "lessons.publish",
-        "lessons.recordTest",
         "lessons.review",
         "lessons.stats",
         "matrix.register",

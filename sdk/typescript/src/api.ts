@@ -114,7 +114,6 @@ export const methods = {
   "lessons.poll": true,
   "lessons.publish": true,
   "lessons.rate": false,
-  "lessons.recordTest": true,
   "lessons.review": true,
   "lessons.stats": true,
   "matrix.feedback": false,
@@ -350,8 +349,6 @@ export interface Api {
     publish(params: LessonsPublishParams, options?: CallOptions): Promise<Lesson>
     /** Reports that a lesson helped or was wrong. The lesson's audience counts one rating per person, and none from its author. */
     rate(params: LessonsRateParams, options?: CallOptions): Promise<Lesson>
-    /** Attaches a test on held-out tasks to a lesson, and sends the counts to the lesson's audience. It replaces this peer's earlier test. */
-    recordTest(params: LessonsRecordTestParams, options?: CallOptions): Promise<Lesson>
     /** Approves, takes down or restores lessons, notes or runs for a whole circle. Requires an admin, or any person for outside text. */
     review(params: LessonsReviewParams, options?: CallOptions): Promise<ReviewResult>
     /** Returns the observations about lessons on this peer and in its circles. They show what followed a lesson, not what it caused. */
@@ -1110,7 +1107,7 @@ export interface LessonsListParams {
   /** Selects the lessons from this repository. */
   project?: string | null | undefined
   /** Selects the lessons with this status. The default is all statuses. */
-  status?: "active" | "pending" | "replaced" | "demoted" | "withheld" | null | undefined
+  status?: "active" | "pending" | "candidate" | "replaced" | "demoted" | "withheld" | null | undefined
   /** The maximum number of lessons to return. Default: 50. */
   limit?: number | null | undefined
   /** The number of lessons to skip. Default: 0. */
@@ -1159,18 +1156,6 @@ export interface LessonsRateParams {
   id: string
   /** The rating. */
   rating: "helpful" | "wrong"
-}
-
-/** The parameters of lessons.recordTest. */
-export interface LessonsRecordTestParams {
-  /** The lesson's ID, or a unique prefix. */
-  id: string
-  /** The number of tasks. Each ran once with the lesson and once without it. */
-  tasks: number
-  /** The number of tasks that passed with the lesson. */
-  passedWith: number
-  /** The number of tasks that passed without the lesson. */
-  passedWithout: number
 }
 
 /** The parameters of lessons.review. */
@@ -3041,7 +3026,7 @@ export interface Lesson {
   project: string | null
   /** The lesson's audience: "private", "public" or a circle's name. */
   audience: string
-  /** "active", "pending" (this peer's lesson awaits review), "replaced", "demoted" (outvoted) or "withheld" (by observations). */
+  /** "active", "pending" (this peer's lesson awaits review), "candidate" (awaits its check), "replaced", "demoted" (outvoted) or "withheld" (awaits a person, or keeps failing). */
   status: string
   /** The ID of the lesson that replaces this lesson, or null if there is none. */
   replacedBy: string | null
@@ -3053,8 +3038,6 @@ export interface Lesson {
   toolChanged: boolean
   /** The latest rating of each person who used the lesson, except its authors. */
   ratings: PeerRating[]
-  /** The tests of the lesson on held-out tasks, one for each person. */
-  tests: PeerTest[]
   /** A message for the author that lists the redactions that this call made. Absent if there are none. */
   redacted?: string
   /** Whether the lesson ranks last because it was rated as wrong. */
@@ -3069,7 +3052,7 @@ export interface Lesson {
   trend?: ErrorTrend | null
   /** The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get. */
   sources?: string[] | null
-  /** The reason for the status "withheld", or null. */
+  /** The reason for the status "withheld" or "candidate", or null. */
   withheldReason?: string | null
   /** The unresolved conflicts. Replace the earlier lesson, or confirm or delete this one. Null in search results. */
   conflicts?: LessonConflict[] | null
@@ -3445,20 +3428,6 @@ export interface PeerReputation {
   quarantined: boolean
   /** The evidence behind the assessment. Returned only by reputation.explain. */
   reasons?: ReputationReason[]
-}
-
-/** One person's test of a lesson on held-out tasks, as that person's peer reported it. */
-export interface PeerTest {
-  /** The peer's ID. */
-  peerId: string
-  /** The peer's display name, or null if it is unknown. */
-  name: string | null
-  /** The number of tasks. */
-  tasks: number
-  /** The number of tasks that passed with the lesson. */
-  passedWith: number
-  /** The number of tasks that passed without the lesson. */
-  passedWithout: number
 }
 
 /** A page of the records that await review. */

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks'
 import type { Circle, Lesson, LessonsListParams, LessonTrigger, PendingRecord } from '../../../../sdk/typescript/src/api'
 import { Audience, Card, Confirm, Dialog, type DialogProps, Empty, Field, Form, LessonText, Peer, QueryResult, Status, When } from '../components'
 import { names, useQuery } from '../data'
-import { count, number, toolName } from '../format'
+import { number, toolName } from '../format'
 import { peer } from '../peer'
 import { Counts, describeTrend } from './evidence'
 import { TriggerFields } from './triggers'
@@ -162,11 +162,6 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
           {lesson.toolChanged && <span class="status warn">tool changed</span>}
         </small>
         {!!lesson.evidence?.shown && <small><Counts of={lesson.evidence} /><a href={`#/lessons/show/${lesson.id}`}>{lesson.trend ? describeTrend(lesson.trend) : 'Show deliveries'}</a></small>}
-        {lesson.tests.map(({ peerId, tasks, passedWith, passedWithout }) => (
-          <small key={peerId}>
-            <span class={passedWith > passedWithout ? 'good' : ''}>Tested by <Peer id={peerId} /> on {count(tasks, 'held-out task')}: {passedWith} passed with it, {passedWithout} without</span>
-          </small>
-        ))}
         {lesson.ratings.length > 0 && (
           <small>
             Used by

@@ -20,8 +20,7 @@ public class LessonTextTests
         Generated: false,
         Tools: [],
         ToolChanged: true,
-        [new PeerRating("bob", null, 2, 0), new PeerRating("eve", null, 1, 1)],
-        []
+        [new PeerRating("bob", null, 2, 0), new PeerRating("eve", null, 1, 1)]
     );
 
     [Fact]

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Runs;
 
 namespace Hyperspace.Tests.Learning.Trajectories;
 

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using FsCheck.Xunit;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 

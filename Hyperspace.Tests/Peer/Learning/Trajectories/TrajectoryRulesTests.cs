@@ -1,5 +1,5 @@
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;

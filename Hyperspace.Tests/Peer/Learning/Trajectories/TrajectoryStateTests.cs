@@ -1,6 +1,6 @@
 using FsCheck;
 using FsCheck.Xunit;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Replication;
 
 namespace Hyperspace.Tests.Learning.Trajectories;

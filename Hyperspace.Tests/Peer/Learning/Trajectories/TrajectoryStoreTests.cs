@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Persistence;

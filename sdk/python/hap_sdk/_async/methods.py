@@ -918,7 +918,7 @@ class LessonsMethods(Methods):
         *,
         task_type: Optional[str] = None,
         project: Optional[str] = None,
-        status: Optional[Literal["active", "pending", "replaced", "demoted", "withheld"]] = None,
+        status: Optional[Literal["active", "pending", "candidate", "replaced", "demoted", "withheld"]] = None,
         limit: Optional[int] = None,
         offset: Optional[int] = None,
         audience: Optional[str] = None,
@@ -1001,18 +1001,6 @@ class LessonsMethods(Methods):
         """
         params = {"id": id, "rating": rating}
         return await self._caller.call("lessons.rate", params, api.Lesson)
-
-    async def record_test(self, id: str, tasks: int, passed_with: int, passed_without: int) -> api.Lesson:
-        """Attaches a test on held-out tasks to a lesson, and sends the counts to the lesson's audience. It replaces this peer's earlier
-        test.
-
-        id: The lesson's ID, or a unique prefix.
-        tasks: The number of tasks. Each ran once with the lesson and once without it.
-        passed_with: The number of tasks that passed with the lesson.
-        passed_without: The number of tasks that passed without the lesson.
-        """
-        params = {"id": id, "tasks": tasks, "passedWith": passed_with, "passedWithout": passed_without}
-        return await self._caller.call("lessons.recordTest", params, api.Lesson)
 
     async def review(self, ids: Sequence[str], decision: Literal["approve", "takedown", "restore"]) -> api.ReviewResult:
         """Approves, takes down or restores lessons, notes or runs for a whole circle. Requires an admin, or any person for outside text.

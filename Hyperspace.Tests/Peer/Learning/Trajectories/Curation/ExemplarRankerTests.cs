@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Learning.Contexts;
-using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Delivery.Contexts;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Tests.Learning.Trajectories.Curation;

@@ -1,0 +1,217 @@
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Records;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Delivery;
+
+/// <summary>
+/// Records and reads the observations about lessons. Events stay on this peer, and their counts go to the lesson's circle. An ID that names no lesson in the
+/// session's scope is ignored. This type is thread-safe.
+/// </summary>
+public sealed class LessonOutcomes
+{
+    private const int MaxCandidates = 10;
+
+    // Other lessons are measured when they are delivered or their error occurs.
+    private const int MaxMeasuredPerSession = 16;
+
+    private readonly OutcomeLog _log;
+    private readonly LessonCatalog _catalog;
+    private readonly IPeerDirectory _directory;
+    private readonly RecallSearch _search;
+    private readonly ErrorLog _errors;
+    private readonly DeliveryLog _deliveries;
+
+    internal LessonOutcomes(OutcomeLog log, LessonCatalog catalog, IPeerDirectory directory, RecallSearch search, ErrorLog errors, DeliveryLog deliveries)
+    {
+        _log = log;
+        _catalog = catalog;
+        _directory = directory;
+        _search = search;
+        _errors = errors;
+        _deliveries = deliveries;
+    }
+
+    /// <summary>Returns an outcome of a lesson. Its audience is the lesson's circle, or else private.</summary>
+    public static Outcome Create(LessonEntry entry, OutcomeResult result, ProjectScope scope) =>
+        new(OutcomeKind.Lesson, entry.Id, result, GetAudience(entry, scope));
+
+    /// <summary>Records that an agent received a lesson, on one of the <see cref="DeliveryOccasions"/>.</summary>
+    public void RecordDelivery(string id, ObservedSession session, string occasion, int tokens)
+    {
+        if (Find(id, session.Scope) is not { } entry)
+        {
+            return;
+        }
+
+        _log.Record(Create(entry, OutcomeResult.Used, session.Scope) with { Tokens = tokens });
+        _deliveries.Add(entry.Id, session, occasion);
+        if (session.Id.Length > 0)
+        {
+            Measure(entry, session.Scope);
+        }
+    }
+
+    /// <summary>
+    /// Records that a lesson denied an action, or that the agent then changed or repeated it. A repeat replaces a change in the same session.
+    /// </summary>
+    public void RecordAction(string id, ObservedSession session, OutcomeResult result)
+    {
+        if (Find(id, session.Scope) is not { } entry)
+        {
+            return;
+        }
+
+        _deliveries.MarkAction(entry.Id, session, result);
+        _log.Record(
+            Create(entry, result, session.Scope) with
+            {
+                Occasion = result == OutcomeResult.Denied ? null : session.Id,
+                Precedence = result == OutcomeResult.Repeated ? 2 : 1,
+            }
+        );
+    }
+
+    /// <summary>Records a tool call and its error, if it has one. Call this method before delivering the lessons about that error.</summary>
+    public async Task RecordCallAsync(ObservedSession session, ErrorSignature? error, CancellationToken cancellationToken)
+    {
+        if (_errors.Add(session))
+        {
+            await MeasureRecurringAsync(session, cancellationToken).ConfigureAwait(false);
+        }
+
+        if (error is null)
+        {
+            return;
+        }
+
+        _errors.Add(error, session);
+        await _catalog.WaitUntilCurrentAsync(cancellationToken).ConfigureAwait(false);
+        foreach (var entry in FindQuoting(error, session.Scope))
+        {
+            if (_deliveries.TryMarkRecurred(entry.Id, session))
+            {
+                _log.Record(Create(entry, OutcomeResult.Failed, session.Scope));
+            }
+
+            Measure(entry, session.Scope);
+        }
+    }
+
+    /// <summary>Decides whether to ask for a lesson about an error: once, from its second session on, and only if no lesson quotes it.</summary>
+    /// <param name="error">The error.</param>
+    /// <param name="session">The session that has got past the error.</param>
+    /// <param name="sessions">The number of the project's sessions that met the error.</param>
+    public bool TryRequestLesson(ErrorSignature error, ObservedSession session, out int sessions)
+    {
+        sessions = _errors.CountSessions(error, session);
+        if (sessions <= 1 || HasLesson(error, session.Scope))
+        {
+            return false;
+        }
+
+        return _errors.TryMarkRequested(error, session);
+    }
+
+    /// <summary>Returns whether a scope's agents receive a lesson that quotes an error. A generated lesson may describe it without a remedy.</summary>
+    public bool HasLesson(ErrorSignature error, ProjectScope scope) => FindQuoting(error, scope).Any(entry => !entry.Lesson.IsGenerated);
+
+    /// <summary>Returns the first line of an output that a lesson holds word for word, or null if there is none.</summary>
+    public async Task<string?> FindKnownLineAsync(IReadOnlyList<string> lines, ProjectScope scope, CancellationToken cancellationToken)
+    {
+        await _catalog.WaitUntilCurrentAsync(cancellationToken).ConfigureAwait(false);
+        return lines.FirstOrDefault(line => FindSimilar(line, scope).Any(entry => LessonQuotes.From(entry.Text).Holds(line)));
+    }
+
+    /// <summary>Returns this peer's errors that a lesson quotes.</summary>
+    public List<ObservedError> GetErrors(LessonEntry entry, ProjectScope scope) => [.. _errors.List(scope).Where(error => Quotes(entry, error.Signature))];
+
+    /// <summary>Measures the lessons about the most frequent errors of a session's project, so that a new lesson has its rank before it is delivered.</summary>
+    public async Task MeasureRecurringAsync(ObservedSession session, CancellationToken cancellationToken)
+    {
+        await _catalog.WaitUntilCurrentAsync(cancellationToken).ConfigureAwait(false);
+        var recurring = _errors
+            .List(session.Scope)
+            .Where(error => error.Occurrences.Count > 1 && error.Group == session.Group)
+            .OrderByDescending(error => error.Occurrences.Count)
+            .Take(MaxMeasuredPerSession);
+        foreach (var entry in recurring.SelectMany(error => FindQuoting(error.Signature, session.Scope)))
+        {
+            Measure(entry, session.Scope);
+        }
+    }
+
+    /// <summary>Updates how often a lesson's error occurred before and after the lesson.</summary>
+    public void Measure(LessonEntry entry, ProjectScope scope)
+    {
+        // An unrestricted scope would count one circle's sessions for another circle.
+        var own = scope with { Kind = ScopeKind.Bound };
+        var audience = GetAudience(entry, scope);
+        if (own.Includes(audience) && GetErrors(entry, own) is { Count: > 0 } quoted)
+        {
+            _log.Update(OutcomeKind.Lesson, entry.Id, audience, known =>
+                known.With(ErrorComparison.Compare(GetSamples(entry, quoted, own), entry.CreatedAt, known.Wire.Rates))
+            );
+        }
+    }
+
+    /// <summary>Returns the counts of a lesson that a scope may see.</summary>
+    public IEnumerable<DailyOutcomes> GetDays(LessonEntry entry, ProjectScope scope) => GetHistories(entry, scope).SelectMany(history => history.Days);
+
+    /// <summary>Returns the rates of a lesson's error on each peer that has met it.</summary>
+    public List<ErrorRates> GetRates(LessonEntry entry, ProjectScope scope) =>
+        [.. GetHistories(entry, scope).Select(history => history.Wire.Rates).OfType<ErrorRates>()];
+
+    private static Audience GetAudience(LessonEntry entry, ProjectScope scope) =>
+        entry.Lesson.GetAudiences().Find(audience => audience.CircleId is not null) ?? scope.Private;
+
+    private static bool Quotes(LessonEntry entry, ErrorSignature error) =>
+        entry.Lesson.AppliesWhen.Prepend(entry.Text).Any(text => LessonQuotes.From(text).Quotes(error.Text));
+
+    private List<SessionSample> GetSamples(LessonEntry entry, List<ObservedError> quoted, ProjectScope scope)
+    {
+        var failed = quoted.SelectMany(error => error.Occurrences).Select(occurrence => occurrence.Session).ToHashSet();
+        var received = _deliveries.List(entry.Id, scope).ToLookup(delivery => delivery.Event.Session, delivery => delivery.Event);
+        var groups = quoted.Select(error => error.Group).Distinct();
+        var samples =
+            from start in groups.SelectMany(key => _errors.GetSessions(key, scope))
+            let own = received[start.Session]
+            orderby start.TimeMs
+            select new SessionSample(
+                DateTimeOffset.FromUnixTimeMilliseconds(start.TimeMs),
+                HasError: failed.Contains(start.Session),
+                HasLesson: own.Any(),
+                WasWarned: own.FirstOrDefault() is { Occasion: not DeliveryOccasions.Failure },
+                HasRecurred: own.Any(delivery => delivery.Result == (int)OutcomeResult.Failed)
+            );
+        return [.. samples.TakeLast(RecordLimits.MaxObservedSessions)];
+    }
+
+    private IEnumerable<OutcomeHistory> GetHistories(LessonEntry entry, ProjectScope scope) =>
+        _log.Find(OutcomeKind.Lesson, entry.Id)
+            .Where(history => scope.Includes(history.Audience) && OutcomeEvidence.Counts(history, entry.Lesson.GetAudiences()));
+
+    private LessonEntry? Find(string id, ProjectScope scope)
+    {
+        if (_catalog.Find(id) is not [LessonEntry found])
+        {
+            return null;
+        }
+
+        return found.In(scope, _directory) as LessonEntry;
+    }
+
+    private IEnumerable<LessonEntry> FindQuoting(ErrorSignature error, ProjectScope scope) =>
+        FindSimilar(error.Text, scope).Where(entry => Quotes(entry, error));
+
+    private IEnumerable<LessonEntry> FindSimilar(string line, ProjectScope scope) =>
+        _search
+            .FindSimilar(line, entry => entry.In(scope, _directory) is not null, MaxCandidates)
+            .Select(entry => entry.In(scope, _directory))
+            .OfType<LessonEntry>();
+}

@@ -1,0 +1,80 @@
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+
+namespace Hyperspace.Actors.Learning.Lessons;
+
+/// <summary>A lesson or an example run in the <see cref="LessonCatalog"/>.</summary>
+/// <param name="Id">The bullet ID or trajectory ID.</param>
+/// <param name="TaskType">The task type under which the entry is stored.</param>
+/// <param name="Text">The searchable text: a lesson's text, or a run's input.</param>
+/// <param name="Author">The author's peer ID.</param>
+/// <param name="Audience">The peers that may see the entry.</param>
+/// <param name="CreatedAt">The time at which the entry was signed, by the author's clock.</param>
+public abstract record CatalogEntry(string Id, string TaskType, string Text, string Author, Audience Audience, DateTimeOffset CreatedAt)
+{
+    /// <summary>Returns the entry as a scope may see it, or null if the entry is outside the scope or its author is a stranger there.</summary>
+    public CatalogEntry? In(ProjectScope scope, IPeerDirectory directory)
+    {
+        var entry = RestrictTo(scope);
+        if (entry is null)
+        {
+            return null;
+        }
+
+        if (entry is LessonEntry { Lesson: { Files.Count: > 0 } lesson })
+        {
+            entry = new LessonEntry(TaskType, lesson.InCheckout(scope));
+        }
+
+        var isTrusted = directory.In(scope).IsTrusted(entry.Author, entry.Audience);
+        return isTrusted ? entry : null;
+    }
+
+    private CatalogEntry? RestrictTo(ProjectScope scope)
+    {
+        var lesson = (this as LessonEntry)?.Lesson;
+        if (lesson is { Origins.Count: > 0 })
+        {
+            // The lesson was reported to several audiences, of which the scope may include only some.
+            var visible = lesson.In(scope);
+            return visible is null ? null : new LessonEntry(TaskType, visible);
+        }
+
+        return scope.Includes(Audience, lesson?.Project) ? this : null;
+    }
+}
+
+/// <summary>A lesson in the <see cref="LessonCatalog"/>.</summary>
+public sealed record LessonEntry(string TaskType, BulletView Lesson)
+    : CatalogEntry(Lesson.Id, TaskType, Lesson.Text, Lesson.Author, Lesson.Audience, Lesson.LearntAt ?? DateTimeOffset.UnixEpoch)
+{
+    /// <summary>Returns whether another entry has the same content. Lists are compared by their items.</summary>
+    public bool Equals(LessonEntry? other) =>
+        other is not null
+        && TaskType == other.TaskType
+        && Lesson with
+        {
+            Files = other.Lesson.Files,
+            Sources = other.Lesson.Sources,
+            Tools = other.Lesson.Tools,
+            AppliesWhen = other.Lesson.AppliesWhen,
+            Before = other.Lesson.Before,
+            Evidence = Lesson.Evidence with { Ratings = other.Lesson.Evidence.Ratings },
+            Origins = other.Lesson.Origins,
+        } == other.Lesson
+        && Lesson.Files.SequenceEqual(other.Lesson.Files)
+        && Lesson.Sources.SequenceEqual(other.Lesson.Sources)
+        && Lesson.AppliesWhen.SequenceEqual(other.Lesson.AppliesWhen)
+        && Lesson.Before.SequenceEqual(other.Lesson.Before)
+        && Lesson.Tools.SequenceEqual(other.Lesson.Tools)
+        && Lesson.Evidence.Ratings.SequenceEqual(other.Lesson.Evidence.Ratings)
+        && Lesson.Origins.SequenceEqual(other.Lesson.Origins);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => Id.GetHashCode(StringComparison.Ordinal);
+}
+
+/// <summary>A successful run in the <see cref="LessonCatalog"/>. The run's steps stay on disk.</summary>
+public sealed record RunEntry(string Id, string TaskType, string Text, string Author, Audience Audience, DateTimeOffset CreatedAt, double Reward)
+    : CatalogEntry(Id, TaskType, Text, Author, Audience, CreatedAt);

@@ -1,0 +1,48 @@
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Lessons;
+
+/// <summary>Selects the audiences of lessons and votes within a caller's scope.</summary>
+internal sealed class LessonAudiencePolicy(LessonState state, LearningAccess access, ProjectScope scope)
+{
+    /// <summary>Returns the audiences with which a lesson was shared, excluding the circles outside the scope.</summary>
+    public List<Audience> GetAudiences(BulletView lesson) =>
+        lesson.GetAudiences().FindAll(audience => audience.CircleId is null || access.Directory.In(scope).FindCircle(audience) is not null);
+
+    // Only an explicit audience publishes the correction of a public lesson, because a model may have written it.
+    public List<Audience> GetReplacementAudiences(Audience? requested, BulletView old, List<Audience> circles, bool isPublic)
+    {
+        var fallback = access.GetDefaultAudience(scope);
+        return requested switch
+        {
+            _ when scope.IsUnrestricted && old.Audience.IsPrivate => [old.Audience],
+            { IsPublic: false } => [requested],
+            { IsPublic: true } => [.. circles, requested],
+            null when isPublic && (fallback.IsPublic || circles.Count == 0) => [.. circles, fallback],
+            null when circles.Count > 0 => circles,
+            null => [scope.Private],
+        };
+    }
+
+    public Audience GetRatingAudience(List<Audience> audiences)
+    {
+        if (audiences.Find(audience => audience.CircleId is not null) is { } circle)
+        {
+            return circle;
+        }
+
+        var widest = audiences.Contains(Audience.Public) ? Audience.Public : audiences.Find(audience => scope.Includes(audience));
+        return access.GetFeedbackAudience(widest ?? scope.Private);
+    }
+
+    // A held lesson is confined like a stranger's text.
+    public Audience Limit(Audience wanted, LessonRecord lesson) => scope.Limit(wanted, lesson.HeldReason.Length > 0 ? TextOrigin.Stranger : lesson.Origin);
+
+    public Audience OrPrivate(Audience audience, string slot) => state.CanWrite(audience, slot) ? audience : Audience.PrivateTo(audience.Owner);
+
+    public string GetName(Audience audience) => access.Directory.GetAudienceName(audience);
+}

@@ -1,0 +1,482 @@
+using System.Text;
+using Google.Protobuf.Collections;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Lessons;
+
+/// <summary>Decides which records to sign for a change to the lessons. This type does no I/O.</summary>
+/// <param name="taskType">The task type.</param>
+/// <param name="state">The current lessons.</param>
+/// <param name="access">The peer's audiences.</param>
+/// <param name="scope">The caller's scope. The copies of a lesson in other scopes stay unchanged.</param>
+/// <param name="now">The current time.</param>
+internal sealed class LessonEditor(string taskType, LessonState state, LearningAccess access, ProjectScope scope, DateTimeOffset now)
+{
+    private const int MaxExecutionLength = 64 * 1024;
+
+    /// <summary>The tracked paths that the command's texts name.</summary>
+    public IReadOnlyList<string> Files { get; init; } = [];
+
+    private LessonAudiencePolicy Policy => new(state, access, scope);
+
+    private LessonVoting Voting => new(taskType, state, scope, Policy);
+
+    private LessonDeletion Deletion => new(taskType, state, scope, Voting);
+
+    /// <summary>Returns the effects of a command, or a refusal.</summary>
+    public Reply<LessonEdit> Decide(ILessonCommand command) =>
+        command switch
+        {
+            LessonCommands.Add { Replaces: { } id } add => WithLesson(id, old => Replace(add, old)),
+            LessonCommands.Add add => Add(add),
+            LessonCommands.Rate rate => WithLesson(rate.Id, lesson => Voting.Rate(lesson, rate.IsHelpful)),
+            LessonCommands.Confirm confirm => WithLesson(confirm.Id, lesson => Voting.Confirm(lesson)),
+            LessonCommands.Approve approve => WithLesson(approve.Id, Approve),
+            LessonCommands.Delete delete => WithLesson(delete.Id, lesson => Deletion.Delete(lesson)),
+            LessonCommands.Publish publish => WithLesson(publish.Id, lesson => Publish(lesson, publish.Audience)),
+            PlaybookMessages.Derive derive => Derive(derive),
+            TrajectoryCommands.Reflect reflect => AddInsights(reflect),
+            TrajectoryCommands.Retract retract when GetOwn(retract.Id).Count > 0 => Deletion.Retract([retract.Id]),
+            TrajectoryCommands.Retract => new Refusal(
+                ErrorCodes.NotFound,
+                $"This peer has written no lesson with this id for task type {taskType}. Only its author can retract a lesson."
+            ),
+            _ => throw new ArgumentOutOfRangeException(nameof(command)),
+        };
+
+    /// <summary>Retracts this peer's obsolete reports. A corrected lesson leaves a private copy, so that the user can still see its history.</summary>
+    public LessonEdit WithdrawObsolete()
+    {
+        var obsolete = state.Obsolete.Where(report => report.TaskType == taskType).ToList();
+        var copies = obsolete
+            .Where(report => GetOwn(report.LessonId).Contains(report))
+            .SelectMany(report => Write(new LessonRecord(report.Lesson) { CreatedMs = report.CreatedMs }, Audience.PrivateTo(report.Audience.Owner)));
+        return new([], [], [.. copies]) { Retracted = obsolete };
+    }
+
+    private Reply<LessonEdit> WithLesson(string id, Func<BulletView, Reply<LessonEdit>> decide) =>
+        state.Find(id) is { } entry && entry.TaskType == taskType && entry.Lesson.In(scope) is not null
+            ? decide(entry.Lesson)
+            : new Refusal(ErrorCodes.NotFound, $"No lesson has the ID {id}. It may have been deleted. Call lessons.list to list the lessons.");
+
+    private Reply<LessonEdit> AddInsights(TrajectoryCommands.Reflect command)
+    {
+        var audience = command.Audience ?? access.GetDefaultAudience(scope);
+        var redactor = new Redactor(audience);
+        var insights = (command.Insights ?? [])
+            .Select(insight => insight is { Length: <= PlaybookRules.MaxTextBytes } ? PlaybookRules.NormalizeSpaces(insight) : "")
+            .Select((insight, i) => redactor.Redact($"insights[{i}]", insight))
+            .ToList();
+        if (insights.Count is 0 or > PlaybookRules.MaxInsights || !insights.All(PlaybookRules.IsValidText))
+        {
+            return new Refusal(
+                ErrorCodes.InvalidParams,
+                $"Invalid lesson: expected 1 to {PlaybookRules.MaxInsights} lessons ('insights'), each a single line of at most "
+                    + $"{PlaybookRules.MaxTextBytes} bytes with no control or invisible characters."
+            );
+        }
+
+        if (command.Execution?.Length > MaxExecutionLength)
+        {
+            return new Refusal(
+                ErrorCodes.TooLarge,
+                $"The description of the execution exceeds the maximum of {MaxExecutionLength} characters. Pass the run's ID instead."
+            );
+        }
+
+        if (scope.Validate(audience, scope.Origin) is { } denied)
+        {
+            return denied;
+        }
+
+        var runId = TrajectoryReference.FindId(command.Execution);
+        var lessons = insights.Select(text => CreateLesson(text, command.Project, [])).DistinctBy(PlaybookRules.GetBulletId).ToList();
+        var edit = new LessonEdit(lessons.ConvertAll(PlaybookRules.GetBulletId), [scope.Limit(audience, scope.Origin)], [], redactor.Report);
+        if (command.IsPreview)
+        {
+            return edit with { Preview = lessons.ConvertAll(ToPreview) };
+        }
+
+        return edit with
+        {
+            Written = [.. lessons.SelectMany(lesson => Write(lesson, audience, runId))],
+        };
+
+        BulletView ToPreview(LessonRecord lesson) =>
+            new(PlaybookRules.GetBulletId(lesson), lesson.Section, lesson.Text, 0, 0, PlaybookRules.GetScore(0, 0), runId is null ? [] : [runId], Authors: 1)
+            {
+                Author = state.Self,
+                Audience = audience,
+            };
+    }
+
+    private Reply<LessonEdit> Add(LessonCommands.Add add)
+    {
+        var lesson = CreateLesson(add);
+        if (lesson.IsRefused)
+        {
+            return lesson.Refusal;
+        }
+
+        // A correction has a different id than its text alone, so a repeated report has to be matched by text.
+        var audience = add.Audience ?? access.GetDefaultAudience(scope);
+        var same = state
+            .FindCorrections(Redactor.Apply(lesson.Value.Text, audience))
+            .Find(known => known.TaskType == taskType && state.Find(known.LessonId)?.Lesson.In(scope) is { ReplacedBy: null });
+        var source = VisibleText.Sanitize(Redactor.Apply(add.Source, audience));
+        lesson.Value.Source = PlaybookRules.IsValidText(source) ? source : "";
+        lesson.Value.Replaces.AddRange(same?.Lesson!.Replaces ?? []);
+        return Report(lesson.Value, [audience], add.TrajectoryId);
+    }
+
+    private Reply<LessonEdit> Derive(PlaybookMessages.Derive command)
+    {
+        var (tool, text, replaces, hold) = command.Lesson;
+        var name = ReflectedCall.GetName(tool);
+        var lesson = CreateLesson(text.Contains(name, StringComparison.Ordinal) ? text : $"{name}: {text}", command.Topic.Project, [new() { Id = tool }]);
+        lesson.Section = command.Section;
+        lesson.HeldReason = hold ?? "";
+        if (replaces is not null)
+        {
+            lesson.Replaces.AddRange(GetReplaced(replaces).Prepend(replaces).Take(PlaybookRules.MaxReplaced));
+        }
+
+        var trigger = new LessonTrigger(Tool: tool);
+        if (TriggerRules.Validate(trigger) is null)
+        {
+            lesson.Before.Add(TriggerRules.ToWire(trigger));
+        }
+
+        // A repetition must not release a held lesson, bring a deleted one back, or count as a confirmation.
+        var id = PlaybookRules.GetBulletId(lesson);
+        var isDeleted = state.GetVotes(id).Exists(vote => vote.Audience.IsPrivate && vote.Vote!.IsHidden);
+        var isKnown = isDeleted || state.GetReports(id).Exists(report => (report.HeldFor ?? report.Audience) == command.Topic.Audience);
+        if (isKnown || state.Find(id)?.Lesson.ReplacedBy is not null)
+        {
+            return new Refusal(ErrorCodes.Conflict, $"Lesson {id} is already known, or was deleted.");
+        }
+
+        return Report(lesson, [command.Topic.Audience], command.RunId);
+    }
+
+    private Reply<LessonEdit> Replace(LessonCommands.Add add, BulletView old)
+    {
+        var lesson = CreateLesson(add);
+        if (lesson.IsRefused)
+        {
+            return lesson.Refusal;
+        }
+
+        var current = Policy.GetAudiences(old);
+        var circles = current.FindAll(audience => audience.CircleId is not null);
+        var isPublic = current.Contains(Audience.Public);
+        if (add.Audience is { IsPrivate: false } requested && !isPublic && !circles.Contains(requested))
+        {
+            return new Refusal(
+                ErrorCodes.InvalidParams,
+                $"The old lesson's audience is '{Policy.GetName(old.Audience)}', so its replacement cannot go to '{Policy.GetName(requested)}'. "
+                    + "Nothing was shared. Omit the audience, then call lessons.publish."
+            );
+        }
+
+        var audiences = Policy.GetReplacementAudiences(add.Audience, old, circles, isPublic);
+        if (add.AppliesWhen.Count == 0 && audiences is [var onlyAudience])
+        {
+            var earlier = state.GetReports(old.Id).Where(report => report.Audience == onlyAudience);
+            lesson.Value.AppliesWhen.AddRange(earlier.SelectMany(report => report.Lesson!.AppliesWhen));
+        }
+
+        lesson.Value.Before.AddRange(GetInheritedTriggers(add, old).Select(TriggerRules.ToWire));
+
+        // An author who resolves a conflict has already recorded the same text as a plain lesson.
+        var plain = GetOwn(PlaybookRules.GetBulletId(lesson.Value)).Where(own => audiences.Contains(own.Audience)).Select(own => own.LessonId);
+
+        // The old lesson may be retracted, so the lessons that it replaced are listed again, unless no other peer has them.
+        var inherited = GetReplaced(old.Id).Where(MayBeShared);
+        lesson.Value.Replaces.AddRange(inherited.Prepend(old.Id).Union(plain).Take(PlaybookRules.MaxReplaced));
+        lesson.Value.Origin = GetOrigin(old.Origin);
+        lesson.Value.Location = old.Location;
+        lesson.Value.HeldReason = GetHeldReason(state.GetReports(old.Id)[0]);
+        var inheritsHold = scope.Origin != TextOrigin.Person && add.Audience is not { IsPrivate: true };
+        return Report(lesson.Value, old.HeldFor is { } held && inheritsHold ? [held] : audiences, add.TrajectoryId);
+    }
+
+    private bool MayBeShared(string id)
+    {
+        var reports = state.GetReports(id);
+        return reports.Count == 0 || reports.Exists(report => !report.Audience.IsPrivate);
+    }
+
+    // A shorthand belongs to its text, so a correction neither inherits nor overrides one.
+    private IEnumerable<LessonTrigger> GetInheritedTriggers(LessonCommands.Add correction, BulletView old)
+    {
+        if (correction.Before is not null || TriggerRules.ReadShorthand(correction.Text) is not [])
+        {
+            return [];
+        }
+
+        var hasTriggers = state.GetReports(old.Id).Exists(report => report.Lesson!.Before.Count > 0);
+        return hasTriggers ? old.In(scope)!.Before : [];
+    }
+
+    /// <summary>Validates and redacts a copy of a lesson, and returns its reports for the audiences.</summary>
+    /// <param name="draft">The lesson, which is not modified.</param>
+    /// <param name="audiences">
+    /// At least one audience. The first selects the redaction rules, unless any is public. An audience that the caller requested explicitly must be last,
+    /// because the scope can refuse only the last audience. The others are narrowed to fit the scope.
+    /// </param>
+    /// <param name="runId">The run in which the lesson was learned, or null.</param>
+    private Reply<LessonEdit> Report(LessonRecord draft, List<Audience> audiences, string? runId = null)
+    {
+        var lesson = draft.Clone();
+        var requested = audiences[^1];
+        if (scope.Validate(requested, lesson.Origin) is { } denied)
+        {
+            return denied;
+        }
+
+        if (scope.IsAudienceExplicit && lesson.HeldReason.Length > 0)
+        {
+            return new Refusal(ErrorCodes.OperationDenied, "Nothing was shared: the lesson is held. Ask the user to run 'hyperspace lessons pending'.");
+        }
+
+        // A lesson has one text and one id, so the widest audience decides. Publishing passes here too.
+        var redactor = new Redactor(audiences.Find(audience => audience.IsPublic) ?? audiences[0]);
+        lesson.Text = redactor.Redact("text", lesson.Text);
+        var phrases = lesson.AppliesWhen.Select(phrase => redactor.Redact("appliesWhen", VisibleText.Sanitize(phrase)));
+        SetPhrases(lesson, phrases.Select(phrase => VisibleText.Sanitize(Truncation.ToBytes(phrase, PlaybookRules.MaxPhraseBytes))));
+        if (!PlaybookRules.IsValidText(lesson.Text))
+        {
+            return new Refusal(ErrorCodes.TooLarge, $"The lesson exceeds {PlaybookRules.MaxTextBytes} bytes after redaction. Shorten it. {redactor.Report}");
+        }
+
+        if (TriggerRules.Prepare(lesson, text => redactor.Redact("before", text)) is { } invalid)
+        {
+            return invalid;
+        }
+
+        var writes = audiences.SelectMany(to => Write(lesson, to, runId)).DistinctBy(write => write.Audience);
+        return new LessonEdit([PlaybookRules.GetBulletId(lesson)], audiences.ConvertAll(to => Policy.Limit(to, lesson)), [.. writes], redactor.Report);
+    }
+
+    /// <summary>Returns whether an agent wrote the text after reading a web page or a stranger's text.</summary>
+    private static bool IsOutside(TextOrigin origin) => origin >= TextOrigin.Web;
+
+    // Only a person can clear an outside origin. An agent's edit or copy keeps it.
+    private TextOrigin GetOrigin(TextOrigin source) => scope.Origin != TextOrigin.Person && IsOutside(source) && source > scope.Origin ? source : scope.Origin;
+
+    // Only a person can override the curator's decision to hold a lesson.
+    private string GetHeldReason(SignedLesson source) => scope.Origin == TextOrigin.Person ? "" : source.HeldReason ?? "";
+
+    // Approving signs one report again, so the lesson's copies in other circles stay unapproved.
+    // Another author's public lesson is approved as a private copy, so that this peer does not publish it.
+    private Reply<LessonEdit> Approve(BulletView lesson)
+    {
+        var reports = state.GetReports(lesson.Id).FindAll(report => scope.Includes(report.Audience, report.Lesson!.Project));
+        var held = reports.Find(report => report.HeldFor is not null);
+        var source = held ?? reports.Find(report => IsOutside(report.Lesson!.Origin));
+        if (source is null)
+        {
+            return new Refusal(ErrorCodes.Conflict, "The lesson needs no approval. Call lessons.pending for the current list.");
+        }
+
+        var current = source.Audience.IsPublic && !state.IsOwn(source) ? scope.Private : Policy.OrPrivate(source.Audience, lesson.Id);
+        var approved = source.HeldFor ?? current;
+        return Report(CopyFor(approved, source), [approved, current]);
+    }
+
+    /// <summary>Returns the record that reports a lesson. A known report is signed again only if it changes, because it then needs a new approval.</summary>
+    private IEnumerable<LessonWrite> Write(LessonRecord lesson, Audience wanted, string? runId = null)
+    {
+        var id = PlaybookRules.GetBulletId(lesson);
+        var reports = state.GetReports(id);
+        wanted = scope.Confine(wanted);
+        var audience = Policy.Limit(wanted, lesson);
+        var heldFor = audience == wanted && lesson.HeldReason.Length == 0 ? null : wanted;
+        var known = reports.Find(report => report.Author == state.Self && report.Audience == audience);
+        var visible = RestrictTo(audience, lesson);
+        var record = known is null ? CreateReport(visible, reports) : UpdateReport(known, visible, heldFor);
+        if (record is null)
+        {
+            return [];
+        }
+
+        record.ClearHeldFor();
+        if (heldFor is not null)
+        {
+            record.HeldFor = heldFor.Value;
+        }
+
+        SetItems(record.Sources, record.Sources.Union(runId is null ? [] : [runId]).TakeLast(PlaybookRules.MaxSources));
+        return [new(EnvelopeTypes.Lesson, id, record, audience)];
+    }
+
+    /// <summary>Returns a copy of a lesson without the details that an audience must not receive.</summary>
+    private LessonRecord RestrictTo(Audience audience, LessonRecord lesson)
+    {
+        var copy = lesson.Clone();
+        copy.Sources.Clear();
+        if (audience.IsPublic)
+        {
+            copy.Project = "";
+            copy.Source = "";
+            SetItems(copy.Tools, lesson.Tools.Where(tool => access.Tools.Contains(tool.Id)));
+        }
+
+        if (copy.Project.Length == 0)
+        {
+            copy.Files.Clear();
+            copy.Location = "";
+        }
+
+        return copy;
+    }
+
+    private LessonRecord CreateReport(LessonRecord lesson, List<SignedLesson> earlier)
+    {
+        // The earliest report names the author, so a confirmation is dated after it even if this peer's clock is slow.
+        var afterFirst = earlier is [var first, ..] && SignedLesson.ToDate(first.CreatedMs) >= now ? first.CreatedMs + 1 : 0;
+        return new(lesson)
+        {
+            CreatedMs = lesson.CreatedMs > 0 ? lesson.CreatedMs : afterFirst,
+            IsConfirmation = earlier.Count > 0 && earlier[0].Author != state.Self,
+        };
+    }
+
+    /// <summary>Returns a known report with the origin, tools, phrases and triggers of its repetition, or null if they add nothing.</summary>
+    private LessonRecord? UpdateReport(SignedLesson known, LessonRecord lesson, Audience? heldFor)
+    {
+        var old = known.Lesson!;
+        var record = new LessonRecord(old) { HeldReason = lesson.HeldReason };
+        if (ChangesTriggers(old, lesson))
+        {
+            SetItems(record.Before, lesson.Before);
+            record.Origin = GetOrigin(old.Origin);
+        }
+
+        var isNewlyHeld = heldFor is not null && heldFor != known.HeldFor;
+        if (isNewlyHeld || (lesson.Origin == TextOrigin.Person && IsOutside(old.Origin)))
+        {
+            record.Origin = lesson.Origin;
+        }
+
+        if (lesson.Tools.Count > 0)
+        {
+            SetItems(record.Tools, lesson.Tools);
+        }
+
+        if (lesson.AppliesWhen.Except(old.AppliesWhen).Any())
+        {
+            SetPhrases(record, lesson.AppliesWhen.Concat(old.AppliesWhen));
+        }
+
+        return isNewlyHeld || !record.Equals(old) ? new(record) { CreatedMs = known.CreatedMs } : null;
+    }
+
+    // Triggers block tool calls, so a repetition with an outside origin may replace them only if the known lesson also has an outside origin.
+    private static bool ChangesTriggers(LessonRecord old, LessonRecord lesson) =>
+        lesson.Before.Count > 0 && !lesson.Before.Equals(old.Before) && (!IsOutside(lesson.Origin) || IsOutside(old.Origin));
+
+    private Reply<LessonEdit> Publish(BulletView lesson, Audience audience)
+    {
+        if (audience.IsPrivate)
+        {
+            return new Refusal(ErrorCodes.InvalidParams, "Invalid audience 'private': expected 'public' or a circle's name.");
+        }
+
+        if (lesson.ReplacedBy is { } replacement)
+        {
+            return new Refusal(ErrorCodes.Conflict, $"The lesson was replaced by {replacement}. Nothing was shared. Publish the replacement instead.");
+        }
+
+        if (GetOwn(lesson.Id).MaxBy(report => report.Lesson!.Tools.Count) is { } own)
+        {
+            return Report(CopyFor(audience, own), [audience]);
+        }
+
+        return new Refusal(ErrorCodes.OperationDenied, "This peer did not write the lesson, so it cannot publish it. Call lessons.add to write your own.");
+    }
+
+    // A phrase may be the task in which the lesson was learned, so it reaches neither the public nor another circle.
+    private LessonRecord CopyFor(Audience audience, SignedLesson report)
+    {
+        var copy = new LessonRecord(report.Lesson)
+        {
+            CreatedMs = 0,
+            Origin = GetOrigin(report.Lesson!.Origin),
+            HeldReason = GetHeldReason(report),
+        };
+        var keepsPhrases = !audience.IsPublic && (report.Audience.Owner.Length == 0 || report.Audience.Owner == audience.Owner);
+        SetPhrases(copy, keepsPhrases ? copy.AppliesWhen : []);
+        return copy;
+    }
+
+    private static void SetPhrases(LessonRecord lesson, IEnumerable<string> phrases) =>
+        SetItems(lesson.AppliesWhen, phrases.Where(PlaybookRules.IsValidText).Distinct().Take(PlaybookRules.MaxPhrases));
+
+    private static void SetItems<T>(RepeatedField<T> field, IEnumerable<T> items)
+    {
+        // The items may be a lazy query over the field.
+        var copy = items.ToList();
+        field.Clear();
+        field.AddRange(copy);
+    }
+
+    private Reply<LessonRecord> CreateLesson(LessonCommands.Add add)
+    {
+        var text = VisibleText.Sanitize(add.Text);
+        var tools = add.Tools.DistinctBy(tool => tool.Id).Select(tool => new BulletTool { Id = tool.Id, DefinitionHash = tool.DefinitionHash }).ToList();
+        var size = Encoding.UTF8.GetByteCount(text);
+        if (size > PlaybookRules.MaxTextBytes)
+        {
+            return new Refusal(ErrorCodes.TooLarge, $"The lesson has {size} bytes, and the maximum is {PlaybookRules.MaxTextBytes}. Shorten it, or split it.");
+        }
+
+        if (!PlaybookRules.IsValidText(text))
+        {
+            return new Refusal(ErrorCodes.InvalidParams, "The lesson has no text. Pass one or two sentences of advice.");
+        }
+
+        if (tools.Count > PlaybookRules.MaxTools || !tools.TrueForAll(tool => PlaybookRules.IsValidToolId(tool.Id)))
+        {
+            return new Refusal(
+                ErrorCodes.InvalidParams,
+                $"Invalid tools: expected at most {PlaybookRules.MaxTools} tool IDs, each a single line of 1 to {PlaybookRules.MaxToolIdBytes} bytes."
+            );
+        }
+
+        if (Redactor.Validate("tools", string.Join(' ', tools.Select(tool => tool.Id))) is { } disclosure)
+        {
+            return disclosure;
+        }
+
+        return new LessonRecord(CreateLesson(text, add.Project, tools))
+        {
+            AppliesWhen = { add.AppliesWhen },
+            Before = { (add.Before ?? []).Select(TriggerRules.ToWire) },
+        };
+    }
+
+    private LessonRecord CreateLesson(string text, string? project, List<BulletTool> tools) =>
+        new()
+        {
+            TaskType = taskType,
+            Section = PlaybookSections.Insights,
+            Files = { Files.Where(file => project == scope.Project && text.Contains(Path.GetFileName(file), StringComparison.Ordinal)) },
+            Text = text,
+            Project = PlaybookRules.IsValidProject(project) ? project : "",
+            Tools = { tools },
+            Origin = scope.Origin,
+            Location = Truncation.ToBytes(scope.Location, PlaybookRules.MaxToolIdBytes),
+        };
+
+    private List<SignedLesson> GetOwn(string id) => state.GetOwnReports(id, taskType);
+
+    private IEnumerable<string> GetReplaced(string id) => state.GetReports(id).Take(1).SelectMany(report => report.Lesson!.Replaces);
+}

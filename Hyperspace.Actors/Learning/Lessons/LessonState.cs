@@ -1,0 +1,490 @@
+using System.Runtime.InteropServices;
+using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Lessons;
+
+/// <summary>
+/// Computes lessons from their reports, votes, corrections and outcomes. A change costs work only for the lessons that it names, and the result does not
+/// depend on the order of the changes, except for disputed authorship. This type does no I/O and is not thread-safe.
+/// </summary>
+/// <param name="self">This peer's ID.</param>
+/// <param name="directory">The user's circles and trust settings.</param>
+internal sealed class LessonState(string self, IPeerDirectory directory)
+{
+    private const string ReplacesKey = "replaces/";
+    private const string TextKey = "text/";
+
+    private readonly Dictionary<string, SignedLesson> _records = [];
+    private readonly Dictionary<string, List<SignedLesson>> _byKey = [];
+    private readonly HashSet<SignedLesson> _obsolete = new(ReferenceEqualityComparer.Instance);
+    private IReadOnlyDictionary<string, CirclePolicy> _policies = new Dictionary<string, CirclePolicy>();
+    private HashSet<string> _changed = [];
+    private ILookup<string, OutcomeHistory> _outcomes = Array.Empty<OutcomeHistory>().ToLookup(history => history.Subject);
+    private DateOnly _today;
+
+    /// <summary>This peer's ID.</summary>
+    public string Self => self;
+
+    /// <summary>This peer's shared reports that the user has corrected, or retracted on a linked device, as of the last <see cref="TakeChanges"/>.</summary>
+    public IReadOnlyCollection<SignedLesson> Obsolete => _obsolete;
+
+    /// <summary>Adds a record.</summary>
+    public void Add(SignedLesson record)
+    {
+        Remove(record.Id);
+        _records[record.Id] = record;
+        foreach (var key in GetKeys(record))
+        {
+            ref var records = ref CollectionsMarshal.GetValueRefOrAddDefault(_byKey, key, out _);
+            records ??= new(capacity: 1);
+            records.Add(record);
+        }
+
+        Touch(record.LessonId);
+    }
+
+    /// <summary>Removes a record by its envelope's ID, if it is present.</summary>
+    public void Remove(string id)
+    {
+        if (!_records.Remove(id, out var record))
+        {
+            return;
+        }
+
+        Touch(record.LessonId);
+        _obsolete.Remove(record);
+        foreach (var key in GetKeys(record))
+        {
+            var records = _byKey[key];
+            records.Remove(record);
+            if (records.Count == 0)
+            {
+                _byKey.Remove(key);
+            }
+        }
+    }
+
+    /// <summary>Sets the observed outcomes of all lessons, and the day on which they are weighed.</summary>
+    public void SetOutcomes(IEnumerable<OutcomeHistory> histories, DateOnly today)
+    {
+        var next = histories.ToLookup(history => history.Subject);
+        var ids = next.Concat(_outcomes).Select(lesson => lesson.Key);
+        var isNewDay = today != _today;
+        _changed.UnionWith(ids.Where(id => isNewDay || !next[id].SequenceEqual(_outcomes[id])));
+        _outcomes = next;
+        _today = today;
+    }
+
+    /// <summary>Sets the policies by circle ID. Also call this method after the directory has changed.</summary>
+    public void SetPolicies(IReadOnlyDictionary<string, CirclePolicy> policies)
+    {
+        var pending = _records.Values.Where(AwaitsReview).Select(record => record.Id).ToHashSet();
+        _policies = policies;
+        _changed.UnionWith(_outcomes.Select(lesson => lesson.Key));
+        foreach (var record in _records.Values)
+        {
+            // Most lessons have one plain report, on which the record store has already decided.
+            var isPlain = record is { Lesson.Replaces.Count: 0, Audience.IsPublic: false } && Get(record.LessonId).Count == 1;
+            if (!isPlain || AwaitsReview(record) != pending.Contains(record.Id))
+            {
+                Touch(record.LessonId);
+            }
+        }
+    }
+
+    /// <summary>Returns the lessons that may have changed since the last call.</summary>
+    public CatalogChange TakeChanges()
+    {
+        var upserted = new List<CatalogEntry>();
+        var removed = new List<string>();
+        foreach (var id in _changed)
+        {
+            if (Find(id) is { } entry)
+            {
+                upserted.Add(entry);
+            }
+            else
+            {
+                removed.Add(id);
+            }
+
+            _obsolete.ExceptWith(Get(id));
+            _obsolete.UnionWith(Get(id).Where(IsObsolete));
+        }
+
+        _changed = [];
+        return new CatalogChange(upserted, removed);
+    }
+
+    /// <summary>Returns the reports of a lesson that count, earliest first.</summary>
+    public List<SignedLesson> GetReports(string id) => SelectReports(Get(id));
+
+    /// <summary>Returns the user's own reports of a lesson for a task type.</summary>
+    public List<SignedLesson> GetOwnReports(string id, string taskType) => GetReports(id).FindAll(report => report.TaskType == taskType && IsOwn(report));
+
+    /// <summary>Returns the votes about a lesson.</summary>
+    public List<SignedLesson> GetVotes(string id) => Get(id).FindAll(record => record.Vote is not null && IsTrusted(record));
+
+    /// <summary>Returns the reports of the corrections that have a text.</summary>
+    public List<SignedLesson> FindCorrections(string text) => SelectReports(Get(TextKey + text));
+
+    /// <summary>Returns whether this peer or one of its linked devices signed a record.</summary>
+    public bool IsOwn(SignedLesson record) => IsSamePerson(record, self);
+
+    /// <summary>Returns whether this peer may send a record with a slot to an audience.</summary>
+    public bool CanWrite(Audience audience, string slot)
+    {
+        if (audience.CircleId is null)
+        {
+            return true;
+        }
+
+        var unsigned = new RecordHeader(Id: "", EnvelopeTypes.Lesson, self, slot, RecordStatus.Erased);
+        return FindPolicy(audience)?.Decide(unsigned) == RecordStatus.Accepted;
+    }
+
+    /// <summary>Returns whether an admin of one of this peer's circles took a lesson down.</summary>
+    public bool IsTakenDown(string id) => _policies.Values.Any(policy => policy.IsSlotTakenDown(id));
+
+    /// <summary>Returns a lesson, or null if it is unknown or the user has deleted it.</summary>
+    public LessonEntry? Find(string id)
+    {
+        var reports = GetReports(id);
+        var votes = GetVotes(id);
+        if (reports.Count == 0 || IsHidden(reports, votes))
+        {
+            return null;
+        }
+
+        var entry = Describe(reports);
+        var corrections = GetCorrections(id, reports);
+        var hasFeedback = votes.Count > 0 || corrections.Count > 0 || _outcomes.Contains(id);
+        if (!hasFeedback)
+        {
+            return entry;
+        }
+
+        var isRestored = IsRestored(entry.Lesson);
+        var rated = ApplyCorrectionsAndRatings(entry.Lesson, reports, votes, corrections, isRestored);
+        var confirmed = ApplyConfirmations(rated, votes);
+        return new LessonEntry(entry.TaskType, Judge(confirmed, IsDoubted(reports, votes), isRestored));
+    }
+
+    private bool IsHidden(List<SignedLesson> reports, List<SignedLesson> votes) =>
+        votes.Exists(vote => vote is { Audience.IsPrivate: true, Vote.IsHidden: true }) && !reports.Exists(IsOwn);
+
+    private bool IsDoubted(List<SignedLesson> reports, List<SignedLesson> votes) =>
+        votes.Exists(vote => vote is { Audience.IsPrivate: true, Vote.Verdict: LessonVerdict.Wrong }) && reports.Exists(IsOwn);
+
+    private bool IsRestored(BulletView lesson) => lesson.GetAudiences().Any(audience => FindPolicy(audience)?.IsSlotRestored(lesson.Id) is true);
+
+    /// <summary>Returns the corrections that count. A correction that is held back from its audience counts only for a private lesson.</summary>
+    private List<SignedLesson> GetCorrections(string id, List<SignedLesson> reports)
+    {
+        var isShared = reports.Exists(report => !report.Audience.IsPrivate);
+        var corrections = SelectReports(Get(ReplacesKey + id));
+        corrections.RemoveAll(correction => correction.HeldReason is not null || (isShared && correction.HeldFor is not null));
+        return corrections;
+    }
+
+    private BulletView ApplyCorrectionsAndRatings(
+        BulletView lesson,
+        List<SignedLesson> reports,
+        List<SignedLesson> votes,
+        List<SignedLesson> corrections,
+        bool isRestored
+    )
+    {
+        var effective = corrections.FindAll(correction => reports.Exists(report => Replaces(correction, report, isRestored)));
+        var remaining = reports.FindAll(report => !effective.Exists(correction => Replaces(correction, report, isRestored)));
+        if (remaining.Count == 0)
+        {
+            return lesson with { Evidence = lesson.Evidence with { Ratings = CountVotes(lesson, reports, votes) }, ReplacedBy = effective[^1].LessonId };
+        }
+
+        // A correction that replaces nothing yet is its author's vote against the lesson.
+        var active = Describe(remaining).Lesson;
+        return active with { Evidence = active.Evidence with { Ratings = CountVotes(active, remaining, [.. votes, .. corrections]) } };
+    }
+
+    private static BulletView ApplyConfirmations(BulletView lesson, List<SignedLesson> votes)
+    {
+        var audiences = lesson.GetAudiences();
+        var applicable = votes.FindAll(vote => vote.Audience.IsPrivate || audiences.Contains(vote.Audience));
+        return lesson with
+        {
+            Evidence = lesson.Evidence with
+            {
+                IsCompatible = applicable.Exists(vote => vote.Vote!.IsCompatible),
+                IsConfirmedByPerson = applicable.Exists(vote => vote.Vote!.IsConfirmedByPerson),
+            },
+        };
+    }
+
+    /// <summary>Scores a lesson by its ratings and outcomes, and adds the reasons against it unless an admin has restored it.</summary>
+    private BulletView Judge(BulletView lesson, bool isDoubted, bool isRestored)
+    {
+        var helpful = (ulong)lesson.Evidence.Ratings.Count(rating => rating.Helpful > 0);
+        var wrong = (ulong)lesson.Evidence.Ratings.Count(rating => rating.Wrong > 0);
+        var isOutvoted = wrong > helpful && !isRestored;
+        var countedWrong = isRestored ? 0 : wrong;
+        var observed = new LessonEvidence(lesson, _outcomes[lesson.Id], directory, self, _today);
+        var failure = observed.DescribeFailure(isRestored);
+        return lesson with
+        {
+            Helpful = lesson.Helpful + helpful,
+            Harmful = lesson.Harmful + wrong,
+            Score = PlaybookRules.GetScore(lesson.Helpful + helpful + observed.Support, lesson.Harmful + countedWrong + observed.Doubt),
+            Evidence = lesson.Evidence with { Observed = observed.Effect },
+            Stage = lesson
+                .Stage.Because(When(lesson.ReplacedBy is not null, StageReasons.Replaced))
+                .Because(When(isOutvoted && wrong >= PlaybookRules.MinVotesToDemote, StageReasons.Outvoted))
+                .Because(When(failure is not null, StageReasons.Ineffective), failure)
+                .Because(When(isOutvoted || (isDoubted && !isRestored), StageReasons.Disputed)),
+        };
+    }
+
+    private static StageReasons When(bool applies, StageReasons reason) => applies ? reason : StageReasons.None;
+
+    private static string[] GetKeys(SignedLesson record) =>
+        record.Lesson is { Replaces.Count: > 0 } correction
+            ? [record.LessonId, TextKey + correction.Text, .. correction.Replaces.Distinct().Select(id => ReplacesKey + id)]
+            : [record.LessonId];
+
+    // A lesson stays active in the circles that its correction does not reach.
+    private static bool Reaches(SignedLesson correction, Audience audience) =>
+        audience.CircleId is null || correction.Audience.Owner.Length == 0 || correction.Audience.Owner == audience.CircleId;
+
+    private List<SignedLesson> Get(string key) => _byKey.GetValueOrDefault(key) ?? [];
+
+    private void Touch(string id)
+    {
+        _changed.Add(id);
+        if (Get(id).Find(record => record.Lesson is not null) is { Lesson: { } lesson })
+        {
+            _changed.UnionWith(lesson.Replaces);
+        }
+    }
+
+    private List<SignedLesson> SelectReports(List<SignedLesson> records)
+    {
+        var reports = records.FindAll(record => record.Lesson is not null && IsTrusted(record) && !IsRetractedElsewhere(record));
+        if (reports.Count < 2)
+        {
+            return reports;
+        }
+
+        // Dates can be forged, so among the peers that claim to have written a lesson, the one whose report arrived first is its author.
+        var claim = reports.Find(report => !report.Lesson!.IsConfirmation);
+        var author = reports.TrueForAll(report => report.LessonId == claim?.LessonId) ? claim?.Author : null;
+        var authorFirst = reports.OrderByDescending(report => report.Author == author);
+        return [.. authorFirst.ThenBy(report => report.CreatedMs).ThenBy(report => report.Id, StringComparer.Ordinal)];
+    }
+
+    private LessonEntry Describe(List<SignedLesson> reports)
+    {
+        var first = reports[0];
+        var content = first.Lesson!;
+        var sent = reports.FindAll(report => report.Author == first.Author);
+        var authors = reports.Count == 1 ? 1 : reports.DistinctBy(IdentifyPeople(reports.Select(report => report.Audience))).Count();
+        var sources = reports.SelectMany(report => report.Lesson!.Sources.DefaultIfEmpty(report.Id)).Distinct().Take(PlaybookRules.MaxSources).ToArray();
+        var writer = GetWriter(reports);
+        var isPending = reports.Exists(AwaitsReview) && reports.TrueForAll(report => report.Author == self);
+        var projectReport = sent.Find(report => GetProject(report) is not null)?.Lesson;
+        var lesson = new BulletView(first.LessonId, content.Section, content.Text, Helpful: 0, Harmful: 0, PlaybookRules.GetScore(0, 0), sources, authors)
+        {
+            LearntAt = SignedLesson.ToDate(first.CreatedMs),
+            Author = first.Author,
+            IsGenerated = content.Section is PlaybookSections.Observations or PlaybookSections.Reflections,
+            Location = content.Location,
+            Source = content.Source,
+            Origin = writer,
+            Before = GetTriggers(reports, writer),
+            HeldFor = FindUnreachedAudience(reports),
+            Audience = GetWidestAudience(sent),
+            Project = projectReport?.Project,
+            Files = projectReport?.Files.ToArray() ?? [],
+            Origins = GetOrigins(reports, writer),
+            AppliesWhen = reports.SelectMany(report => report.Lesson!.AppliesWhen).Distinct().Take(PlaybookRules.MaxPhrases).ToArray(),
+            Tools = GetTools(reports),
+            Stage = new(When(isPending, StageReasons.AwaitsReview)),
+            Evidence = authors == 1 ? BulletEvidence.None : new() { Confirmations = authors - 1 },
+        };
+        var isHeld = reports.TrueForAll(report => report.HeldReason is not null);
+        return new LessonEntry(first.TaskType, isHeld ? Hold(lesson, first) : lesson);
+    }
+
+    private static string? GetProject(SignedLesson report) => report.Lesson is { Project.Length: > 0 } lesson ? lesson.Project : null;
+
+    /// <summary>Returns an audience for which a report is held, and to which no other report was sent.</summary>
+    private static Audience? FindUnreachedAudience(List<SignedLesson> reports)
+    {
+        var intended = reports.Select(report => report.HeldFor).Where(audience => audience is not null);
+        return intended.FirstOrDefault(audience => !reports.Exists(report => report.Audience == audience));
+    }
+
+    private static Audience GetWidestAudience(List<SignedLesson> reports)
+    {
+        var shared = reports.Find(report => report.Audience.IsPublic) ?? reports.Find(report => !report.Audience.IsPrivate);
+        return (shared ?? reports[0]).Audience;
+    }
+
+    /// <summary>Returns one origin per audience, or none if all reports have the same audience.</summary>
+    private static LessonOrigin[] GetOrigins(List<SignedLesson> reports, TextOrigin writer)
+    {
+        if (reports.TrueForAll(report => report.Audience == reports[0].Audience))
+        {
+            return [];
+        }
+
+        return
+        [
+            .. reports
+                .GroupBy(report => report.Audience)
+                .Select(group => new LessonOrigin(group.Key, group.First().Author, GetProject(group.First())) { Before = GetTriggers(group, writer) })
+                .OrderBy(origin => origin.Audience.Value, StringComparer.Ordinal),
+        ];
+    }
+
+    // For each tool, the latest report provides the definition hash.
+    private static LessonTool[] GetTools(List<SignedLesson> reports) =>
+        [
+            .. Enumerable
+                .Reverse(reports)
+                .SelectMany(report => report.Lesson!.Tools)
+                .DistinctBy(tool => tool.Id)
+                .Take(PlaybookRules.MaxTools)
+                .Select(tool => new LessonTool(tool.Id, tool.DefinitionHash)),
+        ];
+
+    private static BulletView Hold(BulletView lesson, SignedLesson report) =>
+        lesson.Because(StageReasons.AwaitsPerson, $"{report.HeldReason}, so it awaits a person's approval") with
+        {
+            HeldFor = report.HeldFor,
+        };
+
+    private static TextOrigin GetWriter(List<SignedLesson> reports)
+    {
+        if (reports.Exists(report => report.Lesson is { Origin: TextOrigin.Person }))
+        {
+            return TextOrigin.Person;
+        }
+
+        var source = reports.Find(report => !report.Audience.IsPrivate) ?? reports[0];
+        return source.Lesson!.Origin;
+    }
+
+    // Triggers are not part of the ID. An agent that has read outside text must not add one to a trusted lesson by repeating its text.
+    private static LessonTrigger[] GetTriggers(IEnumerable<SignedLesson> reports, TextOrigin writer)
+    {
+        var eligible = reports.Select(report => report.Lesson!).Where(lesson => lesson.Origin < TextOrigin.Web || writer >= TextOrigin.Web);
+
+        // Declared triggers take precedence over those in the text, and then a person's over an agent's.
+        var source = eligible
+            .OrderByDescending(lesson => lesson.Before.Count > 0)
+            .ThenByDescending(lesson => lesson.Origin == TextOrigin.Person)
+            .FirstOrDefault();
+        return source is null ? [] : TriggerRules.Read(source);
+    }
+
+    /// <summary>Returns the latest vote of each person in the lesson's audiences who is not one of its authors.</summary>
+    private LessonRating[] CountVotes(BulletView lesson, List<SignedLesson> reports, List<SignedLesson> votes)
+    {
+        var audiences = lesson.GetAudiences();
+        var getPerson = IdentifyPeople(audiences);
+        return
+        [
+            .. votes
+                .Where(vote => IsInAudience(vote) || vote is { Vote: not null, Audience.IsPrivate: true })
+                .Where(vote => vote.Vote?.Verdict is null or LessonVerdict.Helpful or LessonVerdict.Wrong)
+                .OrderByDescending(vote => vote.Vote?.Revision ?? long.MaxValue)
+                .ThenBy(vote => vote.Id, StringComparer.Ordinal)
+                .ExceptBy(reports.Select(getPerson), getPerson)
+                .Select(ToRating)
+                .OrderBy(rating => rating.PeerId, StringComparer.Ordinal),
+        ];
+
+        bool IsInAudience(SignedLesson vote) => audiences.Exists(audience => audience.Owner == vote.Audience.Owner);
+    }
+
+    private static LessonRating ToRating(SignedLesson vote)
+    {
+        var isHelpful = vote.Vote?.Verdict == LessonVerdict.Helpful;
+        return isHelpful ? new LessonRating(vote.Author, Helpful: 1, Wrong: 0) : new LessonRating(vote.Author, Helpful: 0, Wrong: 1);
+    }
+
+    // A public record names no circle, but its signer's devices may be linked in one.
+    private Func<SignedLesson, string> IdentifyPeople(IEnumerable<Audience> audiences)
+    {
+        var circles = audiences.Where(audience => audience.Owner.Length > 0).Select(audience => Audience.ForCircle(audience.Owner)).Distinct().ToList();
+        return record =>
+            (circles.Count > 0 ? circles : directory.Circles.Select(circle => circle.Audience))
+                .Select(circle => directory.GetPerson(record.Author, circle))
+                .FirstOrDefault(person => person != record.Author, record.Author);
+    }
+
+    // One member alone cannot take another person's lesson away from the team.
+    private bool Replaces(SignedLesson correction, SignedLesson report, bool isRestored)
+    {
+        if (!Reaches(correction, report.Audience))
+        {
+            return false;
+        }
+
+        if (IsOwn(correction) || IsSamePerson(correction, report.Author))
+        {
+            return true;
+        }
+
+        var isEndorsed = FindPolicy(correction.Audience) is { } policy && policy.IsEndorsed(correction.Id, correction.Author);
+        return isEndorsed || (!isRestored && IsSeconded(correction.LessonId));
+    }
+
+    private bool IsSeconded(string id)
+    {
+        var reports = GetReports(id);
+        var lesson = Describe(reports).Lesson;
+        var netVotes = CountVotes(lesson, reports, GetVotes(id)).Sum(rating => rating.Helpful > 0 ? 1 : -1);
+        return lesson.Evidence.Confirmations + netVotes > 0;
+    }
+
+    private bool IsObsolete(SignedLesson record)
+    {
+        var isSharedBySelf = record is { Lesson: not null, Audience.IsPrivate: false } && record.Author == self;
+        return isSharedBySelf && (IsRetractedElsewhere(record) || IsCorrectedByUser(record));
+    }
+
+    private bool IsCorrectedByUser(SignedLesson report) =>
+        SelectReports(Get(ReplacesKey + report.LessonId))
+            .Exists(correction => correction.Audience == report.Audience && IsOwn(correction) && !AwaitsReview(correction));
+
+    private bool IsRetractedElsewhere(SignedLesson report) => Get(report.LessonId).Exists(other => Retracts(other, report));
+
+    private bool Retracts(SignedLesson other, SignedLesson report) =>
+        other.Vote is { } vote && vote.Retracts.Contains(report.Id) && other.Audience == report.Audience && IsSamePerson(other, report.Author);
+
+    private bool IsSamePerson(SignedLesson record, string peerId) =>
+        record.Author == peerId || directory.GetPerson(record.Author, record.Audience) == directory.GetPerson(peerId, record.Audience);
+
+    // The record store has decided on all records except other peers' public ones.
+    private bool IsTrusted(SignedLesson record)
+    {
+        if (!record.Audience.IsPublic || record.Author == self)
+        {
+            return true;
+        }
+
+        return directory.IsTrusted(record.Author, record.Audience) && !IsTakenDown(record.LessonId);
+    }
+
+    private bool AwaitsReview(SignedLesson record) =>
+        record.Author == self && FindPolicy(record.Audience) is { } policy && policy.AwaitsReview(record.Id, EnvelopeTypes.Lesson, self);
+
+    private CirclePolicy? FindPolicy(Audience audience) => audience.CircleId is { } id ? _policies.GetValueOrDefault(id) : null;
+}

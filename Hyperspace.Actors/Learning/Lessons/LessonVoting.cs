@@ -1,0 +1,57 @@
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Lessons;
+
+/// <summary>Decides which votes this peer signs for a lesson.</summary>
+internal sealed class LessonVoting(string taskType, LessonState state, ProjectScope scope, LessonAudiencePolicy policy)
+{
+    public LessonEdit Rate(BulletView lesson, bool isHelpful)
+    {
+        var audience = policy.GetRatingAudience(policy.GetAudiences(lesson));
+        return new([lesson.Id], [], [.. Vote(lesson.Id, audience, isHelpful)]);
+    }
+
+    // Scores ignore an author's vote on their own lesson, so that vote is private. A "wrong" verdict still ranks the lesson last on this peer.
+    private IEnumerable<LessonWrite> Vote(string id, Audience audience, bool isHelpful)
+    {
+        var target = state.GetOwnReports(id, taskType).Count > 0 ? Audience.Private : policy.OrPrivate(audience, SignedLesson.GetVoteSlot(id));
+        var verdict = isHelpful ? LessonVerdict.Helpful : LessonVerdict.Wrong;
+        var latest = state
+            .GetVotes(id)
+            .Where(state.IsOwn)
+            .OrderByDescending(vote => vote.Vote!.Revision)
+            .ThenBy(vote => vote.Id, StringComparer.Ordinal)
+            .FirstOrDefault();
+        return latest?.Audience == target && latest.Vote!.Verdict == verdict ? [] : [ChangeVote(id, target, SetVerdict)];
+
+        void SetVerdict(LessonVote vote)
+        {
+            vote.Verdict = verdict;
+            vote.Revision = (latest?.Vote!.Revision ?? 0) + 1;
+        }
+    }
+
+    public LessonEdit Confirm(BulletView lesson)
+    {
+        var circle = policy.GetAudiences(lesson).Find(own => own.CircleId is not null);
+        var audience = policy.OrPrivate(circle ?? scope.Private, SignedLesson.GetVoteSlot(lesson.Id));
+        return new([lesson.Id], [], [ChangeVote(lesson.Id, audience, SetConfirmed)]);
+
+        void SetConfirmed(LessonVote vote)
+        {
+            vote.IsCompatible = true;
+            vote.IsConfirmedByPerson |= scope.Origin == TextOrigin.Person;
+        }
+    }
+
+    public LessonWrite ChangeVote(string id, Audience audience, Action<LessonVote> change)
+    {
+        var known = state.GetVotes(id).Find(vote => vote.Author == state.Self && vote.Audience == audience);
+        var vote = known?.Vote!.Clone() ?? new LessonVote { LessonId = id, TaskType = audience.IsPublic ? taskType : "" };
+        change(vote);
+        return new(EnvelopeTypes.LessonVote, SignedLesson.GetVoteSlot(id), vote, audience);
+    }
+}

@@ -1,0 +1,100 @@
+namespace Hyperspace.Contracts.SelfImproving;
+
+/// <summary>The four stages of a lesson. Agents receive only active lessons.</summary>
+public enum StageKind
+{
+    /// <summary>Agents receive the lesson.</summary>
+    Active,
+
+    /// <summary>The lesson waits for a person. No count releases it.</summary>
+    Held,
+
+    /// <summary>The lesson waits for its check on rated runs.</summary>
+    Candidate,
+
+    /// <summary>The lesson stays listed, but is out of use.</summary>
+    Retired,
+}
+
+/// <summary>The facts that decide a lesson's stage. Several can apply.</summary>
+[Flags]
+public enum StageReasons
+{
+    /// <summary>Nothing restricts the lesson.</summary>
+    None = 0,
+
+    /// <summary>A newer lesson replaces the lesson.</summary>
+    Replaced = 1,
+
+    /// <summary>Several people, and most voters, rated the lesson as wrong.</summary>
+    Outvoted = 2,
+
+    /// <summary>The curator found that the lesson may be unsafe or unfounded.</summary>
+    AwaitsPerson = 4,
+
+    /// <summary>Agents kept meeting the lesson's error after they had received the lesson.</summary>
+    Ineffective = 8,
+
+    /// <summary>The reader's checkout lacks a file that the lesson names.</summary>
+    MissingFile = 16,
+
+    /// <summary>The lesson has not passed its check on rated runs.</summary>
+    AwaitsCheck = 32,
+
+    /// <summary>No admin of the circle has approved the lesson yet. Only its author has it, and the author's agents need it immediately.</summary>
+    AwaitsReview = 64,
+
+    /// <summary>The lesson ranks last: most of its ratings say that it is wrong, or the user wrote it and rated it as wrong.</summary>
+    Disputed = 128,
+}
+
+/// <summary>A lesson's stage and the reasons for it. The default value is an active lesson without restrictions.</summary>
+/// <param name="Reasons">All reasons that apply.</param>
+/// <param name="Explanation">A clause that completes "because …" for the deciding reason, or null if the status suffices.</param>
+public readonly record struct LessonStage(StageReasons Reasons, string? Explanation = null)
+{
+    // The first row whose reason applies decides.
+    private static readonly (StageReasons Reason, StageKind Kind, string Status)[] Rules =
+    [
+        (StageReasons.Replaced, StageKind.Retired, "replaced"),
+        (StageReasons.Outvoted, StageKind.Retired, "demoted"),
+        (StageReasons.AwaitsPerson, StageKind.Held, "withheld"),
+        (StageReasons.Ineffective, StageKind.Retired, "withheld"),
+        (StageReasons.MissingFile, StageKind.Retired, "withheld"),
+        (StageReasons.AwaitsCheck, StageKind.Candidate, "candidate"),
+        (StageReasons.AwaitsReview, StageKind.Active, "pending"),
+        (StageReasons.Disputed, StageKind.Active, "active"),
+    ];
+
+    /// <summary>The stage.</summary>
+    public StageKind Kind => Decide().Kind;
+
+    /// <summary>The one reason that decides the stage.</summary>
+    public StageReasons Reason => Decide().Reason;
+
+    /// <summary>The name of the stage and its reason in the API.</summary>
+    public string Status => Decide().Status;
+
+    /// <summary>Returns whether a reason applies, even if another one decides.</summary>
+    public bool Has(StageReasons reason) => (Reasons & reason) != StageReasons.None;
+
+    /// <summary>Adds a reason. The explanation is kept only if that reason decides the stage.</summary>
+    public LessonStage Because(StageReasons reason, string? explanation = null)
+    {
+        var next = this with { Reasons = Reasons | reason };
+        return next.Reason == Reason ? next : next with { Explanation = explanation };
+    }
+
+    private (StageReasons Reason, StageKind Kind, string Status) Decide()
+    {
+        foreach (var rule in Rules)
+        {
+            if (Has(rule.Reason))
+            {
+                return rule;
+            }
+        }
+
+        return (StageReasons.None, StageKind.Active, "active");
+    }
+}
