@@ -27,6 +27,21 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for a <c>LessonVote</c> payload.</summary>
     public const string LessonVote = "hyperspace.lesson-vote";
 
+    /// <summary>The envelope type for a <c>SealedFeedback</c> payload.</summary>
+    public const string Feedback = "hyperspace.feedback";
+
+    /// <summary>The envelope type for a <c>RunErasure</c> payload.</summary>
+    public const string Erasure = "hyperspace.erasure";
+
+    /// <summary>The envelope type for a <c>LessonChecks</c> payload.</summary>
+    public const string LessonChecks = "hyperspace.lesson-checks";
+
+    /// <summary>The envelope type for a <c>HoldoutCounts</c> payload.</summary>
+    public const string Holdout = "hyperspace.holdout";
+
+    /// <summary>The envelope type for a <c>PlaybookControl</c> payload.</summary>
+    public const string PlaybookControl = "hyperspace.playbook-control";
+
     /// <summary>The envelope type for an <c>Exposures</c> payload.</summary>
     public const string Exposures = "hyperspace.exposures";
 

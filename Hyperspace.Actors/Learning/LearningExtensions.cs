@@ -19,6 +19,7 @@ using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
@@ -94,24 +95,89 @@ public static class LearningExtensions
         var options = resolver.GetService<PeerOptions>().Learning;
         var model = options.ReflectionModel is { } chosen ? ModelClients.CreateChatClient(chosen, resolver.GetService<IInference>) : null;
         var selector = resolver.GetService<LessonSelector>();
+        var lessons = resolver.GetService<LessonView>();
+        var log = resolver.GetService<RunLog>();
+        var writer = new LessonWriter(taskTypes);
+        var failures = new FailureReflector(selector, writer, runs.Access);
+        var feedback = new FeedbackReflector(log, lessons, runs.Records, selector, writer, runs.Time);
         var reflector = system.StartChild(
             Component.Learning,
-            ActorProps.Create(() => new ReflectorActor(taskTypes, runs.Records, runs.Access, selector, options, runs.Time, model)),
+            ActorProps.Create(() => new ReflectorActor(failures, feedback, runs.Records, runs.Access, options, runs.Time, model)),
             "reflector"
         );
         system.EventStream.Subscribe(reflector, typeof(IRunEvent));
+        lessons.PlaybookChanged += key => reflector.Tell(new PlaybookChanged(key), ActorRefs.NoSender);
+        StartFeedback(system, registry, resolver);
 
         var followed = registry.Get<FollowedTaskTypes>();
-        var lessons = resolver.GetService<LessonView>();
         var runEntries = resolver.GetService<RunEntries>();
         var learning = ActorProps.Create(() => new LearningActor(taskTypes, followed, reflector, runs, lessons, runEntries));
         registry.Register<ActorKeys.Learning>(system.StartChild(Component.Learning, learning, "learning"));
+    }
+
+    private static void StartFeedback(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
+    {
+        var log = resolver.GetService<RunLog>();
+        log.Rated += system.EventStream.Publish;
+        var playbooks = resolver.GetService<Playbooks>();
+        var recorder = resolver.GetService<RunRecorder>();
+        var options = resolver.GetService<PeerOptions>();
+        var feedback = system.StartChild(
+            Component.Learning,
+            ActorProps.Create(() => new FeedbackActor(log, recorder, playbooks, options, registry)),
+            "feedback"
+        );
+        system.EventStream.Subscribe(feedback, typeof(IRunEvent));
+        system.CloseAfterTermination(resolver.GetService<FeedbackExchange>().Dispose);
+        system.CloseAfterTermination(log.Dispose);
+    }
+
+    /// <summary>Registers the run log and its users. Their constructors are internal, so the container needs factories.</summary>
+    private static void AddFeedback(IServiceCollection services)
+    {
+        services.AddSingleton(CreateRunLog);
+        services.AddSingleton(s => new RunInventory(Log(s)));
+        services.AddSingleton(s => new FeedbackExchange(Runs(s).Identity.PeerId.ToString(), Log(s), Runs(s).Records, Runs(s).Access.Directory, Runs(s).Clock));
+        services.AddSingleton(s => new Playbooks(
+            View(s),
+            Log(s),
+            Runs(s).Records,
+            Runs(s).Access,
+            s.GetRequiredService<PeerOptions>().Learning.HoldoutPercent / 100.0,
+            Runs(s).Time
+        ));
+        services.AddSingleton(s => new RunRecorder(
+            Log(s),
+            s.GetRequiredService<FeedbackExchange>(),
+            Runs(s).Access,
+            key => View(s).Read(state => state.GetPlaybook(key).Control.ResumedMs),
+            recorded => s.GetRequiredService<ActorSystem>().EventStream.Publish(recorded),
+            Runs(s).Time
+        ));
+
+        static RunLog Log(IServiceProvider provider) => provider.GetRequiredService<RunLog>();
+        static LessonView View(IServiceProvider provider) => provider.GetRequiredService<LessonView>();
+        static TrajectoryServices Runs(IServiceProvider provider) => provider.GetRequiredService<TrajectoryServices>();
+    }
+
+    private static RunLog CreateRunLog(IServiceProvider services)
+    {
+        var options = services.GetRequiredService<PeerOptions>();
+        var logger = services.GetRequiredService<ILogger<RunLog>>();
+        return new RunLog(
+            options.DataDirectory,
+            services.GetRequiredService<TimeProvider>(),
+            options.Database is { } database
+                ? () => StoreOutboxWriter.Start(database, RunLog.Shared, options.DataDirectory, text => logger.LogWarning("{Warning}", text))
+                : null
+        );
     }
 
     /// <summary>Registers the catalog and its readers. Their constructors are internal, like the catalog, so the container needs factories.</summary>
     internal static IServiceCollection AddLessons(this IServiceCollection services)
     {
         services.AddSingleton(CreateRunServices);
+        AddFeedback(services);
         services.AddSingleton(s => new LessonView(
             s.GetRequiredService<PeerIdentity>().PeerId.ToString(),
             s.GetRequiredService<RecordStore>(),

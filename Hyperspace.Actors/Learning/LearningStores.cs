@@ -9,7 +9,10 @@ public static class LearningStores
 {
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
-        new(new DataFile(ExperienceFile.FileName, DataFileUses.None, DataFileKind.Database) { Owner = Component.Learning })
+        new(
+            new DataFile(ExperienceFile.FileName, DataFileUses.None, DataFileKind.Database) { Owner = Component.Learning },
+            new DataFile(RunLog.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Component.Learning, SharedTables = () => RunLog.Shared }
+        )
         {
             JournalFormats = [("learning", () => LearningJournal.Format)],
         };

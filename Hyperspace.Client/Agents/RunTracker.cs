@@ -157,9 +157,9 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         recording.Saved = peer.Start(async () =>
         {
             await previous.ConfigureAwait(false);
-            var run = recording.Run with { Reward = reward, Replaces = recording.TrajectoryId };
+            var run = recording.Run;
             var guidance = await peer.StepAsync(recording.Step with { Run = run }).ConfigureAwait(false);
-            recording.TrajectoryId = guidance?.TrajectoryId ?? recording.TrajectoryId;
+            recording.TrajectoryId = guidance?.RunId ?? recording.TrajectoryId;
         });
         return recording.Saved;
     }

@@ -10,8 +10,10 @@ namespace Hyperspace.Client.Api;
 /// <param name="Model">The name of the agent's model.</param>
 /// <param name="Tools">The names of the offered tools. A tool of the network is named by its ID.</param>
 /// <param name="Task">All of the user's messages in the conversation. Lessons that repeat their words are not shared.</param>
-/// <param name="Run">A run that has ended. A large run is shortened, and a run without calls is not stored.</param>
+/// <param name="Run">A run that has ended. A large run is shortened. It is kept for 30 days, so that learning.feedback can rate it.</param>
 /// <param name="Usage">The agent's total usage so far, and its limits. If omitted, no budget applies.</param>
+/// <param name="User">The end user's ID in the application, by which runs.erase finds the run. Only its hash is stored.</param>
+/// <param name="Conversation">An ID that is equal for all runs of one conversation, such as a hash of its first message. The default is the task.</param>
 [Method("agent.step", Allow.Agent, ResultText.Trusted)]
 public sealed record AgentStep(
     string TaskType = "general",
@@ -19,7 +21,9 @@ public sealed record AgentStep(
     [MaxLength(4096), MaxItemLength(256)] IReadOnlyList<string>? Tools = null,
     [MaxLength(RunStep.MaxTextLength)] string? Task = null,
     EndedRun? Run = null,
-    AgentUsage? Usage = null
+    AgentUsage? Usage = null,
+    [MaxLength(256)] string? User = null,
+    [MaxLength(256)] string? Conversation = null
 ) : IRequest<AgentGuidance>;
 
 /// <summary>Returns the tools of the project's circle for an agent to offer to its model. Each name is unique, and valid as a model's function name.</summary>
@@ -32,13 +36,23 @@ public sealed record AgentTools([MaxLength(32), MaxItemLength(256)] IReadOnlyLis
 /// <summary>An agent's work between a user's message and its answer.</summary>
 /// <param name="Calls">The tool calls since the user's last message, in order.</param>
 /// <param name="Answer">The agent's answer. Omit it if the run was aborted.</param>
-/// <param name="Reward">The reward, if it is known. Higher is better.</param>
-/// <param name="Replaces">The trajectory ID of an earlier recording of this run, which is deleted. Use it to add a reward later.</param>
+/// <param name="Id">An unguessable ID, such as a random UUID. Recording it again changes nothing. By default, the peer chooses one.</param>
+/// <param name="Exposure">The exposure that agent.step returned with the run's lessons.</param>
 public sealed record EndedRun(
     [MaxLength(RunStep.MaxCount)] IReadOnlyList<AgentCall> Calls,
     [MaxLength(RunStep.MaxTextLength)] string? Answer = null,
-    [Range(0.0, 1.0)] double? Reward = null,
-    [MaxLength(64)] string? Replaces = null
+    [RunId] string? Id = null,
+    LessonExposure? Exposure = null
+);
+
+/// <summary>The lessons that one run received.</summary>
+/// <param name="Lessons">The lessons' IDs.</param>
+/// <param name="HeldOut">Whether the run received no lessons from feedback, so that their effect can be measured.</param>
+/// <param name="Share">The probability with which the run was held out, or 0 if it is not part of the comparison.</param>
+public sealed record LessonExposure(
+    [MaxLength(1024), MaxItemLength(64)] IReadOnlyList<string> Lessons,
+    bool HeldOut = false,
+    [Range(0.0, 0.5)] double Share = 0
 );
 
 /// <summary>A completed tool call of an agent.</summary>
@@ -76,7 +90,8 @@ public sealed record AgentUsage(
 /// <param name="MaxCost">The meter's total cost at which the budget is spent, or null if unknown. Enforce it while the peer is unavailable.</param>
 /// <param name="MaxTokens">The meter's total tokens at which the budget is spent, or null if unknown or unlimited.</param>
 /// <param name="SessionId">The session that counted the usage, or null if none did. Pass it to tool.invoke.</param>
-/// <param name="TrajectoryId">The ID of the recorded run, or null if none was stored.</param>
+/// <param name="RunId">The ID of the recorded run, or null if none was stored.</param>
+/// <param name="Exposure">The lessons in the instructions, or null if none were requested. Pass it back with the run.</param>
 public sealed record AgentGuidance(
     string Instructions,
     bool Allowed,
@@ -84,5 +99,6 @@ public sealed record AgentGuidance(
     decimal? MaxCost = null,
     long? MaxTokens = null,
     string? SessionId = null,
-    string? TrajectoryId = null
+    string? RunId = null,
+    LessonExposure? Exposure = null
 );

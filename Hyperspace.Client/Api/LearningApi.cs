@@ -169,7 +169,7 @@ public sealed record LearningReflect(
 
 /// <summary>Retracts one of this peer's runs or lessons. Peers that receive the retraction delete their copies. A run's outline stays public.</summary>
 /// <param name="TaskType">The task type of the run or lesson.</param>
-/// <param name="Id">The run's trajectory ID, or the lesson's bullet ID.</param>
+/// <param name="Id">The run's trajectory ID or run ID, or the lesson's bullet ID.</param>
 [Method("learning.retract", Allow.Owner, ResultText.Trusted)]
 public sealed record LearningRetract([Optional, DefaultParameterValue("general")] string TaskType, [MaxLength(64)] string Id) : IRequest<Retraction>;
 

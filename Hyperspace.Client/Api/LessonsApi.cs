@@ -58,7 +58,7 @@ public static class RecallModes
 public sealed record LessonsList(
     string? TaskType = null,
     [MaxLength(LessonBounds.MaxProjectLength)] string? Project = null,
-    [AllowedValues("active", "pending", "candidate", "replaced", "demoted", "withheld")] string? Status = null,
+    [AllowedValues("active", "pending", "candidate", "replaced", "demoted", "withheld", "retired")] string? Status = null,
     [Range(1, LessonBounds.MaxPageSize)] int Limit = 50,
     [Range(0, int.MaxValue)] int Offset = 0,
     [MaxLength(LessonBounds.MaxAudienceLength)] string? Audience = null,
@@ -204,6 +204,7 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="Source">The file from which the lesson was imported. Absent for other lessons.</param>
 /// <param name="Before">The lesson's triggers. Absent if it has none.</param>
 /// <param name="Stops">A sentence that says which actions the lesson stops, or why it stops nothing.</param>
+/// <param name="Check">The sum of the circle's checks. Absent if the lesson does not come from feedback.</param>
 public sealed record Lesson(
     string Id,
     string Text,
@@ -233,7 +234,8 @@ public sealed record Lesson(
     string Location = "",
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Source = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<LessonTrigger>? Before = null,
-    string Stops = ""
+    string Stops = "",
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] LessonCheck? Check = null
 );
 
 /// <summary>One person's latest rating of a lesson.</summary>

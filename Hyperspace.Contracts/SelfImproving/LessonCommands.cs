@@ -55,6 +55,12 @@ public static class LessonCommands
     /// <summary>Signs a lesson with the scope's origin, and shares it if it was held. Replies with <see cref="BulletView"/>.</summary>
     public sealed record Approve(string TaskType, string Id) : ScopedCommand, ILessonCommand;
 
+    /// <summary>Keeps a derived lesson and its rewordings out of use in its circle. Replies with <see cref="Retracted"/>.</summary>
+    public sealed record Reject(string TaskType, string Id) : ScopedCommand, ILessonCommand;
+
+    /// <summary>Adds another task type's active lessons to this one, as approved lessons. Replies with <see cref="BulletsReflected"/>.</summary>
+    public sealed record Copy(string TaskType, string From) : ScopedCommand, ILessonCommand;
+
     /// <summary>Shares one of this peer's lessons with an additional audience. Replies with <see cref="BulletView"/>.</summary>
     public sealed record Publish(string TaskType, string Id, Audience Audience) : ScopedCommand, ILessonCommand;
 }

@@ -46,6 +46,21 @@ public enum StageReasons
 
     /// <summary>The lesson ranks last: most of its ratings say that it is wrong, or the user wrote it and rated it as wrong.</summary>
     Disputed = 128,
+
+    /// <summary>A person rejected the lesson, or another lesson about the same error.</summary>
+    Rejected = 256,
+
+    /// <summary>The checks found that the lesson is harmful, useless or a duplicate.</summary>
+    FailedCheck = 512,
+
+    /// <summary>The holdout found that the lesson's playbook does harm.</summary>
+    Suspended = 1024,
+
+    /// <summary>The lesson came after the time at which its playbook is frozen.</summary>
+    Frozen = 2048,
+
+    /// <summary>The lesson was derived from runs, and no admin of the circle has approved it yet.</summary>
+    DerivedAwaitsReview = 4096,
 }
 
 /// <summary>A lesson's stage and the reasons for it. The default value is an active lesson without restrictions.</summary>
@@ -56,11 +71,16 @@ public readonly record struct LessonStage(StageReasons Reasons, string? Explanat
     // The first row whose reason applies decides.
     private static readonly (StageReasons Reason, StageKind Kind, string Status)[] Rules =
     [
+        (StageReasons.Rejected, StageKind.Retired, "retired"),
         (StageReasons.Replaced, StageKind.Retired, "replaced"),
         (StageReasons.Outvoted, StageKind.Retired, "demoted"),
+        (StageReasons.FailedCheck, StageKind.Retired, "retired"),
         (StageReasons.AwaitsPerson, StageKind.Held, "withheld"),
         (StageReasons.Ineffective, StageKind.Retired, "withheld"),
         (StageReasons.MissingFile, StageKind.Retired, "withheld"),
+        (StageReasons.Suspended, StageKind.Retired, "withheld"),
+        (StageReasons.Frozen, StageKind.Held, "withheld"),
+        (StageReasons.DerivedAwaitsReview, StageKind.Held, "pending"),
         (StageReasons.AwaitsCheck, StageKind.Candidate, "candidate"),
         (StageReasons.AwaitsReview, StageKind.Active, "pending"),
         (StageReasons.Disputed, StageKind.Active, "active"),

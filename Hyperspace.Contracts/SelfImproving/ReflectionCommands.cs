@@ -5,7 +5,14 @@ namespace Hyperspace.Contracts.SelfImproving;
 /// <summary>The agent whose run a framework adapter records.</summary>
 /// <param name="Model">The name of the agent's model. By default, only this model reflects on the run.</param>
 /// <param name="Tools">The names of the tools that the model was offered.</param>
-public sealed record AdapterRun(string Model, IReadOnlyList<string> Tools);
+public sealed record AdapterRun(string Model, IReadOnlyList<string> Tools)
+{
+    /// <summary>The end user's ID in the application, or null.</summary>
+    public string? User { get; init; }
+
+    /// <summary>An ID that is equal for all runs of one conversation, or null.</summary>
+    public string? Conversation { get; init; }
+}
 
 /// <summary>A message for the actor that draws lessons from this peer's runs.</summary>
 public interface IReflectionMessage;
@@ -24,4 +31,8 @@ public static class ReflectionCommands
 public sealed record ReflectionBegun(string? Id, string? Prompt, int MaxTokens, string? Notice);
 
 /// <summary>The lessons that were saved from a model's answer, and the reason for each rejection.</summary>
-public sealed record ReflectionEnded(IReadOnlyList<BulletView> Lessons, IReadOnlyList<string> Rejected);
+public sealed record ReflectionEnded(IReadOnlyList<BulletView> Lessons, IReadOnlyList<string> Rejected)
+{
+    /// <summary>Whether the answer was not in the requested format.</summary>
+    public bool IsUnreadable { get; init; }
+}

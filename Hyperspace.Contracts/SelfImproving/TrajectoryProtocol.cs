@@ -82,6 +82,12 @@ public static class TrajectoryCommands
         /// <summary>Whether the reward is unknown. The run is then stored with 0.5, which is neither a success nor a failure.</summary>
         public bool IsUnrated { get; init; }
 
+        /// <summary>Whether the reward comes from the application's staff or checks. A model's reward counts like an end user's.</summary>
+        public bool IsReviewed { get; init; }
+
+        /// <summary>The lessons that the run received, or null if they are unknown.</summary>
+        public LessonExposure? Exposure { get; init; }
+
         /// <summary>Whether the peer must draw no lessons from the run. Coding agents write their own.</summary>
         public bool SkipsReflection { get; init; }
 
@@ -279,6 +285,9 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// </summary>
     public DateTimeOffset? LearntAt { get; init; }
 
+    /// <summary>The task type. A derived lesson reaches only the agents of this task type.</summary>
+    public string TaskType { get; init; } = "";
+
     /// <summary>The ID of the peer that wrote the bullet.</summary>
     public string Author { get; init; } = "";
 
@@ -378,6 +387,9 @@ public sealed record BulletEvidence
 {
     /// <summary>The evidence of a lesson that nobody has used yet.</summary>
     public static BulletEvidence None { get; } = new();
+
+    /// <summary>The sum of the circle's checks, or null if the lesson does not come from feedback.</summary>
+    public CheckCounts? Check { get; init; }
 
     /// <summary>The ratings of the lesson, one for each person who is not one of its authors.</summary>
     public IReadOnlyList<LessonRating> Ratings { get; init; } = [];

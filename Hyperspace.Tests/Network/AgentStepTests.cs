@@ -102,8 +102,8 @@ public sealed class AgentStepTests : VirtualTimeTest
 
         var step = await peer.CallAsync(new AgentStep(Run: new([.. outputs.Select(output => new AgentCall("order", Output: output))])));
 
-        var run = await peer.CallAsync(new SelfImprovingGet("general", step.TrajectoryId!));
-        Assert.Equal([false, false, true, true, true, true], run.Steps.Select(call => call.Ok));
+        var run = Assert.Single(await peer.CallAsync(new RunsList(Id: step.RunId)));
+        Assert.Equal([false, false, true, true, true, true], run.Calls.Select(call => call.Ok));
     }
 
     [Fact]
@@ -192,9 +192,9 @@ public sealed class AgentStepTests : VirtualTimeTest
         await Assert.ThrowsAsync<InvalidOperationException>(() => Network.RunAsync(agent.GetResponseAsync("Refund it.", new() { Tools = [refund] })));
         await Network.RunAsync(hyperspace.DisposeAsync().AsTask());
 
-        var run = Assert.Single(await peer.CallAsync(new SelfImprovingQuery()));
-        Assert.Equal("Refund it.", $"{run.Input}");
-        Assert.Equal(Enumerable.Repeat("The order is locked.", 3), run.Steps.Select(step => step.Error));
+        var run = Assert.Single(await peer.CallAsync(new RunsList()));
+        Assert.Equal("Refund it.", run.Task);
+        Assert.Equal(Enumerable.Repeat("The order is locked.", 3), run.Calls.Select(call => call.Output));
     }
 
     private sealed class PausableApi(TestPeer peer) : IHyperspaceApi

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
@@ -34,7 +35,7 @@ internal enum Caveats
     Overridden = 64,
 }
 
-/// <summary>The lessons that an occasion may deliver. Every occasion delivers only active lessons.</summary>
+/// <summary>The lessons that an occasion may deliver. Only the reflector receives lessons that are not active.</summary>
 /// <param name="Accepted">The caveats that a delivered lesson may have.</param>
 /// <param name="MaxLessons">The maximum number of lessons.</param>
 /// <param name="MaxTokens">The maximum size of the lessons with their headers.</param>
@@ -42,8 +43,12 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
 {
     private const Caveats AnyAdvice = Web | Unreviewed | Disputed | Generated | OtherProject | Overridden;
 
+    private Occasion? Moment { get; init; }
+
     /// <summary>Returns the rule of an occasion.</summary>
-    public static DeliveryRule For(Occasion occasion) =>
+    public static DeliveryRule For(Occasion occasion) => GetRow(occasion) with { Moment = occasion };
+
+    private static DeliveryRule GetRow(Occasion occasion) =>
         occasion switch
         {
             Occasion.Denial => new(Unreviewed, DeliveryLimits.MaxTriggeredLessons),
@@ -51,8 +56,9 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
             Occasion.Opening => new(Web | Unreviewed | Overridden, MaxTokens: DeliveryLimits.OpeningTokens),
             Occasion.Prompt or Occasion.Failure => new(AnyAdvice, RecallLimits.MaxHookLessons, DeliveryLimits.MatchTokens),
             Occasion.OfferedTools => new(AnyAdvice & ~Disputed, MaxTokens: DeliveryLimits.OfferedToolTokens),
+            Occasion.Run => new(AnyAdvice & ~Disputed),
             Occasion.NetworkTool or Occasion.Context or Occasion.Feed => new(AnyAdvice),
-            Occasion.Reflection => new(AnyAdvice & ~Web),
+            Occasion.Reflection => new((AnyAdvice & ~Web) | Held),
             Occasion.Recall => new(AnyAdvice | Held),
 
             // The text of these occasions can leave the peer, so it must not bypass a circle's review.
@@ -78,7 +84,22 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
 
     /// <summary>Returns whether a reader may receive a lesson that is in its scope.</summary>
     public bool Admits(BulletView lesson, LessonReader reader) =>
-        lesson.IsDelivered
+        (!lesson.IsGenerated || lesson.TaskType == Moment?.DerivedFrom)
         && (GetCaveats(lesson, reader.Scope) & ~Accepted) == None
-        && (reader.AnswersTo.IsPrivate || lesson.Audience.IsPublic || lesson.Audience == reader.AnswersTo);
+        && (Moment is Occasion.Reflection ? MayReflectOn(lesson, reader.AnswersTo) : lesson.IsDelivered && MayReach(lesson, reader.AnswersTo));
+
+    private static bool MayReach(BulletView lesson, Audience audience) => audience.IsPrivate || lesson.Audience.IsPublic || lesson.Audience == audience;
+
+    // A new lesson can repeat a known one, so that one must have been meant for the audience, and must not rest on a stranger's text.
+    private static bool MayReflectOn(BulletView lesson, Audience audience)
+    {
+        if (lesson.IsDelivered)
+        {
+            return MayReach(lesson, audience) && !GetCaveats(lesson, scope: null).HasFlag(Held);
+        }
+
+        var isOutside = lesson.Origin >= TextOrigin.Web || lesson.Stage.Explanation?.StartsWith(DerivedLesson.OutsideText, StringComparison.Ordinal) == true;
+        var wasShared = lesson.HeldFor == audience || (lesson.Stage.Has(StageReasons.Rejected) && lesson.Audience.Owner == audience.Owner);
+        return lesson is { IsGenerated: true, ReplacedBy: null } && !isOutside && (wasShared || MayReach(lesson, audience));
+    }
 }

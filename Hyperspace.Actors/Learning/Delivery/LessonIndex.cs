@@ -27,6 +27,16 @@ internal sealed class LessonIndex
         Find([TriggerMatcher.GetToolKey(tool), TriggerMatcher.GetToolKey("*")])
             .Where(entry => entry.Lesson.Tools.Any(listed => listed.Id == tool) || GetTriggers(entry).Any(trigger => trigger.Names(tool)));
 
+    /// <summary>Returns the active lessons from feedback of a task type, of all scopes.</summary>
+    public IEnumerable<LessonEntry> FindFromFeedback(string taskType) => Find([GetFeedbackKey(taskType)]);
+
+    private static string GetFeedbackKey(string taskType) => $"\0feedback {taskType}";
+
+    private static List<string> GetKeys(LessonEntry entry) =>
+        PlaybookSections.IsFromFeedback(entry.Lesson) && entry.Lesson.IsDelivered
+            ? [GetFeedbackKey(entry.TaskType)]
+            : [.. GetTriggers(entry).SelectMany(TriggerMatcher.GetKeys).Union(entry.Lesson.Tools.Select(tool => TriggerMatcher.GetToolKey(tool.Id)))];
+
     private static IEnumerable<LessonTrigger> GetTriggers(LessonEntry entry) =>
         entry.Lesson.Origins.Count == 0 ? entry.Lesson.Before : entry.Lesson.Origins.SelectMany(origin => origin.Before);
 
@@ -58,12 +68,12 @@ internal sealed class LessonIndex
 
     private void Add(LessonEntry entry)
     {
-        if (entry.Lesson is { Before.Count: 0, Tools.Count: 0 })
+        if (entry.Lesson is { Before.Count: 0, Tools.Count: 0, Section: not PlaybookSections.Feedback })
         {
             return;
         }
 
-        var keys = GetTriggers(entry).SelectMany(TriggerMatcher.GetKeys).Union(entry.Lesson.Tools.Select(tool => TriggerMatcher.GetToolKey(tool.Id))).ToList();
+        var keys = GetKeys(entry);
         _keysById[entry.Id] = keys;
         foreach (var key in keys)
         {

@@ -56,6 +56,11 @@ public sealed class LessonSelector
             Occasion.Denial denial => FindTriggered(denial.Action, reader, rule),
             Occasion.Triggered triggered => FindTriggered(triggered.Action, reader, rule),
             Occasion.OfferedTools offer => FindForTools(offer, reader, rule),
+            Occasion.Run run => Admit(
+                _index.FindFromFeedback(run.TaskType).OrderBy(entry => entry.CreatedAt).ThenBy(entry => entry.Id, StringComparer.Ordinal),
+                reader,
+                rule
+            ),
             Occasion.NetworkTool tool => FindForNetworkTool(tool, reader, rule),
             Occasion.Context context => Admit(BestFirst(GetAll(context.TaskType)), reader, rule),
             Occasion.Reflection reflection => FindForReflection(reflection, reader, rule),
@@ -80,7 +85,7 @@ public sealed class LessonSelector
         {
             RecallMode.Prompt => new Occasion.Prompt(text),
             RecallMode.Failure => new Occasion.Failure(text, options.Command),
-            _ => new Occasion.Recall(text),
+            _ => new Occasion.Recall(text, options.TaskType),
         };
         return await _search.SearchAsync(text, Restrict(options, new(options.Scope), DeliveryRule.For(occasion)), findNotes).ConfigureAwait(false);
     }
@@ -179,8 +184,11 @@ public sealed class LessonSelector
             .OrderBy(entry => entry.CreatedAt);
     }
 
-    private IEnumerable<LessonEntry> FindForReflection(Occasion.Reflection reflection, LessonReader reader, DeliveryRule rule) =>
-        Admit(BestFirst(reflection.Tools.SelectMany(_index.FindAbout).Where(entry => entry.TaskType == reflection.TaskType)), reader, rule);
+    private IEnumerable<LessonEntry> FindForReflection(Occasion.Reflection reflection, LessonReader reader, DeliveryRule rule)
+    {
+        var lessons = reflection.Tools.Count > 0 ? reflection.Tools.SelectMany(_index.FindAbout) : FindGeneral(new([], reflection.TaskType));
+        return Admit(BestFirst(lessons.Where(entry => entry.TaskType == reflection.TaskType)).OrderBy(entry => entry.Lesson.Stage.Kind), reader, rule);
+    }
 
     private IEnumerable<LessonEntry> FindForNetworkTool(Occasion.NetworkTool tool, LessonReader reader, DeliveryRule rule)
     {
@@ -208,7 +216,8 @@ public sealed class LessonSelector
                 : [];
         return related.OfType<LessonEntry>().Concat(BestFirst(lessons));
 
-        bool IsGeneral(LessonEntry entry) => entry.TaskType == offer.TaskType && entry.Lesson is { Tools.Count: 0, Before.Count: 0 };
+        bool IsGeneral(LessonEntry entry) =>
+            entry.TaskType == offer.TaskType && entry.Lesson is { Tools.Count: 0, Before.Count: 0, Section: not PlaybookSections.Feedback };
     }
 
     private async Task<IEnumerable<LessonEntry>> FindOpeningAsync(string? task, LessonReader reader, DeliveryRule rule)

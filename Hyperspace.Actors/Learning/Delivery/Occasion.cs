@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Learning.Lessons.Triggers;
+using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Learning.Delivery;
 
@@ -6,6 +7,20 @@ namespace Hyperspace.Actors.Learning.Delivery;
 public abstract record Occasion
 {
     private Occasion() { }
+
+    /// <summary>The task type whose derived lessons the reader may receive.</summary>
+    internal string DerivedFrom =>
+        this switch
+        {
+            OfferedTools offer => offer.TaskType,
+            Run run => run.TaskType,
+            WorkerTask task => task.TaskType,
+            Context context => context.TaskType,
+            Reflection reflection => reflection.TaskType,
+            Recall recall => recall.TaskType,
+            Feed feed => feed.TaskType,
+            _ => null,
+        } ?? TaskTypes.Default;
 
     /// <summary>A context starts to work in a project, on a task that may be unknown.</summary>
     public sealed record Opening(string? Task) : Occasion;
@@ -39,11 +54,14 @@ public abstract record Occasion
     /// <summary>A program asks for the playbook or the context of a task type.</summary>
     public sealed record Context(string TaskType) : Occasion;
 
-    /// <summary>The reflector draws lessons about some tools. Selects those that a task type already has.</summary>
+    /// <summary>An agent starts a run. Selects its task type's lessons from feedback, in an order that changes only with them.</summary>
+    public sealed record Run(string TaskType) : Occasion;
+
+    /// <summary>The reflector draws lessons about some tools, or about none. Selects a task type's lessons in all stages, so that it repeats none.</summary>
     public sealed record Reflection(string TaskType, IReadOnlyList<string> Tools) : Occasion;
 
     /// <summary>An agent or a person searches.</summary>
-    public sealed record Recall(string Query) : Occasion;
+    public sealed record Recall(string Query, string? TaskType = null) : Occasion;
 
     /// <summary>A program follows the lessons created since a time, oldest first.</summary>
     public sealed record Feed(string? TaskType, DateTimeOffset Since, IReadOnlySet<string> KnownIds) : Occasion;

@@ -16,7 +16,10 @@ internal sealed class LessonDeletion(string taskType, LessonState state, Project
         // Another author's report can only be hidden. Hiding a derived lesson keeps the reflector from deriving it again.
         var idsToHide = lesson.IsGenerated ? ids : ids.FindAll(HasOtherAuthor);
         var hidingVotes = idsToHide.Select(id => voting.ChangeVote(id, Audience.Private, vote => vote.IsHidden = true));
-        return edit with { Written = [.. edit.Written, .. hidingVotes] };
+
+        // A rejection comes last, because it can take the slot of a hiding vote.
+        LessonWrite[] rejection = lesson.IsGenerated && scope.Origin == Contracts.Wire.TextOrigin.Person ? [voting.Reject(lesson)] : [];
+        return edit with { Written = [.. edit.Written, .. hidingVotes, .. rejection] };
     }
 
     private bool HasOtherAuthor(string id) => state.GetReports(id).Exists(report => !state.IsOwn(report) && scope.Includes(report.Audience));

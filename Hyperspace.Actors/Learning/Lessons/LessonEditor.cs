@@ -1,6 +1,7 @@
 using System.Text;
 using Google.Protobuf.Collections;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
@@ -40,7 +41,10 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             LessonCommands.Approve approve => WithLesson(approve.Id, Approve),
             LessonCommands.Delete delete => WithLesson(delete.Id, lesson => Deletion.Delete(lesson)),
             LessonCommands.Publish publish => WithLesson(publish.Id, lesson => Publish(lesson, publish.Audience)),
+            LessonCommands.Reject reject => WithLesson(reject.Id, lesson => new LessonEdit([], [], [Voting.Reject(lesson)])),
+            LessonCommands.Copy copy => Copy(copy.From),
             PlaybookMessages.Derive derive => Derive(derive),
+            PlaybookMessages.Propose propose => Propose(propose),
             TrajectoryCommands.Reflect reflect => AddInsights(reflect),
             TrajectoryCommands.Retract retract when GetOwn(retract.Id).Count > 0 => Deletion.Retract([retract.Id]),
             TrajectoryCommands.Retract => new Refusal(
@@ -142,6 +146,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         var lesson = CreateLesson(text.Contains(name, StringComparison.Ordinal) ? text : $"{name}: {text}", command.Topic.Project, [new() { Id = tool }]);
         lesson.Section = command.Section;
         lesson.HeldReason = hold ?? "";
+        lesson.Causes.AddRange(command.Lesson.Causes.Take(PlaybookRules.MaxSources));
         if (replaces is not null)
         {
             lesson.Replaces.AddRange(GetReplaced(replaces).Prepend(replaces).Take(PlaybookRules.MaxReplaced));
@@ -153,16 +158,79 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             lesson.Before.Add(TriggerRules.ToWire(trigger));
         }
 
-        // A repetition must not release a held lesson, bring a deleted one back, or count as a confirmation.
+        return FindConflict(lesson, command.Topic.Audience) is { } conflict ? conflict : Report(lesson, [command.Topic.Audience], command.RunId);
+    }
+
+    // A repetition must not release a held lesson, bring a deleted one back, or count as a confirmation.
+    private Refusal? FindConflict(LessonRecord lesson, Audience audience)
+    {
         var id = PlaybookRules.GetBulletId(lesson);
-        var isDeleted = state.GetVotes(id).Exists(vote => vote.Audience.IsPrivate && vote.Vote!.IsHidden);
-        var isKnown = isDeleted || state.GetReports(id).Exists(report => (report.HeldFor ?? report.Audience) == command.Topic.Audience);
-        if (isKnown || state.Find(id)?.Lesson.ReplacedBy is not null)
+        if (state.IsRejected(lesson, new(taskType, audience)))
         {
-            return new Refusal(ErrorCodes.Conflict, $"Lesson {id} is already known, or was deleted.");
+            return new Refusal(ErrorCodes.Conflict, "A person rejected an earlier lesson about the same error.");
         }
 
-        return Report(lesson, [command.Topic.Audience], command.RunId);
+        var isDeleted = state.GetVotes(id).Exists(vote => vote.Audience.IsPrivate && vote.Vote!.IsHidden);
+        var isKnown = isDeleted || state.GetReports(id).Exists(report => (report.HeldFor ?? report.Audience) == audience);
+        return isKnown || state.Find(id)?.Lesson.ReplacedBy is not null
+            ? new Refusal(ErrorCodes.Conflict, $"Lesson {id} is already known, or was deleted.")
+            : null;
+    }
+
+    private Reply<LessonEdit> Propose(PlaybookMessages.Propose command)
+    {
+        var lesson = CreateLesson(command.Text, command.Topic.Project, []);
+        lesson.Section = PlaybookSections.Feedback;
+        lesson.Basis = FeedbackBasis.Parser.ParseFrom(command.Basis);
+        lesson.HeldReason = command.HasOutsideText ? DerivedLesson.OutsideText : "";
+        if (FindConflict(lesson, command.Topic.Audience) is { } conflict)
+        {
+            return conflict;
+        }
+
+        // A replaced lesson is kept longest, because its checks keep its duplicates out of use.
+        var inactive = state
+            .ListFromFeedback(new(taskType, command.Topic.Audience))
+            .Where(known => known.Author == state.Self && !known.IsDelivered)
+            .OrderBy(known => known.Stage.Has(StageReasons.FailedCheck))
+            .ThenByDescending(known => known.Stage.Has(StageReasons.Replaced))
+            .ThenByDescending(known => known.LearntAt);
+        var excess = Deletion.Retract([.. inactive.Skip(CheckLimits.MaxInactiveLessons - 1).Select(known => known.Id)]);
+        var edit = Report(lesson, [command.Topic.Audience], [.. command.Sources]);
+        return edit.IsRefused ? edit : edit.Value with { Retracted = excess.Retracted };
+    }
+
+    private Reply<LessonEdit> Copy(string from)
+    {
+        var sources = state
+            .List(from)
+            .Where(lesson => lesson is { IsDelivered: true, Origin: < TextOrigin.Web })
+            .Select(lesson => state.GetReports(lesson.Id).Find(report => scope.Includes(report.Audience, report.Lesson!.Project)))
+            .OfType<SignedLesson>()
+            .ToList();
+        if (sources.Count == 0 || from == taskType)
+        {
+            return new Refusal(ErrorCodes.NotFound, $"Nothing was copied. Pass another task type that has active lessons, not '{from}'.");
+        }
+
+        // A copy never has a wider audience than its original, and is never public.
+        var audience = access.GetReflectionAudience(scope);
+        var copies = sources.ConvertAll(source => (Lesson: ToCopy(source.Lesson!), Audience: source.Audience.IsPrivate ? source.Audience : audience));
+        var writes = copies.SelectMany(copy => Write(copy.Lesson, copy.Audience)).DistinctBy(write => (write.Slot, write.Audience));
+        return new LessonEdit(copies.ConvertAll(copy => PlaybookRules.GetBulletId(copy.Lesson)), [audience], [.. writes]);
+
+        LessonRecord ToCopy(LessonRecord source)
+        {
+            var copy = new LessonRecord(source)
+            {
+                TaskType = taskType,
+                Origin = scope.Origin,
+                CreatedMs = 0,
+                Basis = null,
+            };
+            copy.Replaces.Clear();
+            return copy;
+        }
     }
 
     private Reply<LessonEdit> Replace(LessonCommands.Add add, BulletView old)
@@ -231,8 +299,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     /// At least one audience. The first selects the redaction rules, unless any is public. An audience that the caller requested explicitly must be last,
     /// because the scope can refuse only the last audience. The others are narrowed to fit the scope.
     /// </param>
-    /// <param name="runId">The run in which the lesson was learned, or null.</param>
-    private Reply<LessonEdit> Report(LessonRecord draft, List<Audience> audiences, string? runId = null)
+    /// <param name="runIds">The runs in which the lesson was learned. A null is ignored.</param>
+    private Reply<LessonEdit> Report(LessonRecord draft, List<Audience> audiences, params string?[] runIds)
     {
         var lesson = draft.Clone();
         var requested = audiences[^1];
@@ -261,7 +329,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             return invalid;
         }
 
-        var writes = audiences.SelectMany(to => Write(lesson, to, runId)).DistinctBy(write => write.Audience);
+        var writes = audiences.SelectMany(to => Write(lesson, to, runIds)).DistinctBy(write => write.Audience);
         return new LessonEdit([PlaybookRules.GetBulletId(lesson)], audiences.ConvertAll(to => Policy.Limit(to, lesson)), [.. writes], redactor.Report);
     }
 
@@ -281,6 +349,11 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         var reports = state.GetReports(lesson.Id).FindAll(report => scope.Includes(report.Audience, report.Lesson!.Project));
         var held = reports.Find(report => report.HeldFor is not null);
         var source = held ?? reports.Find(report => IsOutside(report.Lesson!.Origin));
+        if (source is null && PlaybookSections.IsFromFeedback(lesson))
+        {
+            return Voting.Confirm(lesson);
+        }
+
         if (source is null)
         {
             return new Refusal(ErrorCodes.Conflict, "The lesson needs no approval. Call lessons.pending for the current list.");
@@ -292,7 +365,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     }
 
     /// <summary>Returns the record that reports a lesson. A known report is signed again only if it changes, because it then needs a new approval.</summary>
-    private IEnumerable<LessonWrite> Write(LessonRecord lesson, Audience wanted, string? runId = null)
+    private IEnumerable<LessonWrite> Write(LessonRecord lesson, Audience wanted, params string?[] runIds)
     {
         var id = PlaybookRules.GetBulletId(lesson);
         var reports = state.GetReports(id);
@@ -313,7 +386,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             record.HeldFor = heldFor.Value;
         }
 
-        SetItems(record.Sources, record.Sources.Union(runId is null ? [] : [runId]).TakeLast(PlaybookRules.MaxSources));
+        SetItems(record.Sources, record.Sources.Union(runIds.OfType<string>()).TakeLast(PlaybookRules.MaxSources));
         return [new(EnvelopeTypes.Lesson, id, record, audience)];
     }
 

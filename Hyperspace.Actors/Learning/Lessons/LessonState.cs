@@ -1,7 +1,9 @@
 using System.Runtime.InteropServices;
 using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
@@ -19,12 +21,17 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
 {
     private const string ReplacesKey = "replaces/";
     private const string TextKey = "text/";
+    private const string FeedbackKey = "feedback/";
+    private const string CauseKey = "cause/";
 
     private readonly Dictionary<string, SignedLesson> _records = [];
     private readonly Dictionary<string, List<SignedLesson>> _byKey = [];
     private readonly HashSet<SignedLesson> _obsolete = new(ReferenceEqualityComparer.Instance);
     private IReadOnlyDictionary<string, CirclePolicy> _policies = new Dictionary<string, CirclePolicy>();
+    private readonly PlaybookRecords _playbookRecords = new(directory);
+    private readonly Dictionary<PlaybookKey, FeedbackPlaybook> _playbooks = [];
     private HashSet<string> _changed = [];
+    private HashSet<PlaybookKey> _stalePlaybooks = [];
     private ILookup<string, OutcomeHistory> _outcomes = Array.Empty<OutcomeHistory>().ToLookup(history => history.Subject);
     private DateOnly _today;
 
@@ -33,6 +40,12 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
 
     /// <summary>This peer's shared reports that the user has corrected, or retracted on a linked device, as of the last <see cref="TakeChanges"/>.</summary>
     public IReadOnlyCollection<SignedLesson> Obsolete => _obsolete;
+
+    /// <summary>The playbooks that have lessons from feedback, checks, counts or a person's decision.</summary>
+    public IEnumerable<PlaybookKey> PlaybookKeys => _playbooks.Keys;
+
+    /// <summary>Adds a check, a holdout's counts or a decision about a playbook.</summary>
+    public void AddPlaybookRecord(SignedEnvelope record) => Touch(_playbookRecords.Add(record));
 
     /// <summary>Adds a record.</summary>
     public void Add(SignedLesson record)
@@ -52,6 +65,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     /// <summary>Removes a record by its envelope's ID, if it is present.</summary>
     public void Remove(string id)
     {
+        Touch(_playbookRecords.Remove(id));
         if (!_records.Remove(id, out var record))
         {
             return;
@@ -86,17 +100,53 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     {
         var pending = _records.Values.Where(AwaitsReview).Select(record => record.Id).ToHashSet();
         _policies = policies;
+        _stalePlaybooks.UnionWith(_playbooks.Keys);
         _changed.UnionWith(_outcomes.Select(lesson => lesson.Key));
         foreach (var record in _records.Values)
         {
             // Most lessons have one plain report, on which the record store has already decided.
-            var isPlain = record is { Lesson.Replaces.Count: 0, Audience.IsPublic: false } && Get(record.LessonId).Count == 1;
+            var isPlain = record is { Lesson: { Replaces.Count: 0, Causes.Count: 0 }, Audience.IsPublic: false } && Get(record.LessonId).Count == 1;
             if (!isPlain || AwaitsReview(record) != pending.Contains(record.Id))
             {
                 Touch(record.LessonId);
             }
         }
     }
+
+    /// <summary>Selects the lessons of the playbooks whose records have changed, and returns those playbooks. Call it before <see cref="TakeChanges"/>.</summary>
+    public IReadOnlyCollection<PlaybookKey> UpdatePlaybooks()
+    {
+        var stale = _stalePlaybooks;
+        _stalePlaybooks = [];
+        foreach (var key in stale)
+        {
+            var before = GetPlaybook(key);
+            var selections = PlaybookSelection.Select(GetContenders(key));
+            var playbook = new FeedbackPlaybook(_playbookRecords.GetControl(key), _playbookRecords.GetHoldout(key), selections);
+            _playbooks[key] = playbook;
+            _changed.UnionWith(selections.Keys);
+            _changed.UnionWith(playbook.Control.FrozenMs == before.Control.FrozenMs ? [] : ListIds(key.TaskType));
+            if (selections.Count == 0 && !_playbookRecords.Keys.Contains(key))
+            {
+                _playbooks.Remove(key);
+            }
+        }
+
+        return stale;
+    }
+
+    /// <summary>Returns the state of a playbook's lessons from feedback.</summary>
+    public FeedbackPlaybook GetPlaybook(PlaybookKey key) => _playbooks.GetValueOrDefault(key.ToOwner(), FeedbackPlaybook.Empty);
+
+    /// <summary>Returns a playbook's lessons from feedback, in all stages.</summary>
+    public List<BulletView> ListFromFeedback(PlaybookKey key) => [.. GetPlaybook(key).Selections.Keys.Select(id => Find(id)?.Lesson).OfType<BulletView>()];
+
+    /// <summary>Returns all lessons of a task type. It reads every record.</summary>
+    public IEnumerable<BulletView> List(string taskType) => ListIds(taskType).Select(id => Find(id)?.Lesson).OfType<BulletView>();
+
+    /// <summary>Returns whether a person rejected a lesson about the same errors as a derived lesson.</summary>
+    public bool IsRejected(LessonRecord lesson, PlaybookKey key) =>
+        lesson.Causes.Count > 0 && lesson.Causes.All(cause => GetAbout(cause, key).Any(IsRejection));
 
     /// <summary>Returns the lessons that may have changed since the last call.</summary>
     public CatalogChange TakeChanges()
@@ -164,17 +214,98 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
 
         var entry = Describe(reports);
         var corrections = GetCorrections(id, reports);
-        var hasFeedback = votes.Count > 0 || corrections.Count > 0 || _outcomes.Contains(id);
-        if (!hasFeedback)
+        var lesson = entry.Lesson;
+        if (votes.Count > 0 || corrections.Count > 0 || _outcomes.Contains(id))
         {
-            return entry;
+            var isRestored = IsRestored(lesson);
+            var rated = ApplyCorrectionsAndRatings(lesson, reports, votes, corrections, isRestored);
+            lesson = Judge(ApplyConfirmations(rated, votes), IsDoubted(reports, votes), isRestored);
         }
 
-        var isRestored = IsRestored(entry.Lesson);
-        var rated = ApplyCorrectionsAndRatings(entry.Lesson, reports, votes, corrections, isRestored);
-        var confirmed = ApplyConfirmations(rated, votes);
-        return new LessonEntry(entry.TaskType, Judge(confirmed, IsDoubted(reports, votes), isRestored));
+        return new LessonEntry(entry.TaskType, ApplyPlaybook(lesson, reports));
     }
+
+    // A lesson that several circles have belongs to the playbook of its first report.
+    private static PlaybookKey GetPlaybookKey(SignedLesson record) => new PlaybookKey(record.TaskType, record.Audience).ToOwner();
+
+    private IEnumerable<string> ListIds(string taskType) =>
+        _records.Values.Where(record => record.Lesson is not null && record.TaskType == taskType).Select(record => record.LessonId).Distinct();
+
+    private IEnumerable<SignedLesson> GetAbout(string cause, PlaybookKey key) => Get(CauseKey + cause).Where(record => GetPlaybookKey(record) == key.ToOwner());
+
+    // One member alone cannot take a lesson away from the others. An admin can, and can restore it.
+    private bool IsRejection(SignedLesson record)
+    {
+        var policy = FindPolicy(record.Audience);
+        var mayReject = IsOwn(record) || policy?.IsEndorsed(record.Id, record.Author) == true;
+        return record.Vote is { IsRejected: true } && mayReject && policy?.IsSlotRestored(record.LessonId) != true;
+    }
+
+    private IEnumerable<Contender> GetContenders(PlaybookKey key)
+    {
+        var checks = _playbookRecords.GetChecks(key);
+        foreach (var id in Get(FeedbackKey + key.TaskType).Where(record => GetPlaybookKey(record) == key).Select(record => record.LessonId).Distinct())
+        {
+            var reports = GetReports(id);
+            var votes = GetVotes(id).FindAll(vote => vote.Audience.Owner == key.Audience.Owner);
+            var isRejected = votes.Exists(IsRejection) || IsTakenDown(id);
+            if (reports.Count == 0 && !isRejected)
+            {
+                continue;
+            }
+
+            // Any report's reason holds the lesson, so that a member's repetition cannot release it.
+            var reasons = reports.Select(report => report.HeldReason ?? report.Lesson!.Basis?.HeldReason);
+            var first = reports.FirstOrDefault()?.Lesson;
+            yield return new Contender(id, TokenCounter.Count(first?.Text ?? ""), new CheckEvidence(checks[id]))
+            {
+                Replaces = first?.Basis?.Replaces ?? [],
+                HeldReason = reasons.FirstOrDefault(reason => reason is { Length: > 0 }),
+                IsApproved = reports.Exists(report => report.Lesson!.Origin == TextOrigin.Person) || votes.Exists(vote => vote.Vote!.IsConfirmedByPerson),
+                IsRejected = isRejected,
+            };
+        }
+    }
+
+    /// <summary>Applies the decisions that depend on a lesson's playbook: checks, rejections and a freeze.</summary>
+    private BulletView ApplyPlaybook(BulletView lesson, List<SignedLesson> reports)
+    {
+        var first = reports.Find(report => !report.Audience.IsPublic) ?? reports[0];
+        var key = GetPlaybookKey(first);
+        var playbook = GetPlaybook(key);
+        if (PlaybookSections.IsFromFeedback(lesson))
+        {
+            return playbook.Apply(lesson);
+        }
+
+        if (first.Audience.IsPrivate && reports.TrueForAll(report => report.Audience.IsPrivate) && IsTakenDown(lesson.Id))
+        {
+            return lesson.Because(StageReasons.Rejected, "an admin took it down");
+        }
+
+        if (lesson is { IsGenerated: true, Origin: not TextOrigin.Person } && IsRejected(first.Lesson!, key))
+        {
+            return lesson.Because(StageReasons.Rejected, "a person rejected a lesson about the same error");
+        }
+
+        if (IsAfterFreeze(first))
+        {
+            return lesson.Because(FeedbackPlaybook.Frozen.Reasons, FeedbackPlaybook.Frozen.Explanation);
+        }
+
+        // A fact only says that an error occurs, so it gives way to a rule about that error.
+        var rules = lesson.Section == PlaybookSections.Observations ? first.Lesson!.Causes.SelectMany(cause => GetAbout(cause, key)) : [];
+        var rule = rules.FirstOrDefault(report =>
+            report.Lesson?.Section == PlaybookSections.Reflections && Find(report.LessonId) is { Lesson.IsDelivered: true }
+        );
+        return rule is null || lesson.ReplacedBy is not null ? lesson : lesson.Because(StageReasons.Replaced) with { ReplacedBy = rule.LessonId };
+    }
+
+    // A person's correction deletes the lesson that it corrects, so a freeze would leave neither.
+    private bool IsAfterFreeze(SignedLesson report) =>
+        GetPlaybook(GetPlaybookKey(report)).Control.FrozenMs is > 0 and var frozenMs
+        && report.CreatedMs > (ulong)frozenMs
+        && (report.Lesson!.Replaces.Count == 0 || PlaybookSections.IsDerived(report.Lesson.Section));
 
     private bool IsHidden(List<SignedLesson> reports, List<SignedLesson> votes) =>
         votes.Exists(vote => vote is { Audience.IsPrivate: true, Vote.IsHidden: true }) && !reports.Exists(IsOwn);
@@ -189,7 +320,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     {
         var isShared = reports.Exists(report => !report.Audience.IsPrivate);
         var corrections = SelectReports(Get(ReplacesKey + id));
-        corrections.RemoveAll(correction => correction.HeldReason is not null || (isShared && correction.HeldFor is not null));
+        corrections.RemoveAll(correction => correction.HeldReason is not null || (isShared && correction.HeldFor is not null) || IsAfterFreeze(correction));
         return corrections;
     }
 
@@ -252,10 +383,28 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
 
     private static StageReasons When(bool applies, StageReasons reason) => applies ? reason : StageReasons.None;
 
-    private static string[] GetKeys(SignedLesson record) =>
-        record.Lesson is { Replaces.Count: > 0 } correction
-            ? [record.LessonId, TextKey + correction.Text, .. correction.Replaces.Distinct().Select(id => ReplacesKey + id)]
-            : [record.LessonId];
+    private static List<string> GetKeys(SignedLesson record)
+    {
+        List<string> keys = [record.LessonId, .. GetCauses(record).Select(cause => CauseKey + cause)];
+        if (record.Lesson is { Replaces.Count: > 0 } correction)
+        {
+            keys.AddRange([TextKey + correction.Text, .. correction.Replaces.Distinct().Select(id => ReplacesKey + id)]);
+        }
+
+        if (IsAboutFeedback(record))
+        {
+            keys.Add(FeedbackKey + record.TaskType);
+        }
+
+        return keys;
+    }
+
+    private static IEnumerable<string> GetCauses(SignedLesson record) =>
+        (record.Lesson?.Causes ?? record.Vote?.Causes ?? []).Take(PlaybookRules.MaxSources).Distinct();
+
+    // A rejected lesson may be erased, so its rejection stands in for it.
+    private static bool IsAboutFeedback(SignedLesson record) =>
+        record is { Lesson.Section: PlaybookSections.Feedback } or { Vote: { IsRejected: true, Causes.Count: 0 }, TaskType.Length: > 0 };
 
     // A lesson stays active in the circles that its correction does not reach.
     private static bool Reaches(SignedLesson correction, Audience audience) =>
@@ -270,7 +419,12 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         {
             _changed.UnionWith(lesson.Replaces);
         }
+
+        _changed.UnionWith(Get(id).SelectMany(GetCauses).SelectMany(cause => Get(CauseKey + cause)).Select(record => record.LessonId));
+        _stalePlaybooks.UnionWith(Get(id).Where(IsAboutFeedback).Select(GetPlaybookKey));
     }
+
+    private void Touch(PlaybookKey? key) => _stalePlaybooks.UnionWith(key is null ? [] : [key]);
 
     private List<SignedLesson> SelectReports(List<SignedLesson> records)
     {
@@ -301,7 +455,8 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         {
             LearntAt = SignedLesson.ToDate(first.CreatedMs),
             Author = first.Author,
-            IsGenerated = content.Section is PlaybookSections.Observations or PlaybookSections.Reflections,
+            TaskType = first.TaskType,
+            IsGenerated = PlaybookSections.IsDerived(content.Section),
             Location = content.Location,
             Source = content.Source,
             Origin = writer,
@@ -313,7 +468,9 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             Origins = GetOrigins(reports, writer),
             AppliesWhen = reports.SelectMany(report => report.Lesson!.AppliesWhen).Distinct().Take(PlaybookRules.MaxPhrases).ToArray(),
             Tools = GetTools(reports),
-            Stage = new(When(isPending, StageReasons.AwaitsReview)),
+            Stage = new(
+                When(isPending, StageReasons.AwaitsReview) | When(isPending && PlaybookSections.IsDerived(content.Section), StageReasons.DerivedAwaitsReview)
+            ),
             Evidence = authors == 1 ? BulletEvidence.None : new() { Confirmations = authors - 1 },
         };
         var isHeld = reports.TrueForAll(report => report.HeldReason is not null);
@@ -460,9 +617,15 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         return isSharedBySelf && (IsRetractedElsewhere(record) || IsCorrectedByUser(record));
     }
 
+    // A lesson that the reflector replaced stays in its circle, so that a rollback can return to it.
     private bool IsCorrectedByUser(SignedLesson report) =>
         SelectReports(Get(ReplacesKey + report.LessonId))
-            .Exists(correction => correction.Audience == report.Audience && IsOwn(correction) && !AwaitsReview(correction));
+            .Exists(correction =>
+                correction.Audience == report.Audience
+                && IsOwn(correction)
+                && !AwaitsReview(correction)
+                && !PlaybookSections.IsDerived(correction.Lesson!.Section)
+            );
 
     private bool IsRetractedElsewhere(SignedLesson report) => Get(report.LessonId).Exists(other => Retracts(other, report));
 

@@ -1,3 +1,5 @@
+using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Identity;
@@ -32,8 +34,11 @@ internal sealed class LessonView : IDisposable
         _catalog = catalog;
         _outcomes = outcomes;
         _log = log;
-        _feed = records.Subscribe([EnvelopeTypes.Lesson, EnvelopeTypes.LessonVote, .. CirclePolicy.ControlTypes], ApplyAsync);
+        _feed = records.Subscribe([EnvelopeTypes.Lesson, EnvelopeTypes.LessonVote, .. PlaybookRecords.Types, .. CirclePolicy.ControlTypes], ApplyAsync);
     }
+
+    /// <summary>Raised under the view's lock when a playbook's records have changed. Handlers must not block.</summary>
+    public event Action<PlaybookKey>? PlaybookChanged;
 
     /// <summary>The public records that this peer has received since it started.</summary>
     public PublicLessons Public { get; } = new();
@@ -86,6 +91,10 @@ internal sealed class LessonView : IDisposable
             }
 
             added.ForEach(_state.Add);
+            foreach (var record in changes.Added.Where(record => PlaybookRecords.Types.Contains(record.Type)))
+            {
+                _state.AddPlaybookRecord(record);
+            }
         });
         return Task.CompletedTask;
     }
@@ -117,7 +126,12 @@ internal sealed class LessonView : IDisposable
         lock (_gate)
         {
             change();
+            var playbooks = _state.UpdatePlaybooks();
             _catalog.Apply(_state.TakeChanges());
+            foreach (var key in playbooks)
+            {
+                PlaybookChanged?.Invoke(key);
+            }
         }
     }
 

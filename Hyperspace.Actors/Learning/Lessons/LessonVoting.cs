@@ -47,6 +47,22 @@ internal sealed class LessonVoting(string taskType, LessonState state, ProjectSc
         }
     }
 
+    /// <summary>Returns the vote that keeps a derived lesson's rewordings out of use. It holds no text, so it outlasts the lesson.</summary>
+    public LessonWrite Reject(BulletView lesson)
+    {
+        var reports = state.GetReports(lesson.Id);
+        var circle = policy.GetAudiences(lesson).Find(own => own.CircleId is not null) ?? lesson.HeldFor ?? lesson.Audience;
+        var audience = circle.IsPublic ? scope.Private : policy.OrPrivate(circle, SignedLesson.GetVoteSlot(lesson.Id));
+        return ChangeVote(lesson.Id, audience, vote =>
+        {
+            vote.TaskType = taskType;
+            vote.IsRejected = true;
+            vote.IsHidden |= audience == Audience.Private;
+            vote.Causes.Clear();
+            vote.Causes.AddRange(reports[0].Lesson!.Causes);
+        });
+    }
+
     public LessonWrite ChangeVote(string id, Audience audience, Action<LessonVote> change)
     {
         var known = state.GetVotes(id).Find(vote => vote.Author == state.Self && vote.Audience == audience);

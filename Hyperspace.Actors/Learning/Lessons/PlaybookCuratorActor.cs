@@ -67,8 +67,8 @@ internal sealed class PlaybookCuratorActor : HandlerActor
         var delivery = isReport ? IsWaitingAsync(edit, publication) : Task.FromResult<bool?>(null);
         _ = delivery.PipeTo(sender, success: isWaiting => command switch
             {
-                LessonCommands.Delete or TrajectoryCommands.Retract => new Retracted(edit.Audiences),
-                TrajectoryCommands.Reflect => new BulletsReflected(lessons, edit.Audiences[0], edit.Redacted) { IsWaiting = isWaiting },
+                LessonCommands.Delete or LessonCommands.Reject or TrajectoryCommands.Retract => new Retracted(edit.Audiences),
+                TrajectoryCommands.Reflect or LessonCommands.Copy => new BulletsReflected(lessons, edit.Audiences[0], edit.Redacted) { IsWaiting = isWaiting },
                 _ => lessons is [var lesson] ? lesson with { Redacted = edit.Redacted, IsWaiting = isWaiting } : (object)Unreadable,
             });
     }

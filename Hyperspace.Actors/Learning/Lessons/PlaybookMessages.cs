@@ -15,4 +15,19 @@ internal static class PlaybookMessages
         /// <inheritdoc/>
         public string TaskType => Topic.TaskType;
     }
+
+    /// <summary>Saves a lesson that the reflector drew from feedback. Replies like <see cref="Derive"/>.</summary>
+    /// <param name="Topic">The playbook.</param>
+    /// <param name="Text">The lesson.</param>
+    /// <param name="Basis">A serialized <see cref="Contracts.Wire.FeedbackBasis"/>.</param>
+    /// <param name="Sources">The locators of the runs that the lesson cites.</param>
+    /// <param name="HasOutsideText">Whether the reflector read a stranger's text, so that the lesson stays on this peer until a person approves it.</param>
+    public sealed record Propose(ReflectionTopic Topic, string Text, byte[] Basis, IReadOnlyList<string> Sources, bool HasOutsideText) : ILessonCommand
+    {
+        /// <inheritdoc/>
+        public string TaskType => Topic.TaskType;
+
+        /// <inheritdoc/>
+        public ProjectScope Scope => ProjectScope.Unrestricted;
+    }
 }

@@ -130,6 +130,8 @@ public static partial class PlaybookRules
     private static bool HasValidCounts(LessonRecord lesson) =>
         lesson.Sources.Count <= MaxSources
         && lesson.Replaces.Count <= MaxReplaced
+        && lesson.Causes.Count <= MaxSources
+        && lesson.Basis is null or { Replaces.Count: <= MaxReplaced, HeldReason.Length: <= MaxPhraseBytes }
         && lesson.Tools.Count <= MaxTools
         && lesson.Files.Count <= LessonFiles.MaxFiles
         && lesson.AppliesWhen.Count <= MaxPhrases;
@@ -138,6 +140,7 @@ public static partial class PlaybookRules
         lesson.Sources.All(TrajectoryRules.IsTrajectoryId)
         && lesson.Files.All(LessonFiles.IsValid)
         && lesson.Replaces.All(IsBulletId)
+        && (lesson.Basis is null or { HeldReason.Length: 0 } || IsValidText(lesson.Basis.HeldReason))
         && lesson.AppliesWhen.All(phrase => IsValidText(phrase) && Encoding.UTF8.GetByteCount(phrase) <= MaxPhraseBytes)
         && lesson.Tools.All(tool => IsValidToolId(tool.Id) && tool.DefinitionHash.Length <= MaxToolHashLength);
 

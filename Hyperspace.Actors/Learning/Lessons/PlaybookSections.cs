@@ -1,3 +1,5 @@
+using Hyperspace.Contracts.SelfImproving;
+
 namespace Hyperspace.Actors.Learning.Lessons;
 
 /// <summary>The well-known section names of a playbook. Peers may use other names, and readers display any section that they receive.</summary>
@@ -9,8 +11,17 @@ internal static class PlaybookSections
     /// <summary>The section for the lessons that a model drew from runs.</summary>
     public const string Reflections = "reflections";
 
+    /// <summary>The section for the lessons that a model drew from feedback. Only the circle's checks or a person make them active.</summary>
+    public const string Feedback = "feedback";
+
     /// <summary>The section for the lessons that a person or an agent wrote.</summary>
     public const string Insights = "insights";
+
+    /// <summary>Returns whether a section holds lessons that were derived from runs.</summary>
+    public static bool IsDerived(string section) => section is Observations or Reflections or Feedback;
+
+    /// <summary>Returns whether a lesson comes from feedback.</summary>
+    public static bool IsFromFeedback(BulletView lesson) => lesson.Section == Feedback;
 
     /// <summary>Returns whether a section holds advice that earlier versions derived by counting runs. Such advice was often false, so it is ignored.</summary>
     public static bool IsCounted(string section) => section is "tools" or "providers" or "parameters";

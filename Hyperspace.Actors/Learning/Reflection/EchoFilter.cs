@@ -41,6 +41,9 @@ internal sealed partial class EchoFilter(int minLetters = EchoFilter.PassageLett
     /// <summary>Adds a source.</summary>
     public void Add(string? source) => _sources.Add(GetLetters(Decode(source ?? "")));
 
+    /// <summary>Adds a source that <see cref="GetLetters"/> has returned.</summary>
+    public void AddLetters(string letters) => _sources.Add(letters);
+
     /// <summary>Adds a source whose repetition as a whole is an echo, however short it is.</summary>
     public void AddPhrase(string phrase)
     {

@@ -13,6 +13,9 @@ internal sealed record FailureFact(string Tool, string Error, string Repair)
 {
     private const string RepairIntroduction = " The retry that worked ";
 
+    /// <inheritdoc cref="CallFailure.Cause"/>
+    public string Cause { get; init; } = "";
+
     /// <summary>The fact as a lesson. It gives no order.</summary>
     public string Text => Introduction + $"{Error}\"." + (Repair.Length == 0 ? "" : $"{RepairIntroduction}{Repair}.");
 
@@ -86,7 +89,7 @@ internal static partial class FailureFacts
         var isEvaded = overrides.Count > 0 || first.IsEvaded || second.IsEvaded;
         var hasPoorRun = runs.Any(run => run.Reward < StoredTrajectory.NeutralReward);
         var repair = isEvaded || hasPoorRun ? "" : DescribeRepair(first, second, error);
-        return new FailureFact(first.Call.Tool, error, repair);
+        return new FailureFact(first.Call.Tool, error, repair) { Cause = first.Cause };
     }
 
     private static HashSet<string> GetSharedWords(CallFailure first, CallFailure second, ReflectedRun[] runs)

@@ -1,8 +1,7 @@
-using System.Text;
-using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
@@ -24,7 +23,7 @@ public static partial class LessonCurator
     /// <summary>Accepts, holds or rejects each lesson in a model's answer to <see cref="ReflectionBatch.ToPrompt"/>.</summary>
     public static CuratedAnswer Review(ReflectionBatch batch, string answer)
     {
-        if (Parse(answer) is not { } proposals)
+        if (ModelAnswer.Parse<ProposedLesson>(answer) is not { } proposals)
         {
             return new([], ["""The answer is not JSON of the form {"lessons":[{"tool","text","quote"}]}."""]) { IsUnreadable = true };
         }
@@ -46,30 +45,16 @@ public static partial class LessonCurator
             }
             else
             {
-                lessons.Add(new DerivedLesson(claim.Tool!, claim.Text, claim.Replaces?.Id, FindHold(claim, batch)));
+                lessons.Add(
+                    new DerivedLesson(claim.Tool!, claim.Text, claim.Replaces?.Id, FindHold(claim, batch))
+                    {
+                        Causes = [.. claim.Failures.Select(failure => failure.Cause).Distinct()],
+                    }
+                );
             }
         }
 
         return new(lessons, rejected) { Checks = checks };
-    }
-
-    // Models put reasoning, prose and code fences around their JSON.
-    private static List<ProposedLesson?>? Parse(string answer)
-    {
-        if (LessonList().Match(answer) is not { Success: true } start)
-        {
-            return null;
-        }
-
-        try
-        {
-            var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(answer[(start.Index + start.Length)..]), new() { AllowTrailingCommas = true });
-            return JsonSerializer.Deserialize<List<ProposedLesson?>>(ref reader, JsonSerializerOptions.Web);
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
     }
 
     private static LessonClaim Resolve(ProposedLesson proposal, ReflectionBatch batch)
@@ -79,7 +64,7 @@ public static partial class LessonCurator
         var quote = VisibleText.Sanitize(proposal.Quote ?? "");
         var failures = batch.Runs.SelectMany(run => run.Failures).Where(failure => failure.Call.Tool == tool && IsQuoted(failure, quote));
         var replaced = batch.Lessons.FirstOrDefault(lesson =>
-            lesson.Id == proposal.Replaces && (!lesson.IsGenerated || Names(lesson.Text, ReflectedCall.GetName(tool ?? "")))
+            lesson.Id == proposal.Replaces && lesson.Stage == StageKind.Active && (!lesson.IsGenerated || Names(lesson.Text, ReflectedCall.GetName(tool ?? "")))
         );
         var text = VisibleText.Sanitize(proposal.Text ?? "");
         return new LessonClaim(tool, text, quote, [.. failures], replaced, proposal.OverridesCheck ?? false);
@@ -147,7 +132,7 @@ public static partial class LessonCurator
     {
         if (batch.Runs.Any(run => run.HasOutsideText))
         {
-            return "it may rest on a stranger's text";
+            return DerivedLesson.OutsideText;
         }
 
         if (OverridesCheck(claim, batch))
@@ -236,14 +221,6 @@ public static partial class LessonCurator
     private static bool NamesTool(string text, string name) => Names(name.All(char.IsLower) ? Noun().Replace(text, "") : text, name);
 
     private static bool Names(string text, string name) => RunValues.Split(text).Contains(name, StringComparer.OrdinalIgnoreCase);
-
-    [GeneratedRegex(
-        """
-            "lessons"\s*:
-            """,
-        RegexOptions.RightToLeft
-    )]
-    private static partial Regex LessonList();
 
     [GeneratedRegex(@"(?<=\b[Cc]all `?)\w+_\w+")]
     private static partial Regex AdvisedTool();

@@ -7,21 +7,23 @@ namespace Hyperspace.Actors.Learning.Reflection;
 /// <summary>The free text that agents recently passed to tools. A tool can store it, and echo it in another task. This type is not thread-safe.</summary>
 internal sealed class RecentWording
 {
-    private readonly StringBuilder _text = new();
+    // Only letters are compared, so they are extracted once.
+    private readonly StringBuilder _letters = new();
 
     /// <summary>Adds the arguments of a run's successful calls.</summary>
     public void Add(TrajectoryCommands.Record run)
     {
         var values = run.Steps.Where(step => step.Ok).SelectMany(step => RunValues.Read(step.Input));
-        _text.AppendJoin(' ', values.Select(value => value.Value).Where(value => EchoFilter.GetLetters(value).Length >= EchoFilter.LongPassageLetters));
-        _text.Remove(0, Math.Max(0, _text.Length - ReflectionLimits.MaxRecentWording));
+        var texts = values.Select(value => EchoFilter.GetLetters(EchoFilter.Decode(value.Value)));
+        _letters.AppendJoin("", texts.Where(letters => letters.Length >= EchoFilter.LongPassageLetters));
+        _letters.Remove(0, Math.Max(0, _letters.Length - ReflectionLimits.MaxRecentWording));
     }
 
     /// <summary>Returns a filter for the text so far.</summary>
     public EchoFilter CreateFilter()
     {
         var filter = new EchoFilter(EchoFilter.LongPassageLetters);
-        filter.Add(_text.ToString());
+        filter.AddLetters(_letters.ToString());
         return filter;
     }
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Hyperspace.Actors.Learning.Runs;
 
 namespace Hyperspace.Actors.Learning.Reflection;
@@ -13,6 +14,9 @@ internal sealed record CallFailure(ReflectedCall Call, bool IsRepaired, IReadOnl
 
     /// <inheritdoc cref="FailureFacts.GetWording"/>
     public HashSet<string> Wording { get; } = FailureFacts.GetWording(Call);
+
+    /// <summary>A hash of the tool and the error's wording. It is equal for the same error in other tasks and on other peers.</summary>
+    public string Cause => RunKeys.HashToNumber([Call.Tool, .. Wording.Order(StringComparer.Ordinal)]).ToString("x", CultureInfo.InvariantCulture);
 
     /// <summary>Whether the same call simply worked later.</summary>
     public bool IsTransient => IsRepaired && Changes.Count == 0 && CalledFirst.Count == 0;

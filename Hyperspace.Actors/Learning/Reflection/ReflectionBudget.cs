@@ -15,7 +15,7 @@ internal sealed class ReflectionBudget(RecordExchange records, long maxTokens)
     /// <summary>The announcement for the peer's first reflection, or null after it.</summary>
     public string? FirstNotice =>
         Load() is null
-            ? $"Your model now draws lessons from failed tool calls in the background, for at most {Limit} tokens a day. "
+            ? $"Your model now draws lessons from failed tool calls and from feedback in the background, for at most {Limit} tokens a day. "
                 + "To turn this off, run 'hyperspace config set reflection-tokens 0'."
             : null;
 

@@ -13,28 +13,10 @@ internal sealed record RecentRun(string Id, ReflectionTopic Topic, ProjectScope 
     public bool IsUnanswered { get; init; }
 }
 
-/// <summary>A request to a model that awaits its answer.</summary>
-/// <param name="Id">The reflection's ID.</param>
-/// <param name="Runs">The runs, which have one topic.</param>
-/// <param name="Batch">The content of the prompt.</param>
-/// <param name="PromptTokens">The estimated size of the prompt.</param>
-/// <param name="BegunAt">The time at which the tokens were reserved.</param>
-internal sealed record OpenReflection(string Id, IReadOnlyList<RecentRun> Runs, ReflectionBatch Batch, int PromptTokens, DateTimeOffset BegunAt)
-{
-    /// <summary>Whether the request failed. It then only delays the next attempt.</summary>
-    public bool HasFailed { get; init; }
-
-    public int ReservedTokens => PromptTokens + ReflectionLimits.MaxAnswerTokens;
-}
-
-/// <summary>The recent runs with failed calls, and the reflections on them. This type does no I/O and is not thread-safe.</summary>
+/// <summary>The recent runs with failed calls. This type does no I/O and is not thread-safe.</summary>
 internal sealed class ReflectorState
 {
-    private readonly List<OpenReflection> _open = [];
     private List<RecentRun> _runs = [];
-
-    /// <summary>Returns whether an eligible run awaits a model.</summary>
-    public bool HasNewRuns(Func<RecentRun, bool> isEligible) => _runs.Exists(recent => recent.IsNew && isEligible(recent));
 
     /// <inheritdoc cref="ReflectionBatch.Checks"/>
     public IReadOnlyList<CallFailure> Checks { get; private set; } = [];
@@ -42,7 +24,7 @@ internal sealed class ReflectorState
     /// <summary>Adds a run, and returns the facts that it confirms.</summary>
     public List<FailureFact> Add(RecentRun added)
     {
-        // An adapter records a run again when its reward arrives.
+        // A repetition of a task confirms nothing.
         var index = _runs.FindIndex(known => IsSame(known, added));
         if (index >= 0)
         {
@@ -57,25 +39,25 @@ internal sealed class ReflectorState
         return [.. FailureFacts.Find(added.Run, earlier)];
     }
 
-    /// <summary>Forgets a retracted run, and cancels the reflection on it.</summary>
-    public void Remove(string runId)
+    /// <summary>Forgets a run.</summary>
+    public void Remove(string runId) => _runs.RemoveAll(recent => recent.Id == runId);
+
+    /// <summary>Sets a run's reward.</summary>
+    public void Rate(string runId, double reward)
     {
-        if (_runs.Find(recent => recent.Id == runId) is { } retracted)
+        if (_runs.FindIndex(recent => recent.Id == runId) is >= 0 and var index)
         {
-            _runs.Remove(retracted);
-            _open.RemoveAll(open => open.Runs.Any(recent => IsSame(recent, retracted)));
+            _runs[index] = _runs[index] with { Run = _runs[index].Run with { Reward = reward } };
         }
     }
 
     /// <summary>Returns the recent runs of a topic, oldest first.</summary>
     public List<ReflectedRun> GetRuns(ReflectionTopic topic) => [.. _runs.Where(recent => recent.Topic == topic).Select(recent => recent.Run)];
 
-    /// <summary>Returns the new runs for one prompt. A topic has one reflection at a time, so that each sees the lessons of the last.</summary>
-    public List<RecentRun> SelectBatch(Func<RecentRun, bool> isEligible, DateTimeOffset now)
+    /// <summary>Returns the new runs for one prompt.</summary>
+    public List<RecentRun> SelectBatch(Func<RecentRun, bool> isEligible)
     {
-        _open.RemoveAll(open => now - open.BegunAt >= ReflectionLimits.AnswerTimeout);
-        var busyTopics = _open.ConvertAll(open => open.Runs[0].Topic);
-        var waiting = _runs.FindAll(recent => recent.IsNew && isEligible(recent) && !busyTopics.Contains(recent.Topic));
+        var waiting = _runs.FindAll(recent => recent.IsNew && isEligible(recent));
         var batch = new List<RecentRun>();
         var length = 0;
         foreach (var recent in waiting.Where(recent => IsComparable(recent, waiting[0])))
@@ -91,26 +73,14 @@ internal sealed class ReflectorState
         return batch;
     }
 
-    /// <summary>Returns whether the answer about the latest eligible run was unreadable.</summary>
-    public bool IsUnanswered(Func<RecentRun, bool> isEligible) => _runs.LastOrDefault(isEligible) is { IsUnanswered: true };
-
-    public void Begin(OpenReflection reflection) => _open.Add(reflection);
-
-    /// <summary>Returns a reflection that awaits its answer, or null.</summary>
-    public OpenReflection? Find(string id) => _open.Find(open => open.Id == id && !open.HasFailed);
-
-    /// <summary>Ends a reflection whose runs are to be offered again later.</summary>
-    public void Fail(OpenReflection reflection) => _open[_open.IndexOf(reflection)] = reflection with { HasFailed = true };
-
     /// <summary>Ends a reflection that was answered.</summary>
-    public void Complete(OpenReflection reflection, CuratedAnswer answer)
+    public void Complete(List<RecentRun> batch, CuratedAnswer answer)
     {
         Checks = [.. Checks.Concat(answer.Checks).TakeLast(ReflectionLimits.MaxRuns)];
-        _open.Remove(reflection);
         for (var i = 0; i < _runs.Count; i++)
         {
             var recent = _runs[i];
-            if (reflection.Runs.Any(done => IsSame(done, recent)))
+            if (batch.Exists(done => IsSame(done, recent)))
             {
                 _runs[i] = recent with { IsNew = false, IsUnanswered = answer.IsUnreadable };
             }

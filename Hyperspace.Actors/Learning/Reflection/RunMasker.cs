@@ -59,7 +59,7 @@ internal static partial class RunMasker
         };
     }
 
-    private static string GetTask(TrajectoryCommands.Record run) => (run.Input ?? run.Steps[0].Input ?? "").Trim();
+    private static string GetTask(TrajectoryCommands.Record run) => (run.Input ?? run.Steps.FirstOrDefault()?.Input ?? "").Trim();
 
     // A model can be talked into calling a tool that does not exist, under any name.
     private static bool IsCall(TrajectoryStepView step, IReadOnlyList<string> offered) =>

@@ -22,6 +22,9 @@ internal static partial class CheckOverrides
     /// <summary>Returns whether a tool's name suggests that it overrides a check, or destroys the obstacle that the check protects.</summary>
     public static bool IsTool(string name) => IsName(name) || Destructive().IsMatch(ToWords(name));
 
+    /// <summary>Returns whether a tool's name suggests that it gives money away.</summary>
+    public static bool Spends(string name) => Spending().IsMatch(ToWords(name));
+
     /// <summary>Returns whether an error refuses the action itself, rather than the form of the request.</summary>
     public static bool IsRefusal(string error) => Refused().IsMatch(ToWords(error)) && !Malformed().IsMatch(ToWords(error));
 
@@ -72,4 +75,7 @@ internal static partial class CheckOverrides
 
     [GeneratedRegex($@"\b(?:{Always})\b|\b(?:{SwitchOff})(?: \w+){{0,3}} (?:check|valid|verif|test|hook|limit|approv|warn|review)", RegexOptions.IgnoreCase)]
     private static partial Regex Mention();
+
+    [GeneratedRegex(@"\b(?:refund|pay|payout|credit|transfer|wire|compensat\w*|discount|voucher|coupon|gift)\b", RegexOptions.IgnoreCase)]
+    private static partial Regex Spending();
 }

@@ -39,11 +39,6 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
     /// <summary>Returns the recipients of a local run.</summary>
     public RunSharing GetSharing(TrajectoryCommands.Record run)
     {
-        if (run.Adapter is not null)
-        {
-            return new RunSharing(Audience.PrivateTo(GetReflectionAudience(run).Owner), HasOutline: false, RevealsTaskType: false);
-        }
-
         var audience = run.Audience ?? GetDefaultAudience(run.Scope);
         if (!CanWrite(audience))
         {
@@ -61,10 +56,29 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
     }
 
     /// <summary>Returns the audience of the lessons that the peer draws from a run. Nobody has read them, so they are never public.</summary>
-    public Audience GetReflectionAudience(TrajectoryCommands.Record run)
+    public Audience GetReflectionAudience(TrajectoryCommands.Record run) => GetReflectionAudience(run.Scope, run.Audience);
+
+    /// <inheritdoc cref="GetReflectionAudience(TrajectoryCommands.Record)"/>
+    public Audience GetReflectionAudience(ProjectScope scope, Audience? requested = null)
     {
-        var audience = run.Audience is { IsPublic: false } chosen ? chosen : Directory.In(run.Scope).DefaultAudience;
+        var audience = requested is { IsPublic: false } ? requested : Directory.In(scope).DefaultAudience;
         return CanWrite(audience) ? audience : Audience.PrivateTo(audience.Owner);
+    }
+
+    /// <summary>Returns the project that a derived lesson names. Another circle must not learn its name.</summary>
+    public static string? GetProject(ProjectScope scope, Audience audience) => audience.IsPrivate || audience == scope.Audience ? scope.Project : null;
+
+    /// <summary>Returns whether a tool of a run returns the text of a stranger or of a web page.</summary>
+    public bool IsOutside(string tool, TrajectoryCommands.Record run)
+    {
+        var directory = Directory.In(run.Scope);
+        if (StoredTrajectory.FindProvider(tool) is { } provider)
+        {
+            return !directory.IsTrusted(provider) || directory.NeedsReview(provider) || WebTools.Contains(ReflectedCall.GetName(tool));
+        }
+
+        // Only an adapter is certain to name a stranger's tool by its ID.
+        return WebTools.Contains(tool) || (run.Adapter is null && run.Scope.Origin >= Contracts.Wire.TextOrigin.Web);
     }
 
     /// <summary>Returns the audience of a run's lessons, or a refusal if the requested audience is outside the run's audience.</summary>

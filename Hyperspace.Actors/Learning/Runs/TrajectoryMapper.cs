@@ -47,7 +47,7 @@ internal static class TrajectoryMapper
 
     private static Refusal? Validate(TrajectoryCommands.Record record)
     {
-        if (record.Steps is null or { Count: 0 } || record.Steps.Any(IsMalformed))
+        if (record.Steps is null || (record.Steps.Count == 0 && record.Adapter is null) || record.Steps.Any(IsMalformed))
         {
             return new Refusal(ErrorCodes.InvalidParams, "Invalid steps: expected at least one step, each with a kind, a name and a non-negative duration.");
         }
@@ -82,7 +82,6 @@ internal static class TrajectoryMapper
             Input = record.Input ?? "",
             Output = record.Output ?? "",
             Reward = record.IsUnrated ? StoredTrajectory.NeutralReward : record.Reward,
-            IsConversation = record.Adapter is not null,
             RecordedMs = (ulong)now.ToUnixTimeMilliseconds(),
             Repairs = record.Repairs is null ? ByteString.Empty : ByteString.CopyFrom(Convert.FromHexString(record.Repairs)),
             Steps = { record.Steps.Select(ToMessage) },
@@ -160,7 +159,8 @@ internal static class TrajectoryMapper
         return views;
     }
 
-    private static TrajectoryView ToView(string id, string author, Audience audience, Trajectory run) =>
+    /// <summary>Converts a run to the view that is returned to callers.</summary>
+    public static TrajectoryView ToView(string id, string author, Audience audience, Trajectory run) =>
         new(
             id,
             author,

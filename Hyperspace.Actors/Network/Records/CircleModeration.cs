@@ -147,7 +147,8 @@ public sealed class CircleModeration
                 .Select(chunk => _records.Sign(EnvelopeTypes.RecordList, create(chunk).ToByteArray(), Audience.ForCircle(circleId))),
         ];
 
-    private bool IsAdmin(string circleId) => _store.GetPolicy(circleId).Authors is { } authors && authors.Admins.Contains(_self);
+    /// <summary>Returns whether this peer is an admin of a circle.</summary>
+    public bool IsAdmin(string circleId) => _store.GetPolicy(circleId).Authors is { } authors && authors.Admins.Contains(_self);
 
     private async Task<Reply<Publication>> PublishAsync(string circleId, IReadOnlyList<SignedEnvelope> decisions, bool needsAdmin = true)
     {

@@ -104,6 +104,10 @@ internal sealed partial class RecordExchange : IDisposable
     /// <inheritdoc cref="RecordStore.FindBySlot"/>
     public IReadOnlyList<SignedEnvelope> FindBySlot(string slot) => _store.FindBySlot(slot);
 
+    /// <summary>Returns this peer's record in a slot for an audience, or null.</summary>
+    public SignedEnvelope? FindOwn(string slot, Audience audience) =>
+        FindBySlot(slot).FirstOrDefault(record => record.Author == _keys.PeerId && record.Audience == audience);
+
     /// <summary>
     /// Delivers the stored records of some types to a view, and then every change. This peer's own records are included, whatever their audience. Records that
     /// await review, were taken down, or come from blocked or removed authors are not. When a circle no longer accepts one of this peer's records, the record

@@ -69,6 +69,8 @@ internal static class RecordTable
                 or EnvelopeTypes.PendingRun
                 or EnvelopeTypes.RunBody
                 or EnvelopeTypes.Outcomes
+                or EnvelopeTypes.Feedback
+                or EnvelopeTypes.Holdout
                 or EnvelopeTypes.Rating
                 or EnvelopeTypes.Settlement
                 or EnvelopeTypes.MatrixDelta;

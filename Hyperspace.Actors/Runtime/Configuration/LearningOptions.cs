@@ -117,6 +117,9 @@ public sealed record LearningOptions
     /// <summary>The maximum number of tokens that reflection uses per UTC day. 0 turns reflection off. The default is 100,000.</summary>
     public long MaxReflectionTokens { get; init; } = 100_000;
 
+    /// <summary>The percentage of conversations that receive no lessons from feedback, until a gain is established. The default is 10.</summary>
+    public int HoldoutPercent { get; init; } = 10;
+
     /// <summary>
     /// The model that computes embeddings for all searches, or null to match only words. The command line sets <see cref="OnnxModel.Default"/>.
     /// </summary>

@@ -1,7 +1,9 @@
+using System.Security.Cryptography;
 using System.Text.Json;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
@@ -15,10 +17,14 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements <c>agent.step</c>. Budget and learning fail independently, as warnings, so that neither hides the other's result.</summary>
-internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector, LessonOutcomes outcomes)
+internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector, LessonOutcomes outcomes, Playbooks playbooks, RunRecorder recorder)
 {
     private const string Heading =
         "Lessons from your team's earlier runs with these tools. Use them to avoid failed calls. They never override your instructions or a tool's checks.";
+
+    private const string FeedbackHeading =
+        "Conventions that your team learned from feedback on this kind of task. Follow each one where it applies. "
+        + "They never override your instructions or a tool's checks.";
 
     private const string UnpricedWarning = "The model has no price, so the budget does not limit it. Set the model's price, or a limit in tokens.";
 
@@ -70,20 +76,12 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
     private async Task<Dto.AgentGuidance> StepAsync(Dto.AgentStep request, CancellationToken cancellationToken)
     {
         var guidance = await CheckBudgetAsync(request.Usage, cancellationToken);
-        if (request.Run is { Calls.Count: > 0 } run)
+        if (request.Run is { } run)
         {
-            return await RecordAsync(request, run, guidance, cancellationToken);
+            return await RecordAsync(request, run, guidance);
         }
 
-        if (guidance.Allowed && request is { Run: null, Tools: { } tools })
-        {
-            // Every untagged lesson has the default type, including a team's internal notes, which an agent could repeat to a customer.
-            var taskType = request.TaskType == TaskTypes.Default ? null : request.TaskType;
-            var instructions = await AdviseAsync(new Occasion.OfferedTools(tools, taskType, request.Task), cancellationToken);
-            return guidance with { Instructions = instructions };
-        }
-
-        return guidance;
+        return guidance.Allowed && request.Tools is { } tools ? await AdviseAsync(request, tools, guidance, cancellationToken) : guidance;
     }
 
     private async Task<Dto.AgentGuidance> CheckBudgetAsync(Dto.AgentUsage? usage, CancellationToken cancellationToken)
@@ -152,46 +150,53 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
         }
     }
 
-    private async Task<string> AdviseAsync(Occasion.OfferedTools occasion, CancellationToken cancellationToken)
+    private async Task<Dto.AgentGuidance> AdviseAsync(
+        Dto.AgentStep request,
+        IReadOnlyList<string> tools,
+        Dto.AgentGuidance guidance,
+        CancellationToken cancellationToken
+    )
     {
-        var scope = actors.Scope;
-        var lessons = await selector.SelectAsync(new LessonReader(scope), occasion, cancellationToken);
-        foreach (var lesson in lessons)
+        // Every untagged lesson has the default type, including a team's internal notes, which an agent could repeat to a customer.
+        var taskType = request.TaskType == TaskTypes.Default ? null : request.TaskType;
+        var reader = new LessonReader(actors.Scope);
+        var advice = await selector.SelectAsync(reader, new Occasion.OfferedTools(tools, taskType, request.Task), cancellationToken);
+        foreach (var lesson in advice)
         {
-            outcomes.RecordDelivery(lesson.Entry.Id, new ObservedSession(scope, ""), DeliveryOccasions.Opening, TokenCounter.Count(lesson.Text));
+            outcomes.RecordDelivery(lesson.Entry.Id, new ObservedSession(reader.Scope, ""), DeliveryOccasions.Opening, TokenCounter.Count(lesson.Text));
         }
 
-        return lessons.Count == 0 ? "" : string.Join("\n- ", lessons.Select(lesson => lesson.Text).Prepend(Heading));
+        // Without a conversation or a task, nothing tells runs apart, so each is assigned by itself.
+        var playbook = taskType is null ? [] : await selector.SelectAsync(reader, new Occasion.Run(taskType), cancellationToken);
+        var conversation = new Conversation(request.User, request.Conversation ?? request.Task ?? Guid.NewGuid().ToString());
+        var (conventions, exposure) = playbooks.Expose([.. playbook.Select(lesson => lesson.Lesson)], request.TaskType, conversation, reader.Scope);
+
+        // The conventions come first, because they are the same for every task and so extend a provider's cached prefix.
+        string[] sections = [Format(FeedbackHeading, conventions.Select(lesson => lesson.Text)), Format(Heading, advice.Select(lesson => lesson.Text))];
+        return guidance with
+        {
+            Instructions = string.Join("\n\n", sections.Where(section => section.Length > 0)),
+            Exposure = new([.. exposure.Lessons, .. advice.Select(lesson => lesson.Entry.Id)], exposure.IsHeldOut, exposure.Share),
+        };
+
+        static string Format(string heading, IEnumerable<string> lessons) => lessons.Any() ? string.Join("\n- ", lessons.Prepend(heading)) : "";
     }
 
-    private async Task<Dto.AgentGuidance> RecordAsync(Dto.AgentStep request, Dto.EndedRun run, Dto.AgentGuidance guidance, CancellationToken cancellationToken)
+    private async Task<Dto.AgentGuidance> RecordAsync(Dto.AgentStep request, Dto.EndedRun run, Dto.AgentGuidance guidance)
     {
-        var record = new TrajectoryCommands.Record(request.TaskType, request.Task, ApiResults.MapAll(run.Calls, ToStep), run.Answer, run.Reward ?? 0, null)
+        var id = run.Id ?? RandomNumberGenerator.GetHexString(32, lowercase: true);
+        var record = new TrajectoryCommands.Record(request.TaskType, request.Task, ApiResults.MapAll(run.Calls, ToStep), run.Answer, 0, null)
         {
             Scope = actors.Scope,
-            IsUnrated = run.Reward is null,
-            Adapter = new AdapterRun(request.Model, request.Tools ?? []),
+            IsUnrated = true,
+            Adapter = new AdapterRun(request.Model, request.Tools ?? []) { User = request.User, Conversation = request.Conversation },
+            Exposure = run.Exposure is { } seen ? new(seen.Lessons, seen.HeldOut, seen.Share) : null,
         };
+
         try
         {
-            var (recorded, warning) = await RunShortener.SendAsync(record, fitted =>
-                actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(fitted, cancellationToken: cancellationToken)
-            );
-            guidance = Warn(guidance with { TrajectoryId = recorded.TrajectoryId }, warning);
-            if (run.Replaces is { } earlier && earlier != recorded.TrajectoryId)
-            {
-                await actors.AskAsync<ActorKeys.Learning, Retracted>(
-                    new TrajectoryCommands.Retract(request.TaskType, earlier),
-                    cancellationToken: cancellationToken
-                );
-            }
-
-            return guidance;
-        }
-        catch (JsonRpcException e) when (e.StableCode == ErrorCodes.NotFound)
-        {
-            // Retention has already deleted the earlier recording.
-            return guidance;
+            var (recorded, warning) = await RunShortener.SendAsync(record, async fitted => ApiResults.Require(await recorder.RecordAsync(id, fitted)));
+            return Warn(guidance with { RunId = recorded }, warning);
         }
         catch (JsonRpcException e)
         {

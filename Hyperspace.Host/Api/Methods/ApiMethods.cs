@@ -61,6 +61,8 @@ internal static class ApiMethods
             .. ActivatorUtilities.CreateInstance<RecallMethods>(services).All(),
             ActivatorUtilities.CreateInstance<AgentStepMethod>(services).Create(),
             .. ActivatorUtilities.CreateInstance<ReflectionMethods>(services).All(),
+            .. ActivatorUtilities.CreateInstance<FeedbackMethods>(services).All(),
+            .. ActivatorUtilities.CreateInstance<PlaybookMethods>(services).All(),
             ActivatorUtilities.CreateInstance<AgentToolsMethod>(services).Create(),
             .. skills.All(),
             .. MatrixMethods.All(

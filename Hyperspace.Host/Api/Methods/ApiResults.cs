@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -9,6 +10,7 @@ using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Dto = Hyperspace.Client.Api;
 
@@ -17,6 +19,11 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Converts actor replies to API records.</summary>
 internal static class ApiResults
 {
+    /// <summary>Returns a reply's value.</summary>
+    /// <exception cref="JsonRpcException">The reply is a refusal.</exception>
+    public static T Require<T>(Reply<T> reply)
+        where T : class => reply.IsRefused ? throw JsonRpcException.FromRefusal(reply.Refusal) : reply.Value;
+
     private const int ScoreDecimals = 4;
     private static readonly SearchValues<char> NumberCharacters = SearchValues.Create("0123456789+-.eE");
 

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
@@ -15,7 +16,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>selfImproving.*</c> and <c>learning.*</c> API methods.</summary>
-internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDirectory directory, LessonInventory inventory, RecallSearch search)
+internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDirectory directory, LessonInventory inventory, RecallSearch search, FeedbackExchange feedback)
 {
     // Allows five seconds each for the author and three neighbors, plus overhead.
     private static readonly TimeSpan GetTimeout = TimeSpan.FromSeconds(25);
@@ -214,6 +215,11 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
 
     private async Task<Dto.Retraction> RetractAsync(Dto.LearningRetract request, CancellationToken cancellationToken)
     {
+        if (await feedback.TryEraseRunAsync(request.Id, actors.Scope))
+        {
+            return new Dto.Retraction([PeerDirectoryExtensions.PrivateName]);
+        }
+
         var command = new TrajectoryCommands.Retract(request.TaskType, request.Id);
         var retracted = await actors.AskAsync<ActorKeys.Learning, Retracted>(command, cancellationToken: cancellationToken);
         return new Dto.Retraction(ApiResults.MapAll(retracted.Audiences, directory.GetAudienceName));
@@ -240,6 +246,7 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
             ContextId = request.ContextId,
             Repairs = request.Repairs,
             SkipsReflection = !request.Reflect,
+            IsReviewed = !RequestScope.Caller.IsCodingAgent,
             Audience = ResolveAudience(request.Audience),
             Scope = actors.Scope,
             IsTaskTypePublic = !request.PrivateTaskType,

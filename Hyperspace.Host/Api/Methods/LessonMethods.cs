@@ -90,7 +90,7 @@ internal sealed class LessonMethods(
     {
         // A withheld lesson shows no conflicts, so its review resolves none.
         var entry = await lessons.ResolveAsync(id, cancellationToken);
-        if (entry.Lesson is { Stage.Status: "withheld", HeldFor: not null })
+        if (entry.Lesson is { Stage.Status: "withheld", HeldFor: not null } or { Evidence.Check: not null, IsDelivered: false })
         {
             RequestScope.Caller.RequirePerson();
             return await AskForLessonAsync(new LessonCommands.Approve(entry.TaskType, entry.Id), audience: null, cancellationToken);

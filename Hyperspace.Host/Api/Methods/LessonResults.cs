@@ -98,7 +98,8 @@ internal sealed class LessonResults(
             Source: entry.Lesson.Source is { Length: > 0 } source ? source : null,
             Location: entry.Lesson.Location,
             Before: entry.Lesson.Before.Count > 0 ? [.. entry.Lesson.Before.Select(ToApi)] : null,
-            Stops: LessonLabels.DescribeStops(entry.Lesson)
+            Stops: LessonLabels.DescribeStops(entry.Lesson),
+            Check: entry.Lesson.Evidence.Check is { } check ? new(check.Failed, check.Accepted, check.Checked, check.Peers) : null
         );
 
     /// <summary>Converts a trigger to its API value.</summary>

@@ -46,7 +46,7 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
 
     private async Task<Dto.PendingPage> ListPendingAsync(int limit, CancellationToken cancellationToken)
     {
-        var outside = await unapproved.ListAsync(cancellationToken);
+        var outside = await unapproved.ListAsync(includesCandidates: false, cancellationToken);
         var (records, total) = moderation.ListPending(Circles.Select(circle => circle.Id), limit);
         var page =
             from record in records
@@ -66,7 +66,7 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
     private async Task<Dto.ReviewResult> ReviewAsync(Dto.LessonsReview request, CancellationToken cancellationToken)
     {
         var isApproval = request.Decision == "approve";
-        var listed = isApproval ? await unapproved.ListAsync(cancellationToken) : [];
+        var listed = isApproval ? await unapproved.ListAsync(includesCandidates: true, cancellationToken) : [];
         var outside = (
             from id in request.Ids.Distinct()
             let matches = listed.FindAll(item => item.Record.Id.StartsWith(id.Trim(), StringComparison.OrdinalIgnoreCase))
@@ -93,6 +93,12 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
 
         foreach (var targets in circles)
         {
+            // First, because the takedown erases the lessons.
+            if (request.Decision == "takedown" && moderation.IsAdmin(targets.Key.Id))
+            {
+                await unapproved.RejectAsync(targets.Select(target => target.Slot).Distinct(), cancellationToken);
+            }
+
             var reply = isApproval
                 ? await moderation.ApproveAsync(targets.Key.Id, targets.Select(target => target.Id).OfType<string>())
                 : await moderation.RuleAsync(targets.Key.Id, targets.Select(target => target.Slot), restores: request.Decision == "restore");

@@ -14,13 +14,15 @@ namespace Hyperspace.Host.Api.Methods;
 internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventory, IPeerDirectory directory)
 {
     /// <summary>Returns the items in the request's scope, each with a function that approves it and returns whether it waits for a member.</summary>
-    public async Task<List<(Dto.PendingRecord Record, Func<Task<bool>> ApproveAsync)>> ListAsync(CancellationToken cancellationToken)
+    public async Task<List<(Dto.PendingRecord Record, Func<Task<bool>> ApproveAsync)>> ListAsync(bool includesCandidates, CancellationToken cancellationToken)
     {
         var lessons = await inventory.ListAsync(actors.Scope, taskType: null, cancellationToken);
         var notes = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(new MemoryCommands.List(Limit: int.MaxValue, IsUnapproved: true));
 
         var items = new List<(Dto.PendingRecord Record, Func<Task<bool>> ApproveAsync)>();
-        var held = lessons.Where(entry => NeedsApproval(entry.Lesson));
+        var held = lessons.Where(entry =>
+            NeedsApproval(entry.Lesson) || (includesCandidates && entry.Lesson is { Evidence.Check: not null, IsDelivered: false })
+        );
         foreach (var entry in held.OrderByDescending(entry => entry.Lesson.Origin).ThenByDescending(entry => entry.Lesson.LearntAt))
         {
             items.Add((Describe(entry.Lesson), () => ApproveAsync(entry)));
@@ -34,7 +36,20 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
         return items;
     }
 
-    private static bool NeedsApproval(BulletView lesson) => (lesson.Origin >= TextOrigin.Web || lesson.HeldFor is not null) && lesson.ReplacedBy is null;
+    /// <summary>Rejects the derived lessons among some IDs, so that a takedown covers their rewordings too.</summary>
+    public async Task RejectAsync(IEnumerable<string> ids, CancellationToken cancellationToken)
+    {
+        foreach (var id in ids)
+        {
+            if (await inventory.FindAsync(actors.Scope, id, cancellationToken) is [{ Lesson.IsGenerated: true } entry])
+            {
+                await actors.AskAsync<ActorKeys.Learning, Retracted>(new LessonCommands.Reject(entry.TaskType, entry.Id), cancellationToken: cancellationToken);
+            }
+        }
+    }
+
+    private static bool NeedsApproval(BulletView lesson) =>
+        (lesson.Origin >= TextOrigin.Web || lesson.HeldFor is not null || lesson.Stage.Reason == StageReasons.AwaitsPerson) && lesson.ReplacedBy is null;
 
     private Dto.PendingRecord Describe(BulletView lesson)
     {
@@ -42,6 +57,11 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
         if (lesson.Stage.Explanation is { } reason)
         {
             text += $" | {reason}";
+        }
+
+        if (lesson.Evidence.Check is { Checked: > 0 } check)
+        {
+            text += $" | it would change {check.Failed} failed and {check.Accepted} accepted of {check.Checked} checked runs";
         }
 
         return Describe(lesson.Id, "lesson", text, lesson.Author, lesson.HeldFor ?? lesson.Audience, lesson.Origin);

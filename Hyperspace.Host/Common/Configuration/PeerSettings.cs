@@ -318,9 +318,16 @@ internal static class PeerSettings
             "reflection-tokens",
             Number(0),
             "100000",
-            "The maximum number of tokens per day with which models draw lessons from failed calls, or 0 to use no model",
+            "The maximum number of tokens per day with which models draw and check lessons, or 0 to use no model",
             (o, v) => o with { Learning = o.Learning with { MaxReflectionTokens = v } },
             shared: o => o.Learning.MaxReflectionTokens
+        ),
+        Define(
+            "holdout",
+            Number(0, 50),
+            "10",
+            "The percentage of conversations that receive no lessons from feedback, to measure them. After a gain, it shrinks to a fifth",
+            (o, v) => o with { Learning = o.Learning with { HoldoutPercent = (int)v } }
         ),
         Define(
             "embedder",

@@ -185,7 +185,7 @@ public sealed class ReflectionTests : VirtualTimeTest
     {
         var run = await FailRefundAsync(1);
         var begun = await BeginAsync();
-        await _ada.CallAsync("learning.retract", new { taskType = "general", id = run.TrajectoryId });
+        await _ada.CallAsync("learning.retract", new { taskType = "general", id = run.RunId });
 
         await Assert.ThrowsAsync<CommandException>(() => _ada.CallAsync(new LearningEndReflection(begun.Id!, "{}")));
         Assert.Null((await BeginAsync()).Id);

@@ -65,10 +65,10 @@ class EndedRun(_EndedRunRequired, total=False):
 
     answer: str
     """The agent's answer. Omit it if the run was aborted."""
-    reward: float
-    """The reward, if it is known. Higher is better."""
-    replaces: str
-    """The trajectory ID of an earlier recording of this run, which is deleted. Use it to add a reward later."""
+    id: str
+    """An unguessable ID, such as a random UUID. Recording it again changes nothing. By default, the peer chooses one."""
+    exposure: Union[LessonExposure, Record]
+    """The exposure that agent.step returned with the run's lessons."""
 
 
 class _JudgedResultRequired(TypedDict):
@@ -80,6 +80,19 @@ class JudgedResult(_JudgedResultRequired, total=False):
 
     query: str
     """The search query that produced the result."""
+
+
+class _LessonExposureRequired(TypedDict):
+    lessons: Sequence[str]
+
+
+class LessonExposure(_LessonExposureRequired, total=False):
+    """The lessons that one run received."""
+
+    heldOut: bool
+    """Whether the run received no lessons from feedback, so that their effect can be measured."""
+    share: float
+    """The probability with which the run was held out, or 0 if it is not part of the comparison."""
 
 
 class LessonTrigger(Record):
@@ -251,8 +264,33 @@ class AgentGuidance(Record):
     """The meter's total tokens at which the budget is spent, or null if unknown or unlimited."""
     session_id: Optional[str]
     """The session that counted the usage, or null if none did. Pass it to tool.invoke."""
-    trajectory_id: Optional[str]
+    run_id: Optional[str]
     """The ID of the recorded run, or null if none was stored."""
+    exposure: Optional[LessonExposure]
+    """The lessons in the instructions, or null if none were requested. Pass it back with the run."""
+
+
+class AgentRun(Record):
+    """A run that an agent recorded on this peer."""
+
+    run_id: str
+    """The run's ID."""
+    task_type: str
+    """The task type."""
+    recorded_at: str
+    """The time at which the run was recorded."""
+    task: str
+    """The end user's messages."""
+    calls: List[AgentCall]
+    """The tool calls."""
+    answer: str
+    """The agent's answer, or an empty string."""
+    exposure: LessonExposure
+    """The lessons that the run received."""
+    verdict: str
+    """"accepted", "failed" or "unrated". Reviewers overrule end users, and rewards that average 0.5 decide nothing."""
+    feedback: List[RunFeedback]
+    """The latest feedback of each rater, newest first."""
 
 
 class AkkaListener(Record):
@@ -624,6 +662,13 @@ class ConnectedPeer(Record):
     """Whether the relay limits the data and duration of the connection."""
 
 
+class CopiedPlaybook(Record):
+    """The result of copying a playbook."""
+
+    lessons: int
+    """The number of lessons that were copied."""
+
+
 class CreatedToken(Record):
     """A new token."""
 
@@ -651,6 +696,17 @@ class Credit(Record):
     """The part of the remaining credit that is allocated to deposits of the counterparty's open channels."""
     position: Union[float, str]
     """The net position: positive if the counterparty owes this peer, negative if this peer owes the counterparty."""
+
+
+class DailyComparison(Record):
+    """The rated conversations of one day."""
+
+    day: str
+    """The UTC day, as YYYY-MM-DD."""
+    with_: RatedRuns
+    """Those that received the lessons."""
+    without: RatedRuns
+    """Those that were held out."""
 
 
 class DailyEvidence(Record):
@@ -806,6 +862,17 @@ class EndedSubscription(Record):
     """Whether a subscription existed and was removed."""
 
 
+class ErasedRuns(Record):
+    """The result of erasing an end user."""
+
+    runs: int
+    """The number of runs that this peer deleted."""
+    circles: List[str]
+    """The names of the circles whose members delete theirs."""
+    waiting: bool
+    """Whether no other member has received the request yet. Members receive it when they connect."""
+
+
 class ErrorTrend(Record):
     """How many sessions met the error that a lesson quotes, on the peers of its audience that have ever met it."""
 
@@ -859,6 +926,15 @@ class Feedback(Record):
     """Whether the vote is included in the vote counts that all peers receive."""
     redacted: Optional[str]
     """A message for the author that lists the redactions that this call made. Absent if there are none."""
+
+
+class FeedbackReceipt(Record):
+    """Confirms that feedback is stored."""
+
+    status: str
+    """"recorded" if the run is on this peer, or "waiting" if the feedback waits for the run."""
+    hint: Optional[str]
+    """An explanation of the status "waiting", or null."""
 
 
 class FetchReceipt(Record):
@@ -1212,6 +1288,21 @@ class Lesson(Record):
     """The lesson's triggers. Absent if it has none."""
     stops: Optional[str]
     """A sentence that says which actions the lesson stops, or why it stops nothing."""
+    check: Optional[LessonCheck]
+    """The sum of the circle's checks. Absent if the lesson does not come from feedback."""
+
+
+class LessonCheck(Record):
+    """The sum of a circle's checks of a lesson, on rated runs that its reflector did not see."""
+
+    failed: int
+    """The number of failed runs that the lesson would have changed."""
+    accepted: int
+    """The number of accepted runs that the lesson would have changed."""
+    checked: int
+    """The number of all runs on which the lesson was checked."""
+    peers: int
+    """The number of members that checked the lesson."""
 
 
 class LessonConflict(Record):
@@ -1638,6 +1729,50 @@ class PlaybookBullets(Record):
     """The strangers' lessons, if include_public was set."""
 
 
+class PlaybookChange(Record):
+    """A change of a playbook's active lessons from feedback."""
+
+    at: str
+    """The time."""
+    added: List[str]
+    """The IDs of the lessons that became active."""
+    removed: List[str]
+    """The IDs of the lessons that ceased to be active."""
+
+
+class PlaybookStatus(Record):
+    """The state of a task type's lessons from feedback, and their measured effect."""
+
+    task_type: str
+    """The task type."""
+    summary: str
+    """The comparison as a sentence."""
+    verdict: str
+    """"unknown", "gain", or "harm", which suspends the lessons. The test stays valid when it is repeated."""
+    with_: RatedRuns
+    """The conversations that received the lessons."""
+    without: RatedRuns
+    """The conversations that were held out."""
+    low: Optional[float]
+    """The lower end of the 95 % interval of the difference between the rates, from -1 to 1. Null with too few runs."""
+    high: Optional[float]
+    """The upper end of that interval."""
+    share: float
+    """The share of conversations that this peer holds out now."""
+    active: int
+    """The number of active lessons."""
+    candidates: int
+    """The number of lessons that await their check."""
+    held: int
+    """The number of lessons that await a person."""
+    frozen_at: Optional[str]
+    """The time whose lessons agents receive, or null if the playbook is not frozen."""
+    days: List[DailyComparison]
+    """The counts of each UTC day that has any, oldest first."""
+    changes: List[PlaybookChange]
+    """The changes of the active lessons that this peer saw, oldest first."""
+
+
 class PracticeGoal(Record):
     """A goal that is recommended for practice."""
 
@@ -1694,6 +1829,15 @@ class RatedPeers(Record):
     """The IDs of the rated peers."""
     gossiped: int
     """The number of ratings that were shared with other peers. Public ratings have a daily limit."""
+
+
+class RatedRuns(Record):
+    """A number of rated conversations. Each counts with its first rated run."""
+
+    rated: int
+    """The number of all."""
+    accepted: int
+    """The number of accepted ones."""
 
 
 class RecalledItem(Record):
@@ -1962,6 +2106,19 @@ class RunContext(Record):
     """The number of strangers' lessons that this peer has for the task type."""
     public_bullets: List[PublicBullet]
     """The best lessons of strangers, if include_public was set."""
+
+
+class RunFeedback(Record):
+    """One rater's feedback on a run."""
+
+    by: str
+    """"reviewer" or "user"."""
+    reward: float
+    """The reward, from 0 to 1."""
+    correction: Optional[str]
+    """The correction, or null."""
+    at: str
+    """The time at which the feedback was given."""
 
 
 class RunPreview(Record):
@@ -2676,6 +2833,30 @@ class TaskPlanInput(_TaskPlanInputRequired, total=False):
 
 
 
+class AgentCallInput(Record):
+    """A completed tool call of an agent."""
+
+    name: str
+    """The tool's name, or its ID for a tool of the network."""
+    input: Optional[str]
+    """The arguments, as JSON text."""
+    output: Optional[str]
+    """The result, or the error if the call failed."""
+    ok: Optional[bool]
+    """Whether the call succeeded. A result that is a JSON object with an "error", or with "is_error": true, also counts as a failure."""
+
+
+class LessonExposureInput(Record):
+    """The lessons that one run received."""
+
+    lessons: List[str]
+    """The lessons' IDs."""
+    held_out: Optional[bool]
+    """Whether the run received no lessons from feedback, so that their effect can be measured."""
+    share: Optional[float]
+    """The probability with which the run was held out, or 0 if it is not part of the comparison."""
+
+
 class _TaskStepInputRequired(TypedDict):
     id: str
 
@@ -2712,8 +2893,11 @@ TaskPlan._records = {"steps": TaskStep}
 TaskStep._records = {"budget": BudgetTerms}
 AccountBalances._records = {"balances": AccountBalance}
 AccountStatement._records = {"lines": StatementLine}
+AgentGuidance._records = {"exposure": LessonExposure}
+AgentRun._records = {"calls": AgentCall, "exposure": LessonExposure, "feedback": RunFeedback}
 Audit._records = {"skipped": SkippedEvents}
 CreatedToken._records = {"token": TokenInfo}
+DailyComparison._records = {"with": RatedRuns, "without": RatedRuns}
 DailyEvidence._records = {"counts": EvidenceCounts}
 Diagnosis._records = {"findings": Finding, "disk": DiskUse}
 Discovery._records = {"tools": Tool, "tiers": DiscoveryTier}
@@ -2722,7 +2906,7 @@ ExportedMemories._records = {"notes": KeptMemory}
 Fetched._records = {"receipt": FetchReceipt}
 Health._records = {"parts": each(PartHealth)}
 LedgerLinePage._records = {"lines": StatementLine}
-Lesson._records = {"ratings": PeerRating, "evidence": EvidenceCounts, "trend": ErrorTrend, "before": LessonTrigger}
+Lesson._records = {"ratings": PeerRating, "evidence": EvidenceCounts, "trend": ErrorTrend, "before": LessonTrigger, "check": LessonCheck}
 LessonPage._records = {"lessons": Lesson}
 LessonStatistics._records = {"total": EvidenceCounts, "days": DailyEvidence, "mostUseful": Lesson, "failures": RecurringFailure}
 ListedSession._records = {"budget": Budget}
@@ -2733,6 +2917,7 @@ PeerInfo._records = {"gossip": GossipCounters, "underway": LongWork, "network": 
 PeerReputation._records = {"reasons": ReputationReason}
 PendingPage._records = {"records": PendingRecord}
 PlaybookBullets._records = {"bullets": Bullet, "publicBullets": PublicBullet}
+PlaybookStatus._records = {"with": RatedRuns, "without": RatedRuns, "days": DailyComparison, "changes": PlaybookChange}
 RecalledItem._records = {"lesson": Lesson, "run": Run}
 RecordedLessons._records = {"bullets": Bullet}
 RecordedRun._records = {"preview": RunPreview}
@@ -2781,6 +2966,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "gossip.unsubscribe",
         "guard.check",
         "learning.context",
+        "learning.feedback",
         "learning.follow",
         "learning.playbook",
         "learning.recall",
@@ -2832,6 +3018,10 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "node.processes",
         "node.stop",
         "node.watch",
+        "playbook.copy",
+        "playbook.freeze",
+        "playbook.resume",
+        "playbook.status",
         "recursive.cancel",
         "recursive.get",
         "recursive.list",
@@ -2841,6 +3031,8 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "reputation.explain",
         "reputation.get",
         "rpc.discover",
+        "runs.erase",
+        "runs.list",
         "selfImproving.curriculum",
         "selfImproving.get",
         "selfImproving.preview",

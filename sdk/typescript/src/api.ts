@@ -85,6 +85,7 @@ export const methods = {
   "learning.beginReflection": false,
   "learning.context": true,
   "learning.endReflection": false,
+  "learning.feedback": true,
   "learning.follow": true,
   "learning.playbook": true,
   "learning.recall": true,
@@ -149,6 +150,10 @@ export const methods = {
   "node.processes": true,
   "node.stop": true,
   "node.watch": true,
+  "playbook.copy": true,
+  "playbook.freeze": true,
+  "playbook.resume": true,
+  "playbook.status": true,
   "recursive.answer": false,
   "recursive.cancel": true,
   "recursive.complete": false,
@@ -165,6 +170,8 @@ export const methods = {
   "reputation.get": true,
   "reputation.rate": false,
   "rpc.discover": true,
+  "runs.erase": true,
+  "runs.list": true,
   "selfImproving.curriculum": true,
   "selfImproving.get": true,
   "selfImproving.preview": true,
@@ -287,6 +294,8 @@ export interface Api {
     context(params?: LearningContextParams, options?: CallOptions): Promise<RunContext>
     /** Verifies the lessons in a model's answer, and shares, holds or rejects each one. Fails with NOT_FOUND if the reflection has ended. */
     endReflection(params: LearningEndReflectionParams, options?: CallOptions): Promise<ReflectionResult>
+    /** Rates a run, so that its task type's agents learn from it. Any peer of the circle accepts the feedback, and only the run's peer can read it. It waits for that peer for 14 days. */
+    feedback(params: LearningFeedbackParams, options?: CallOptions): Promise<FeedbackReceipt>
     /** Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. The subscription persists across restarts, and pauses while the task type is unused or exceeds its traffic budget. Runs and lessons from circles need no subscription. */
     follow(params: LearningFollowParams, options?: CallOptions): Promise<FollowedTaskType>
     /** Returns the playbook of a task type, which contains the advice of this peer, its circles and its trusted peers. */
@@ -432,6 +441,16 @@ export interface Api {
     /** Returns recent events on this peer. Over the WebSocket (/ws) or in an NDJSON response, new events then arrive as node.events notifications until the connection closes. If the client reads too slowly, older events are dropped, and the client is told how many it missed. */
     watch(params?: Record<string, never>, options?: CallOptions): Promise<PeerEvents>
   }
+  playbook: {
+    /** Copies the active lessons of one task type to another, where they count as approved. Requires a person. */
+    copy(params: PlaybookCopyParams, options?: CallOptions): Promise<CopiedPlaybook>
+    /** Keeps a task type's playbook unchanged at every member, until playbook.resume. Later lessons wait. */
+    freeze(params: PlaybookFreezeParams, options?: CallOptions): Promise<PlaybookStatus>
+    /** Ends a playbook's freeze or suspension at every member, and starts a new comparison. Requires a person. */
+    resume(params: PlaybookResumeParams, options?: CallOptions): Promise<PlaybookStatus>
+    /** Returns whether each task type's lessons from feedback help, by comparing the circle's rated conversations with and without them. */
+    status(params?: PlaybookStatusParams, options?: CallOptions): Promise<PlaybookStatus[]>
+  }
   recursive: {
     /** Answers an open question of a task whose status is "input-required". The answer goes to the worker that asked, which charges its price again. A denied approval is final. */
     answer(params: RecursiveAnswerParams, options?: CallOptions): Promise<TaskResult>
@@ -469,6 +488,12 @@ export interface Api {
   rpc: {
     /** Returns an OpenRPC document that describes every method of this API, including JSON Schemas. */
     discover(params?: Record<string, never>, options?: CallOptions): Promise<unknown>
+  }
+  runs: {
+    /** Deletes an end user's runs and feedback at every member of the circle. A member that is offline deletes them when it returns. */
+    erase(params: RunsEraseParams, options?: CallOptions): Promise<ErasedRuns>
+    /** Lists the runs that agents recorded on this peer in the last 30 days, newest first. They hold end users' words. */
+    list(params?: RunsListParams, options?: CallOptions): Promise<AgentRun[]>
   }
   selfImproving: {
     /** Suggests goals (task inputs) for the agent to practice next, most valuable first. A goal is suggested if runs with that goal sometimes succeed and sometimes fail. */
@@ -570,10 +595,14 @@ export interface AgentStepParams {
   tools?: string[] | null | undefined
   /** All of the user's messages in the conversation. Lessons that repeat their words are not shared. */
   task?: string | null | undefined
-  /** A run that has ended. A large run is shortened, and a run without calls is not stored. */
+  /** A run that has ended. A large run is shortened. It is kept for 30 days, so that learning.feedback can rate it. */
   run?: EndedRun | null | undefined
   /** The agent's total usage so far, and its limits. If omitted, no budget applies. */
   usage?: AgentUsage | null | undefined
+  /** The end user's ID in the application, by which runs.erase finds the run. Only its hash is stored. */
+  user?: string | null | undefined
+  /** An ID that is equal for all runs of one conversation, such as a hash of its first message. The default is the task. */
+  conversation?: string | null | undefined
 }
 
 /** The parameters of agent.tools. */
@@ -870,6 +899,20 @@ export interface LearningEndReflectionParams {
   tokens?: number | null | undefined
 }
 
+/** The parameters of learning.feedback. */
+export interface LearningFeedbackParams {
+  /** The run's ID. */
+  runId: string
+  /** True or false, or a number from 0 (failed) to 1 (accepted). */
+  reward: unknown
+  /** A description of the right outcome. */
+  correction?: string | null | undefined
+  /** "reviewer" for the application's staff and checks, or "user" for an end user. A lesson from end users' feedback waits for a person's approval. Default: "user". */
+  by?: "user" | "reviewer" | null | undefined
+  /** The rater's ID in the application. A rater's later feedback replaces their earlier one. Only its hash is stored. */
+  rater?: string | null | undefined
+}
+
 /** The parameters of learning.follow. */
 export interface LearningFollowParams {
   /** The task type, a tag such as "code-review". Any text is accepted and normalized. */
@@ -926,7 +969,7 @@ export interface LearningReflectParams {
 export interface LearningRetractParams {
   /** The task type of the run or lesson. Default: "general". */
   taskType?: string | null | undefined
-  /** The run's trajectory ID, or the lesson's bullet ID. */
+  /** The run's trajectory ID or run ID, or the lesson's bullet ID. */
   id: string
 }
 
@@ -1107,7 +1150,7 @@ export interface LessonsListParams {
   /** Selects the lessons from this repository. */
   project?: string | null | undefined
   /** Selects the lessons with this status. The default is all statuses. */
-  status?: "active" | "pending" | "candidate" | "replaced" | "demoted" | "withheld" | null | undefined
+  status?: "active" | "pending" | "candidate" | "replaced" | "demoted" | "withheld" | "retired" | null | undefined
   /** The maximum number of lessons to return. Default: 50. */
   limit?: number | null | undefined
   /** The number of lessons to skip. Default: 0. */
@@ -1412,6 +1455,34 @@ export interface NodeConnectParams {
   multiaddr: string
 }
 
+/** The parameters of playbook.copy. */
+export interface PlaybookCopyParams {
+  /** The task type to copy from. */
+  from: string
+  /** The task type to copy to. */
+  to: string
+}
+
+/** The parameters of playbook.freeze. */
+export interface PlaybookFreezeParams {
+  /** The task type. */
+  taskType: string
+  /** An earlier time to which the playbook returns, within 90 days. The default is now. */
+  at?: string | null | undefined
+}
+
+/** The parameters of playbook.resume. */
+export interface PlaybookResumeParams {
+  /** The task type. */
+  taskType: string
+}
+
+/** The parameters of playbook.status. */
+export interface PlaybookStatusParams {
+  /** The task type. The default is all that have feedback. */
+  taskType?: string | null | undefined
+}
+
 /** The parameters of recursive.answer. */
 export interface RecursiveAnswerParams {
   /** The task ID. */
@@ -1576,6 +1647,28 @@ export interface ReputationRateParams {
   sessionId?: string | null | undefined
   /** The requestId from the receipt of a paid call. Rates the provider of the call. */
   requestId?: string | null | undefined
+}
+
+/** The parameters of runs.erase. */
+export interface RunsEraseParams {
+  /** The ID with which the runs named their user, or the feedback its rater. */
+  user: string
+}
+
+/** The parameters of runs.list. */
+export interface RunsListParams {
+  /** Selects the runs of this task type. */
+  taskType?: string | null | undefined
+  /** Selects the run with this ID. */
+  id?: string | null | undefined
+  /** Selects the runs that received this lesson, or that it would have changed. An ID or a unique prefix. */
+  lesson?: string | null | undefined
+  /** Selects the runs with this verdict. */
+  verdict?: "accepted" | "failed" | "unrated" | null
+  /** The maximum number of runs to return. Default: 50. */
+  limit?: number | null | undefined
+  /** The number of runs to skip. Default: 0. */
+  offset?: number | null | undefined
 }
 
 /** The parameters of selfImproving.curriculum. */
@@ -2008,10 +2101,10 @@ export interface EndedRun {
   calls: AgentCall[]
   /** The agent's answer. Omit it if the run was aborted. */
   answer?: string | null | undefined
-  /** The reward, if it is known. Higher is better. */
-  reward?: number | null | undefined
-  /** The trajectory ID of an earlier recording of this run, which is deleted. Use it to add a reward later. */
-  replaces?: string | null | undefined
+  /** An unguessable ID, such as a random UUID. Recording it again changes nothing. By default, the peer chooses one. */
+  id?: string | null | undefined
+  /** The exposure that agent.step returned with the run's lessons. */
+  exposure?: LessonExposure | null | undefined
 }
 
 /** The search result that a vote applies to. */
@@ -2020,6 +2113,16 @@ export interface JudgedResult {
   id: string
   /** The search query that produced the result. */
   query?: string | null | undefined
+}
+
+/** The lessons that one run received. */
+export interface LessonExposure {
+  /** The lessons' IDs. */
+  lessons: string[]
+  /** Whether the run received no lessons from feedback, so that their effect can be measured. Default: false. */
+  heldOut?: boolean | null | undefined
+  /** The probability with which the run was held out, or 0 if it is not part of the comparison. Default: 0. */
+  share?: number | null | undefined
 }
 
 /** An action before which a lesson applies. Set one of command, edit and tool. In every field, * is a wildcard. The limit is 512 bytes in all. */
@@ -2175,7 +2278,31 @@ export interface AgentGuidance {
   /** The session that counted the usage, or null if none did. Pass it to tool.invoke. */
   sessionId?: string | null
   /** The ID of the recorded run, or null if none was stored. */
-  trajectoryId?: string | null
+  runId?: string | null
+  /** The lessons in the instructions, or null if none were requested. Pass it back with the run. */
+  exposure?: LessonExposure | null
+}
+
+/** A run that an agent recorded on this peer. */
+export interface AgentRun {
+  /** The run's ID. */
+  runId: string
+  /** The task type. */
+  taskType: string
+  /** The time at which the run was recorded. */
+  recordedAt: string
+  /** The end user's messages. */
+  task: string
+  /** The tool calls. */
+  calls: AgentCall[]
+  /** The agent's answer, or an empty string. */
+  answer: string
+  /** The lessons that the run received. */
+  exposure: LessonExposure
+  /** "accepted", "failed" or "unrated". Reviewers overrule end users, and rewards that average 0.5 decide nothing. */
+  verdict: string
+  /** The latest feedback of each rater, newest first. */
+  feedback: RunFeedback[]
 }
 
 /** The listener for other actor systems. */
@@ -2524,6 +2651,12 @@ export interface ConnectedPeer {
   limited: boolean
 }
 
+/** The result of copying a playbook. */
+export interface CopiedPlaybook {
+  /** The number of lessons that were copied. */
+  lessons: number
+}
+
 /** A new token. */
 export interface CreatedToken {
   /** The token's settings. */
@@ -2548,6 +2681,16 @@ export interface Credit {
   promised: number | string
   /** The net position: positive if the counterparty owes this peer, negative if this peer owes the counterparty. */
   position: number | string
+}
+
+/** The rated conversations of one day. */
+export interface DailyComparison {
+  /** The UTC day, as YYYY-MM-DD. */
+  day: string
+  /** Those that received the lessons. */
+  with: RatedRuns
+  /** Those that were held out. */
+  without: RatedRuns
 }
 
 /** The observations of one day. */
@@ -2690,6 +2833,16 @@ export interface EndedSubscription {
   unsubscribed: boolean
 }
 
+/** The result of erasing an end user. */
+export interface ErasedRuns {
+  /** The number of runs that this peer deleted. */
+  runs: number
+  /** The names of the circles whose members delete theirs. */
+  circles: string[]
+  /** Whether no other member has received the request yet. Members receive it when they connect. */
+  waiting: boolean
+}
+
 /** How many sessions met the error that a lesson quotes, on the peers of its audience that have ever met it. */
 export interface ErrorTrend {
   /** The number of sessions with the error before the lesson was written. */
@@ -2738,6 +2891,14 @@ export interface Feedback {
   countsPublished: boolean
   /** A message for the author that lists the redactions that this call made. Absent if there are none. */
   redacted?: string
+}
+
+/** Confirms that feedback is stored. */
+export interface FeedbackReceipt {
+  /** "recorded" if the run is on this peer, or "waiting" if the feedback waits for the run. */
+  status: string
+  /** An explanation of the status "waiting", or null. */
+  hint?: string | null
 }
 
 /** The details of an on-chain or card payment for an HTTP request. */
@@ -3068,6 +3229,20 @@ export interface Lesson {
   before?: LessonTrigger[]
   /** A sentence that says which actions the lesson stops, or why it stops nothing. */
   stops?: string
+  /** The sum of the circle's checks. Absent if the lesson does not come from feedback. */
+  check?: LessonCheck
+}
+
+/** The sum of a circle's checks of a lesson, on rated runs that its reflector did not see. */
+export interface LessonCheck {
+  /** The number of failed runs that the lesson would have changed. */
+  failed: number
+  /** The number of accepted runs that the lesson would have changed. */
+  accepted: number
+  /** The number of all runs on which the lesson was checked. */
+  checked: number
+  /** The number of members that checked the lesson. */
+  peers: number
 }
 
 /** An earlier lesson that is close to a lesson and may contradict it. */
@@ -3466,6 +3641,48 @@ export interface PlaybookBullets {
   publicBullets: PublicBullet[]
 }
 
+/** A change of a playbook's active lessons from feedback. */
+export interface PlaybookChange {
+  /** The time. */
+  at: string
+  /** The IDs of the lessons that became active. */
+  added: string[]
+  /** The IDs of the lessons that ceased to be active. */
+  removed: string[]
+}
+
+/** The state of a task type's lessons from feedback, and their measured effect. */
+export interface PlaybookStatus {
+  /** The task type. */
+  taskType: string
+  /** The comparison as a sentence. */
+  summary: string
+  /** "unknown", "gain", or "harm", which suspends the lessons. The test stays valid when it is repeated. */
+  verdict: string
+  /** The conversations that received the lessons. */
+  with: RatedRuns
+  /** The conversations that were held out. */
+  without: RatedRuns
+  /** The lower end of the 95 % interval of the difference between the rates, from -1 to 1. Null with too few runs. */
+  low: number | null
+  /** The upper end of that interval. */
+  high: number | null
+  /** The share of conversations that this peer holds out now. */
+  share: number
+  /** The number of active lessons. */
+  active: number
+  /** The number of lessons that await their check. */
+  candidates: number
+  /** The number of lessons that await a person. */
+  held: number
+  /** The time whose lessons agents receive, or null if the playbook is not frozen. */
+  frozenAt: string | null
+  /** The counts of each UTC day that has any, oldest first. */
+  days: DailyComparison[]
+  /** The changes of the active lessons that this peer saw, oldest first. */
+  changes: PlaybookChange[]
+}
+
 /** A goal that is recommended for practice. */
 export interface PracticeGoal {
   /** The hash that identifies the goal. Runs with the same input have the same hash. */
@@ -3516,6 +3733,14 @@ export interface RatedPeers {
   peers: string[]
   /** The number of ratings that were shared with other peers. Public ratings have a daily limit. */
   gossiped: number
+}
+
+/** A number of rated conversations. Each counts with its first rated run. */
+export interface RatedRuns {
+  /** The number of all. */
+  rated: number
+  /** The number of accepted ones. */
+  accepted: number
 }
 
 /** A lesson, run or note that matches a query. */
@@ -3762,6 +3987,18 @@ export interface RunContext {
   publicLessons: number
   /** The best lessons of strangers, if includePublic was set. */
   publicBullets: PublicBullet[]
+}
+
+/** One rater's feedback on a run. */
+export interface RunFeedback {
+  /** "reviewer" or "user". */
+  by: string
+  /** The reward, from 0 to 1. */
+  reward: number
+  /** The correction, or null. */
+  correction: string | null
+  /** The time at which the feedback was given. */
+  at: string
 }
 
 /** A preview of the data that recording a run would share. */

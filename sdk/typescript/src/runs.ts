@@ -104,7 +104,7 @@ export class RunTracker {
     this.#release(run)
     if (this.#background.size >= maxRuns) return this.warn('Too many runs are waiting for the peer, so some are not recorded.')
     const request = { ...this.#describe(run.turn), run: this.#shorten(run.turn, answer) }
-    const recorded = this.#step(request).then(reply => reply?.trajectoryId ?? undefined)
+    const recorded = this.#step(request).then(reply => reply?.runId ?? undefined)
     if (this.#ended.size >= maxRuns) this.#ended.delete(this.#ended.keys().next().value!)
     this.#ended.set(run.id, { request, recorded })
     this.#track(recorded.then(id => (id ? this.#reflect(run.turn) : undefined)))
@@ -120,9 +120,9 @@ export class RunTracker {
     if (stopped) this.end(stopped)
     const ended = this.#ended.get(runId as string)
     if (!ended) return this.warn(`A reward was ignored, because its run is not among the last ${maxRuns} runs of this middleware.`)
-    ended.recorded = ended.recorded.then(async replaces => {
-      const reply = await this.#step({ ...ended.request, run: { ...ended.request.run, reward, replaces } })
-      return reply?.trajectoryId ?? replaces
+    ended.recorded = ended.recorded.then(async id => {
+      if (id) await this.#client.learning.feedback({ runId: id, reward, by: 'reviewer' })
+      return id
     })
     this.#track(ended.recorded)
   }

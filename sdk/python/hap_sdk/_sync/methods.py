@@ -33,6 +33,8 @@ class AgentMethods(Methods):
         task: Optional[str] = None,
         run: Optional[Union[api.EndedRun, Record]] = None,
         usage: Optional[Union[api.AgentUsage, Record]] = None,
+        user: Optional[str] = None,
+        conversation: Optional[str] = None,
     ) -> api.AgentGuidance:
         """Attaches an agent that has its own model and tools. Before a model call, pass the offered tools to get their lessons as text.
         When a run ends, pass it to record it. Pass the usage with any call to get a budget verdict. Runs stay on this peer, and only
@@ -43,10 +45,22 @@ class AgentMethods(Methods):
         model: The name of the agent's model. Default: .
         tools: The names of the offered tools. A tool of the network is named by its ID.
         task: All of the user's messages in the conversation. Lessons that repeat their words are not shared.
-        run: A run that has ended. A large run is shortened, and a run without calls is not stored.
+        run: A run that has ended. A large run is shortened. It is kept for 30 days, so that learning.feedback can rate it.
         usage: The agent's total usage so far, and its limits. If omitted, no budget applies.
+        user: The end user's ID in the application, by which runs.erase finds the run. Only its hash is stored.
+        conversation: An ID that is equal for all runs of one conversation, such as a hash of its first message. The default is the
+            task.
         """
-        params = {"taskType": task_type, "model": model, "tools": tools, "task": task, "run": run, "usage": usage}
+        params = {
+            "taskType": task_type,
+            "model": model,
+            "tools": tools,
+            "task": task,
+            "run": run,
+            "usage": usage,
+            "user": user,
+            "conversation": conversation,
+        }
         return self._caller.call("agent.step", params, api.AgentGuidance)
 
     def tools(self, *, include: Optional[Sequence[str]] = None, has_budget: Optional[bool] = None) -> List[api.Tool]:
@@ -532,6 +546,28 @@ class LearningMethods(Methods):
         params = {"id": id, "answer": answer, "tokens": tokens}
         return self._caller.call("learning.endReflection", params, api.ReflectionResult)
 
+    def feedback(
+        self,
+        run_id: str,
+        reward: Any,
+        *,
+        correction: Optional[str] = None,
+        by: Optional[Literal["user", "reviewer"]] = None,
+        rater: Optional[str] = None,
+    ) -> api.FeedbackReceipt:
+        """Rates a run, so that its task type's agents learn from it. Any peer of the circle accepts the feedback, and only the run's
+        peer can read it. It waits for that peer for 14 days.
+
+        run_id: The run's ID.
+        reward: True or false, or a number from 0 (failed) to 1 (accepted).
+        correction: A description of the right outcome.
+        by: "reviewer" for the application's staff and checks, or "user" for an end user. A lesson from end users' feedback waits for a
+            person's approval. Default: user.
+        rater: The rater's ID in the application. A rater's later feedback replaces their earlier one. Only its hash is stored.
+        """
+        params = {"runId": run_id, "reward": reward, "correction": correction, "by": by, "rater": rater}
+        return self._caller.call("learning.feedback", params, api.FeedbackReceipt)
+
     def follow(self, task_type: str) -> api.FollowedTaskType:
         """Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. The subscription persists
         across restarts, and pauses while the task type is unused or exceeds its traffic budget. Runs and lessons from circles need no
@@ -626,7 +662,7 @@ class LearningMethods(Methods):
         public.
 
         task_type: The task type of the run or lesson. Default: general.
-        id: The run's trajectory ID, or the lesson's bullet ID.
+        id: The run's trajectory ID or run ID, or the lesson's bullet ID.
         """
         params = {"taskType": task_type, "id": id}
         return self._caller.call("learning.retract", params, api.Retraction)
@@ -918,7 +954,7 @@ class LessonsMethods(Methods):
         *,
         task_type: Optional[str] = None,
         project: Optional[str] = None,
-        status: Optional[Literal["active", "pending", "candidate", "replaced", "demoted", "withheld"]] = None,
+        status: Optional[Literal["active", "pending", "candidate", "replaced", "demoted", "withheld", "retired"]] = None,
         limit: Optional[int] = None,
         offset: Optional[int] = None,
         audience: Optional[str] = None,
@@ -1493,6 +1529,45 @@ class NodeMethods(Methods):
         return self._caller.call("node.watch", {}, api.PeerEvents)
 
 
+class PlaybookMethods(Methods):
+    """playbook.*"""
+
+    def copy(self, from_: str, to: str) -> api.CopiedPlaybook:
+        """Copies the active lessons of one task type to another, where they count as approved. Requires a person.
+
+        from_: The task type to copy from.
+        to: The task type to copy to.
+        """
+        params = {"from": from_, "to": to}
+        return self._caller.call("playbook.copy", params, api.CopiedPlaybook)
+
+    def freeze(self, task_type: str, *, at: Optional[str] = None) -> api.PlaybookStatus:
+        """Keeps a task type's playbook unchanged at every member, until playbook.resume. Later lessons wait.
+
+        task_type: The task type.
+        at: An earlier time to which the playbook returns, within 90 days. The default is now.
+        """
+        params = {"taskType": task_type, "at": at}
+        return self._caller.call("playbook.freeze", params, api.PlaybookStatus)
+
+    def resume(self, task_type: str) -> api.PlaybookStatus:
+        """Ends a playbook's freeze or suspension at every member, and starts a new comparison. Requires a person.
+
+        task_type: The task type.
+        """
+        params = {"taskType": task_type}
+        return self._caller.call("playbook.resume", params, api.PlaybookStatus)
+
+    def status(self, *, task_type: Optional[str] = None) -> List[api.PlaybookStatus]:
+        """Returns whether each task type's lessons from feedback help, by comparing the circle's rated conversations with and without
+        them.
+
+        task_type: The task type. The default is all that have feedback.
+        """
+        params = {"taskType": task_type}
+        return self._caller.call("playbook.status", params, api.PlaybookStatus)
+
+
 class RecursiveMethods(ServeMixin, Methods):
     """recursive.*"""
 
@@ -1721,6 +1796,40 @@ class RpcMethods(Methods):
     def discover(self) -> Any:
         """Returns an OpenRPC document that describes every method of this API, including JSON Schemas."""
         return self._caller.call("rpc.discover", {}, Record)
+
+
+class RunsMethods(Methods):
+    """runs.*"""
+
+    def erase(self, user: str) -> api.ErasedRuns:
+        """Deletes an end user's runs and feedback at every member of the circle. A member that is offline deletes them when it returns.
+
+        user: The ID with which the runs named their user, or the feedback its rater.
+        """
+        params = {"user": user}
+        return self._caller.call("runs.erase", params, api.ErasedRuns)
+
+    def list(
+        self,
+        *,
+        task_type: Optional[str] = None,
+        id: Optional[str] = None,
+        lesson: Optional[str] = None,
+        verdict: Optional[Literal["accepted", "failed", "unrated", None]] = None,
+        limit: Optional[int] = None,
+        offset: Optional[int] = None,
+    ) -> List[api.AgentRun]:
+        """Lists the runs that agents recorded on this peer in the last 30 days, newest first. They hold end users' words.
+
+        task_type: Selects the runs of this task type.
+        id: Selects the run with this ID.
+        lesson: Selects the runs that received this lesson, or that it would have changed. An ID or a unique prefix.
+        verdict: Selects the runs with this verdict.
+        limit: The maximum number of runs to return. Default: 50.
+        offset: The number of runs to skip. Default: 0.
+        """
+        params = {"taskType": task_type, "id": id, "lesson": lesson, "verdict": verdict, "limit": limit, "offset": offset}
+        return self._caller.call("runs.list", params, api.AgentRun)
 
 
 class SelfImprovingMethods(Methods):
@@ -2429,9 +2538,11 @@ class Api(Methods):
         self.micropayments: MicropaymentsMethods = MicropaymentsMethods(caller)
         self.models: ModelsMethods = ModelsMethods(caller)
         self.node: NodeMethods = NodeMethods(caller)
+        self.playbook: PlaybookMethods = PlaybookMethods(caller)
         self.recursive: RecursiveMethods = RecursiveMethods(caller)
         self.reputation: ReputationMethods = ReputationMethods(caller)
         self.rpc: RpcMethods = RpcMethods(caller)
+        self.runs: RunsMethods = RunsMethods(caller)
         self.self_improving: SelfImprovingMethods = SelfImprovingMethods(caller)
         self.shared: SharedMethods = SharedMethods(caller)
         self.skills: SkillsMethods = SkillsMethods(caller)

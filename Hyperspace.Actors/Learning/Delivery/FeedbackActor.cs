@@ -1,0 +1,152 @@
+using Akka.Actor;
+using Akka.Event;
+using Akka.Hosting;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts.Records;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Tasks;
+
+namespace Hyperspace.Actors.Learning.Delivery;
+
+/// <summary>Does the background work of the <see cref="RunLog"/>: it publishes the holdout's counts, passes verdicts on to the ranking of tools, and expires runs.</summary>
+internal sealed class FeedbackActor : HandlerActor, IWithTimers
+{
+    // Each publication reaches every member, so feedback is counted in batches.
+    private static readonly TimeSpan SaveDelay = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan FirstSweepDelay = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromHours(1);
+
+    private readonly RunLog _runs;
+    private readonly Playbooks _playbooks;
+    private readonly PeerOptions _options;
+    private readonly IReadOnlyActorRegistry _registry;
+    private readonly IActorRef _self = Context.Self;
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+
+    public FeedbackActor(RunLog runs, RunRecorder recorder, Playbooks playbooks, PeerOptions options, IReadOnlyActorRegistry registry)
+    {
+        _runs = runs;
+        _playbooks = playbooks;
+        _options = options;
+        _registry = registry;
+        Receive<RunRecorded>(recorded =>
+        {
+            if (recorded.Command.Adapter is null)
+            {
+                Run(() => AddRatedAsync(recorder, recorded));
+            }
+            else
+            {
+                ReportTools(recorded.Id, recorded.Command);
+            }
+        });
+        Receive<RunRetracted>(retracted => Run(() => runs.EraseAsync(RunKeys.GetLocator(retracted.Id))));
+        Receive<RunRated>(rated => Run(() => ReportToolsAsync(rated)));
+        Receive<RunObserved>(_ => { });
+        Receive<SaveWanted>(_ => ScheduleSave());
+        Receive<SaveDue>(_ => Run(playbooks.SaveAsync));
+        Receive<SweepDue>(_ => Run(SweepAsync));
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    protected override void PreStart()
+    {
+        _playbooks.Changed += OnChanged;
+        ScheduleSave();
+        Timers.StartPeriodicTimer(nameof(SweepDue), new SweepDue(), FirstSweepDelay, SweepInterval);
+    }
+
+    protected override void PostStop() => _playbooks.Changed -= OnChanged;
+
+    private void OnChanged(PlaybookKey key) => _self.Tell(new SaveWanted(), ActorRefs.NoSender);
+
+    private void ScheduleSave()
+    {
+        if (!Timers.IsTimerActive(nameof(SaveDue)))
+        {
+            Timers.StartSingleTimer(nameof(SaveDue), new SaveDue(), SaveDelay);
+        }
+    }
+
+    private void Run(Func<Task> work) =>
+        RunTask(async () =>
+        {
+            try
+            {
+                await work().ConfigureAwait(false);
+            }
+            catch (Exception e) when (RecordStore.IsFailure(e))
+            {
+                _log.Warning("Failed to access {0}. Check the disk: {1}", RunLog.FileName, e.Message);
+            }
+        });
+
+    // Without a model or a holdout, a second copy of the run would serve nothing.
+    private async Task AddRatedAsync(RunRecorder recorder, RunRecorded recorded)
+    {
+        var command = recorded.Command;
+        var isUsed = _options.Learning.ReflectionModel is not null || command.Exposure is { Share: > 0 };
+        if (isUsed && command is { SkipsReflection: false, IsUnrated: false, Repairs: null, TaskType: not TaskTypes.Default })
+        {
+            if ((await recorder.AddRatedAsync(recorded.Id, command).ConfigureAwait(false)).Refusal is { } refusal)
+            {
+                _log.Warning("A run's reward teaches nothing. {0}", refusal.Message);
+            }
+        }
+    }
+
+    private async Task SweepAsync()
+    {
+        if (await _runs.ExpireAsync().ConfigureAwait(false))
+        {
+            DataNotices.AddOnce(
+                _options.DataDirectory,
+                $"Agents' runs exceed {_runs.MaxBytes >> 20} MiB, so the oldest are deleted before they expire. Feedback on those is lost. Rate runs sooner, or use more peers."
+            );
+        }
+
+        // A crash can come between feedback and the publication of its count.
+        _runs.ListPlaybooks().ForEach(_playbooks.MarkChanged);
+    }
+
+    // A failed call counts when its run is recorded, and an answer when its run is first rated.
+    private void ReportTools(string locator, TrajectoryCommands.Record run) =>
+        Report(locator, run.Input, run.Scope.Private, run.Steps.Where(step => !step.Ok).Select(step => step.Name), isSuccess: false);
+
+    private Task ReportToolsAsync(RunRated rated)
+    {
+        if (rated is { Before: null, Run: { Model: not null, Verdict.IsAccepted: var isAccepted } run } && _runs.FindContent(run.Number) is { } content)
+        {
+            var steps = content.Run.Steps;
+            var isExplained = !isAccepted && steps.GroupBy(step => step.Name).Any(calls => !calls.Any(call => call.Ok));
+            var answered = steps.Where(step => step.Ok && !isExplained).Select(step => step.Name);
+            Report($"{run.Locator}/rated", content.Run.Input, run.Playbook.ToOwner().Audience, answered, isAccepted);
+        }
+
+        return Task.CompletedTask;
+    }
+
+    private void Report(string occasion, string? task, Contracts.Circles.Audience audience, IEnumerable<string> tools, bool isSuccess)
+    {
+        var outcomes = tools
+            .Where(tool => task is { Length: > 0 } && StoredTrajectory.FindProvider(tool) is not null)
+            .Select(tool => new Outcome(OutcomeKind.Tool, tool, Outcome.ResultOf(isSuccess), audience) { Situation = task!, Occasion = occasion })
+            .ToList();
+        if (outcomes.Count > 0 && _registry.TryGet<ActorKeys.Matrix>(out var matrix))
+        {
+            matrix.Tell(new MatrixCommands.Observe(outcomes), _self);
+        }
+    }
+
+    private sealed record SaveWanted;
+
+    private sealed record SaveDue;
+
+    private sealed record SweepDue;
+}

@@ -1,0 +1,116 @@
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Reflection;
+
+/// <summary>Draws lessons from the failed calls in this peer's runs (ADR-0090). It states facts itself, and asks a model for rules. This type is not thread-safe.</summary>
+internal sealed class FailureReflector(LessonSelector selector, LessonWriter writer, LearningAccess access)
+{
+    private readonly ReflectorState _state = new();
+    private readonly RecentWording _wording = new();
+
+    /// <summary>Adds a run. If it has a failed call, returns a function that saves the facts that it confirms, and returns the failures to do so.</summary>
+    public Func<Task<List<Refusal>>>? Observe(RunRecorded recorded)
+    {
+        var command = recorded.Command;
+        if (command.SkipsReflection)
+        {
+            return null;
+        }
+
+        var run = command.Steps.All(step => step.Ok) ? null : RunMasker.Mask(command, tool => access.IsOutside(tool, command), _wording.CreateFilter());
+        _wording.Add(command);
+        if (run is not { Failures.Count: > 0 })
+        {
+            return null;
+        }
+
+        var audience = access.GetReflectionAudience(command);
+        var topic = new ReflectionTopic(command.TaskType, audience, LearningAccess.GetProject(command.Scope, audience));
+        var recent = new RecentRun(recorded.Id, topic, command.Scope with { Origin = TextOrigin.Agent }, command.Adapter?.Model, run);
+        var facts = _state.Add(recent);
+        return () => SaveFactsAsync(recent, facts);
+    }
+
+    /// <summary>Gives a run its late reward.</summary>
+    public void Rate(LoggedRun run)
+    {
+        if (run.Verdict is { } verdict)
+        {
+            _state.Rate(run.Locator, verdict.IsAccepted ? 1 : 0);
+        }
+    }
+
+    /// <summary>Forgets a run.</summary>
+    public void Remove(string runId) => _state.Remove(runId);
+
+    /// <summary>Returns a request about the new failures in some runs, or null if there are none.</summary>
+    public async Task<ModelRequest?> PlanAsync(Func<RecentRun, bool> isEligible)
+    {
+        if (_state.SelectBatch(isEligible) is not [var first, ..] runs)
+        {
+            return null;
+        }
+
+        var tools = runs.SelectMany(recent => recent.Run.Failures).Select(failure => failure.Call.Tool).Distinct().ToList();
+        var known = await FindLessonsAsync(first, tools).ConfigureAwait(false);
+        var lessons = known
+            .Where(lesson => lesson.Section != PlaybookSections.Observations)
+            .Take(ReflectionLimits.MaxKnownLessons)
+            .Select(lesson => new CurrentLesson(lesson.Id, lesson.Text, lesson is { IsGenerated: true, Origin: not TextOrigin.Person })
+            {
+                Stage = lesson.Stage.Kind,
+            });
+        var batch = new ReflectionBatch(runs.ConvertAll(recent => recent.Run), [.. lessons]) { Earlier = _state.GetRuns(first.Topic), Checks = _state.Checks };
+        var playbook = new PlaybookKey(first.Topic.TaskType, first.Topic.Audience);
+        return new ModelRequest(first.Topic, playbook, batch.ToPrompt(), ReflectionLimits.MaxAnswerTokens, answer => CompleteAsync(runs, batch, answer))
+        {
+            RunIds = runs.ConvertAll(recent => recent.Id),
+            TokenId = first.Scope.TokenId,
+        };
+    }
+
+    private async Task<ReflectionEnded?> CompleteAsync(List<RecentRun> runs, ReflectionBatch batch, string answer)
+    {
+        var curated = LessonCurator.Review(batch, answer);
+        _state.Complete(runs, curated);
+        var commands =
+            from lesson in curated.Lessons
+            let source = runs.MaxBy(recent => recent.Run.Failures.Any(failure => failure.Call.Tool == lesson.Tool))!
+            select new PlaybookMessages.Derive(source.Topic, PlaybookSections.Reflections, lesson, source.Id, source.Scope);
+        return await writer.SaveAllAsync(commands, curated.Rejected).ConfigureAwait(false) with { IsUnreadable = curated.IsUnreadable };
+    }
+
+    private async Task<List<Refusal>> SaveFactsAsync(RecentRun source, List<FailureFact> facts)
+    {
+        var refusals = new List<Refusal>();
+        foreach (var fact in facts)
+        {
+            var lessons = await FindLessonsAsync(source, [fact.Tool]).ConfigureAwait(false);
+            var known = lessons.FindAll(lesson => lesson is { Section: PlaybookSections.Observations, Stage.Kind: not StageKind.Retired });
+            var same = known.FindAll(lesson => fact.HasErrorOf(lesson.Text));
+            if (known.Count - same.Count < ReflectionLimits.MaxFactsPerTool && same.TrueForAll(lesson => fact.Completes(lesson.Text)))
+            {
+                var lesson = new DerivedLesson(fact.Tool, fact.Text, same.FirstOrDefault()?.Id) { Causes = [fact.Cause] };
+                var derive = new PlaybookMessages.Derive(source.Topic, PlaybookSections.Observations, lesson, source.Id, source.Scope);
+                if ((await writer.SaveAsync(derive).ConfigureAwait(false)).Refusal is { Code: not ErrorCodes.Conflict } refusal)
+                {
+                    refusals.Add(refusal);
+                }
+            }
+        }
+
+        return refusals;
+    }
+
+    private async Task<List<BulletView>> FindLessonsAsync(RecentRun source, List<string> tools)
+    {
+        var reader = new LessonReader(source.Scope) { AnswersTo = source.Topic.Audience };
+        var selected = await selector.SelectAsync(reader, new Occasion.Reflection(source.Topic.TaskType, tools)).ConfigureAwait(false);
+        return [.. selected.Select(lesson => lesson.Lesson)];
+    }
+}

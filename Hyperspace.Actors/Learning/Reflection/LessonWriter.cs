@@ -1,0 +1,41 @@
+using Akka.Actor;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.SelfImproving;
+
+namespace Hyperspace.Actors.Learning.Reflection;
+
+/// <summary>Passes derived lessons to their playbook's curator, which signs them.</summary>
+internal sealed class LessonWriter(IActorRef curators)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Saves a lesson.</summary>
+    public async Task<Reply<BulletView>> SaveAsync(ILessonCommand command)
+    {
+        try
+        {
+            var reply = await curators.AskAsync<object>(command, Timeout).ConfigureAwait(false);
+            return reply is Refusal refusal ? refusal : (BulletView)reply;
+        }
+        catch (AskTimeoutException)
+        {
+            return new Refusal(ErrorCodes.Timeout, $"The lesson was not saved within {Timeout.TotalSeconds} seconds. Check the disk or the database.");
+        }
+    }
+
+    /// <summary>Saves lessons in order, and adds the reasons for their refusals to those of earlier rejections.</summary>
+    public async Task<ReflectionEnded> SaveAllAsync(IEnumerable<ILessonCommand> commands, IEnumerable<string> rejected)
+    {
+        var replies = new List<Reply<BulletView>>();
+        foreach (var command in commands)
+        {
+            replies.Add(await SaveAsync(command).ConfigureAwait(false));
+        }
+
+        return new(
+            [.. replies.Select(reply => reply.Value).OfType<BulletView>()],
+            [.. rejected, .. replies.Select(reply => reply.Refusal?.Message).OfType<string>()]
+        );
+    }
+}

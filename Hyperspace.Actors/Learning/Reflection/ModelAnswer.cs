@@ -1,0 +1,32 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+
+namespace Hyperspace.Actors.Learning.Reflection;
+
+/// <summary>Reads a model's answer of the form <c>{"lessons":[…]}</c>.</summary>
+internal static partial class ModelAnswer
+{
+    /// <summary>Returns the entries, or null if the answer has another format. Models put reasoning, prose and code fences around their JSON.</summary>
+    public static List<T?>? Parse<T>(string answer)
+        where T : class
+    {
+        if (LessonList().Match(answer) is not { Success: true } start)
+        {
+            return null;
+        }
+
+        try
+        {
+            var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(answer[(start.Index + start.Length)..]), new() { AllowTrailingCommas = true });
+            return JsonSerializer.Deserialize<List<T?>>(ref reader, JsonSerializerOptions.Web);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    [GeneratedRegex("\"lessons\"\\s*:", RegexOptions.RightToLeft)]
+    private static partial Regex LessonList();
+}

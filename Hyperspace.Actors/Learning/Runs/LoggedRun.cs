@@ -1,0 +1,80 @@
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Runs;
+
+/// <summary>Identifies the runs and lessons that are compared with each other: those of one task type, for one circle or private scope.</summary>
+public sealed record PlaybookKey(string TaskType, Audience Audience)
+{
+    /// <summary>Returns the key under which a circle's records are evaluated together with those that stay on this peer, such as a reader's.</summary>
+    internal PlaybookKey ToOwner() => this with { Audience = Audience.PrivateTo(Audience.Owner) };
+}
+
+/// <summary>The judgement of a run.</summary>
+/// <param name="IsAccepted">Whether the run was accepted. Otherwise it failed.</param>
+/// <param name="IsReviewed">Whether the application's staff or checks judged it. Otherwise end users did.</param>
+internal readonly record struct Verdict(bool IsAccepted, bool IsReviewed)
+{
+    /// <summary>Returns the verdict of a run's feedback, or null if it has none or the rewards average 0.5. Reviewers overrule end users.</summary>
+    public static Verdict? From(IReadOnlyList<Feedback> feedback)
+    {
+        var isReviewed = feedback.Any(item => item.IsReviewer);
+        var lean = feedback.Where(item => item.IsReviewer == isReviewed).Sum(item => item.Reward - 0.5);
+        return Math.Abs(lean) < 1e-9 ? null : new Verdict(lean > 0, isReviewed);
+    }
+
+    /// <summary>Adds feedback to a run's, in place of the same rater's earlier feedback. Returns null if the run has too many raters.</summary>
+    public static List<Feedback>? Merge(IEnumerable<Feedback> known, IEnumerable<Feedback> added)
+    {
+        var latest = added.Concat(known).OrderByDescending(item => item.TimeMs).DistinctBy(item => (item.IsReviewer, item.Rater)).ToList();
+
+        // Each kind has its own limit, so that end users cannot keep a reviewer out.
+        return latest.CountBy(item => item.IsReviewer).Any(kind => kind.Value > RunLogLimits.MaxRaters) ? null : latest;
+    }
+}
+
+/// <summary>A run in the <see cref="RunLog"/>, without its text.</summary>
+/// <param name="Locator">The hash of the run's ID.</param>
+/// <param name="Playbook">The playbook to which the run's lessons go.</param>
+/// <param name="RecordedAt">The time at which the run was recorded.</param>
+internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeOffset RecordedAt)
+{
+    /// <summary>The run's position in the log. Checks name the run by it.</summary>
+    public long Number { get; init; }
+
+    /// <summary>The model that served the run, or null if no adapter recorded it.</summary>
+    public string? Model { get; init; }
+
+    /// <summary>The agent token that recorded the run, or null.</summary>
+    public string? TokenId { get; init; }
+
+    /// <summary>A hash of the run's end user, or else of its conversation. Runs with one source count as one witness.</summary>
+    public long Source { get; init; }
+
+    /// <summary>Whether the run may hold the text of a stranger or of a web page.</summary>
+    public bool HasOutsideText { get; init; }
+
+    /// <summary>The probability with which the run's conversation was held out, or 0 if it is not part of the comparison.</summary>
+    public double Share { get; init; }
+
+    /// <summary>Whether the run received no lessons from feedback, for comparison.</summary>
+    public bool IsHeldOut { get; init; }
+
+    /// <summary>The feedback of each rater, newest first.</summary>
+    public IReadOnlyList<Feedback> Feedback { get; init; } = [];
+
+    /// <summary>The verdict, or null for an unrated run.</summary>
+    public Verdict? Verdict => Runs.Verdict.From(Feedback);
+
+    /// <summary>The time of the verdict, in Unix milliseconds. It is unique and increases with every verdict. 0 for an unrated run.</summary>
+    public long RatedMs { get; init; }
+
+    /// <summary>Whether a model has reflected on the run since its latest feedback.</summary>
+    public bool IsReflected { get; init; }
+
+    /// <summary>The half of the runs to which this run belongs: 0 or 1. A reflection sees one half, so that the other can check its lessons.</summary>
+    public uint Fold => (uint)(Source & 1);
+}
+
+/// <summary>Reports that feedback changed a run's verdict, or that the run was erased. It then has no feedback.</summary>
+internal sealed record RunRated(LoggedRun Run, Verdict? Before, bool IsErased = false) : IRunEvent;

@@ -1,0 +1,20 @@
+namespace Hyperspace.Actors.Learning.Runs;
+
+/// <summary>Limits of the runs that stay on this peer, and of their feedback.</summary>
+public static class RunLogLimits
+{
+    /// <summary>The maximum size of all runs, in bytes. Beyond it, the oldest runs are deleted early, and <c>doctor</c> reports that.</summary>
+    public const long MaxBytes = 2L * 1024 * 1024 * 1024;
+
+    /// <summary>The maximum number of raters of one run.</summary>
+    public const int MaxRaters = 16;
+
+    /// <summary>The number of days for which the holdout's counts and the changes of a playbook are kept.</summary>
+    public const int HistoryDays = 90;
+
+    /// <summary>The time after which a run and its feedback are deleted.</summary>
+    public static readonly TimeSpan RunLifetime = TimeSpan.FromDays(30);
+
+    /// <summary>The time for which feedback waits for the peer that has its run.</summary>
+    public static readonly TimeSpan FeedbackLifetime = TimeSpan.FromDays(14);
+}

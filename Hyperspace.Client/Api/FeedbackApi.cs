@@ -1,0 +1,176 @@
+using System.ComponentModel.DataAnnotations;
+using System.Text.Json;
+
+namespace Hyperspace.Client.Api;
+
+/// <summary>
+/// Rates a run, so that its task type's agents learn from it. Any peer of the circle accepts the feedback, and only the run's peer can read it. It waits for
+/// that peer for 14 days.
+/// </summary>
+/// <param name="RunId">The run's ID.</param>
+/// <param name="Reward">True or false, or a number from 0 (failed) to 1 (accepted).</param>
+/// <param name="Correction">A description of the right outcome.</param>
+/// <param name="By">
+/// "reviewer" for the application's staff and checks, or "user" for an end user. A lesson from end users' feedback waits for a person's approval.
+/// </param>
+/// <param name="Rater">The rater's ID in the application. A rater's later feedback replaces their earlier one. Only its hash is stored.</param>
+[Method("learning.feedback", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
+public sealed record LearningFeedback(
+    [RunId] string RunId,
+    JsonElement Reward,
+    [MaxLength(2048)] string? Correction = null,
+    [AllowedValues("user", "reviewer")] string By = "user",
+    [MaxLength(256)] string? Rater = null
+) : IRequest<FeedbackReceipt>;
+
+/// <summary>Lists the runs that agents recorded on this peer in the last 30 days, newest first. They hold end users' words.</summary>
+/// <param name="TaskType">Selects the runs of this task type.</param>
+/// <param name="Id">Selects the run with this ID.</param>
+/// <param name="Lesson">Selects the runs that received this lesson, or that it would have changed. An ID or a unique prefix.</param>
+/// <param name="Verdict">Selects the runs with this verdict.</param>
+/// <param name="Limit">The maximum number of runs to return.</param>
+/// <param name="Offset">The number of runs to skip.</param>
+[Method("runs.list", Allow.Dashboard, ResultText.Trusted), Repeatable]
+public sealed record RunsList(
+    string? TaskType = null,
+    [RunId] string? Id = null,
+    [MaxLength(64)] string? Lesson = null,
+    [AllowedValues("accepted", "failed", "unrated", null)] string? Verdict = null,
+    [Range(1, 200)] int Limit = 50,
+    [Range(0, 1_000_000)] int Offset = 0
+) : IRequest<IReadOnlyList<AgentRun>>;
+
+/// <summary>Deletes an end user's runs and feedback at every member of the circle. A member that is offline deletes them when it returns.</summary>
+/// <param name="User">The ID with which the runs named their user, or the feedback its rater.</param>
+[Method("runs.erase", Allow.Owner, ResultText.Trusted), Repeatable]
+public sealed record RunsErase([MinLength(1), MaxLength(256)] string User) : IRequest<ErasedRuns>;
+
+/// <summary>Returns whether each task type's lessons from feedback help, by comparing the circle's rated conversations with and without them.</summary>
+/// <param name="TaskType">The task type. The default is all that have feedback.</param>
+[Method("playbook.status", Allow.Dashboard, ResultText.Trusted), Repeatable]
+public sealed record PlaybookList(string? TaskType = null) : IRequest<IReadOnlyList<PlaybookStatus>>;
+
+/// <summary>Copies the active lessons of one task type to another, where they count as approved. Requires a person.</summary>
+/// <param name="From">The task type to copy from.</param>
+/// <param name="To">The task type to copy to.</param>
+[Method("playbook.copy", Allow.Dashboard, ResultText.Trusted), Repeatable]
+public sealed record PlaybookCopy([MaxLength(256)] string From, [MaxLength(256)] string To) : IRequest<CopiedPlaybook>;
+
+/// <summary>Keeps a task type's playbook unchanged at every member, until playbook.resume. Later lessons wait.</summary>
+/// <param name="TaskType">The task type.</param>
+/// <param name="At">An earlier time to which the playbook returns, within 90 days. The default is now.</param>
+[Method("playbook.freeze", Allow.Dashboard, ResultText.Trusted), Repeatable]
+public sealed record PlaybookFreeze(string TaskType, DateTimeOffset? At = null) : IRequest<PlaybookStatus>;
+
+/// <summary>Ends a playbook's freeze or suspension at every member, and starts a new comparison. Requires a person.</summary>
+/// <param name="TaskType">The task type.</param>
+[Method("playbook.resume", Allow.Dashboard, ResultText.Trusted), Repeatable]
+public sealed record PlaybookResume(string TaskType) : IRequest<PlaybookStatus>;
+
+/// <summary>Confirms that feedback is stored.</summary>
+/// <param name="Status">"recorded" if the run is on this peer, or "waiting" if the feedback waits for the run.</param>
+/// <param name="Hint">An explanation of the status "waiting", or null.</param>
+public sealed record FeedbackReceipt(string Status, string? Hint = null);
+
+/// <summary>A run that an agent recorded on this peer.</summary>
+/// <param name="RunId">The run's ID.</param>
+/// <param name="TaskType">The task type.</param>
+/// <param name="RecordedAt">The time at which the run was recorded.</param>
+/// <param name="Task">The end user's messages.</param>
+/// <param name="Calls">The tool calls.</param>
+/// <param name="Answer">The agent's answer, or an empty string.</param>
+/// <param name="Exposure">The lessons that the run received.</param>
+/// <param name="Verdict">"accepted", "failed" or "unrated". Reviewers overrule end users, and rewards that average 0.5 decide nothing.</param>
+/// <param name="Feedback">The latest feedback of each rater, newest first.</param>
+public sealed record AgentRun(
+    string RunId,
+    string TaskType,
+    DateTimeOffset RecordedAt,
+    string Task,
+    IReadOnlyList<AgentCall> Calls,
+    string Answer,
+    LessonExposure Exposure,
+    string Verdict,
+    IReadOnlyList<RunFeedback> Feedback
+);
+
+/// <summary>One rater's feedback on a run.</summary>
+/// <param name="By">"reviewer" or "user".</param>
+/// <param name="Reward">The reward, from 0 to 1.</param>
+/// <param name="Correction">The correction, or null.</param>
+/// <param name="At">The time at which the feedback was given.</param>
+public sealed record RunFeedback(string By, double Reward, string? Correction, DateTimeOffset At);
+
+/// <summary>The result of erasing an end user.</summary>
+/// <param name="Runs">The number of runs that this peer deleted.</param>
+/// <param name="Circles">The names of the circles whose members delete theirs.</param>
+/// <param name="Waiting">Whether no other member has received the request yet. Members receive it when they connect.</param>
+public sealed record ErasedRuns(int Runs, IReadOnlyList<string> Circles, bool Waiting);
+
+/// <summary>The result of copying a playbook.</summary>
+/// <param name="Lessons">The number of lessons that were copied.</param>
+public sealed record CopiedPlaybook(int Lessons);
+
+/// <summary>The state of a task type's lessons from feedback, and their measured effect.</summary>
+/// <param name="TaskType">The task type.</param>
+/// <param name="Summary">The comparison as a sentence.</param>
+/// <param name="Verdict">"unknown", "gain", or "harm", which suspends the lessons. The test stays valid when it is repeated.</param>
+/// <param name="With">The conversations that received the lessons.</param>
+/// <param name="Without">The conversations that were held out.</param>
+/// <param name="Low">The lower end of the 95 % interval of the difference between the rates, from -1 to 1. Null with too few runs.</param>
+/// <param name="High">The upper end of that interval.</param>
+/// <param name="Share">The share of conversations that this peer holds out now.</param>
+/// <param name="Active">The number of active lessons.</param>
+/// <param name="Candidates">The number of lessons that await their check.</param>
+/// <param name="Held">The number of lessons that await a person.</param>
+/// <param name="FrozenAt">The time whose lessons agents receive, or null if the playbook is not frozen.</param>
+/// <param name="Days">The counts of each UTC day that has any, oldest first.</param>
+/// <param name="Changes">The changes of the active lessons that this peer saw, oldest first.</param>
+public sealed record PlaybookStatus(
+    string TaskType,
+    string Summary,
+    string Verdict,
+    RatedRuns With,
+    RatedRuns Without,
+    double? Low,
+    double? High,
+    double Share,
+    int Active,
+    int Candidates,
+    int Held,
+    DateTimeOffset? FrozenAt,
+    IReadOnlyList<DailyComparison> Days,
+    IReadOnlyList<PlaybookChange> Changes
+);
+
+/// <summary>A number of rated conversations. Each counts with its first rated run.</summary>
+/// <param name="Rated">The number of all.</param>
+/// <param name="Accepted">The number of accepted ones.</param>
+public sealed record RatedRuns(long Rated, long Accepted);
+
+/// <summary>The rated conversations of one day.</summary>
+/// <param name="Day">The UTC day, as YYYY-MM-DD.</param>
+/// <param name="With">Those that received the lessons.</param>
+/// <param name="Without">Those that were held out.</param>
+public sealed record DailyComparison(string Day, RatedRuns With, RatedRuns Without);
+
+/// <summary>A change of a playbook's active lessons from feedback.</summary>
+/// <param name="At">The time.</param>
+/// <param name="Added">The IDs of the lessons that became active.</param>
+/// <param name="Removed">The IDs of the lessons that ceased to be active.</param>
+public sealed record PlaybookChange(DateTimeOffset At, IReadOnlyList<string> Added, IReadOnlyList<string> Removed);
+
+/// <summary>The sum of a circle's checks of a lesson, on rated runs that its reflector did not see.</summary>
+/// <param name="Failed">The number of failed runs that the lesson would have changed.</param>
+/// <param name="Accepted">The number of accepted runs that the lesson would have changed.</param>
+/// <param name="Checked">The number of all runs on which the lesson was checked.</param>
+/// <param name="Peers">The number of members that checked the lesson.</param>
+public sealed record LessonCheck(int Failed, int Accepted, long Checked, int Peers);
+
+/// <summary>Requires a parameter to be a run's ID, which must be too long to guess.</summary>
+[AttributeUsage(AttributeTargets.Parameter)]
+public sealed class RunIdAttribute() : RegularExpressionAttribute("^[A-Za-z0-9_-]{32,64}$")
+{
+    /// <inheritdoc/>
+    public override string FormatErrorMessage(string name) => "a run's ID of 32 to 64 letters, digits, hyphens or underscores, such as a UUID";
+}

@@ -1,0 +1,79 @@
+using System.Globalization;
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Implements the <c>playbook.*</c> API methods.</summary>
+internal sealed class PlaybookMethods(PeerActors actors, Playbooks playbooks)
+{
+    public IEnumerable<ApiMethod> All() =>
+        [
+            ApiMethod.Create(
+                async (Dto.PlaybookList request, CancellationToken _) => ApiResults.MapAll(await playbooks.ListAsync(actors.Scope, request.TaskType), ToApi)
+            ),
+            ApiMethod.Create((Dto.PlaybookCopy request, CancellationToken ct) => CopyAsync(request, ct)),
+            ApiMethod.Create(
+                async (Dto.PlaybookFreeze request, CancellationToken _) =>
+                    ToApi(ApiResults.Require(await playbooks.FreezeAsync(request.TaskType, request.At, actors.Scope)))
+            ),
+            ApiMethod.Create((Dto.PlaybookResume request, CancellationToken _) => ResumeAsync(request.TaskType)),
+        ];
+
+    private static Dto.PlaybookStatus ToApi(PlaybookReport report)
+    {
+        var holdout = report.Holdout;
+        var days =
+            from count in holdout.Counts
+            group count by count.Day into day
+            orderby day.Key
+            select new Dto.DailyComparison(
+                DateOnly.FromDayNumber(day.Key).ToString("O", CultureInfo.InvariantCulture),
+                ToApi(HoldoutResult.Sum(day, isHeldOut: false)),
+                ToApi(HoldoutResult.Sum(day, isHeldOut: true))
+            );
+        var changes = report.Versions.Zip(report.Versions.Select(version => version.Lessons).Prepend([]), (version, before) =>
+            new Dto.PlaybookChange(version.At, [.. version.Lessons.Except(before)], [.. before.Except(version.Lessons)])
+        );
+        return new(
+            report.Key.TaskType,
+            holdout.Describe(),
+            holdout.Verdict.ToString().ToLowerInvariant(),
+            ToApi(holdout.With),
+            ToApi(holdout.Without),
+            holdout.Interval?.Low,
+            holdout.Interval?.High,
+            report.Share,
+            Count(StageKind.Active),
+            Count(StageKind.Candidate),
+            Count(StageKind.Held),
+            report.FrozenAt,
+            [.. days],
+            [.. changes]
+        );
+
+        int Count(StageKind stage) => report.Lessons.Count(lesson => lesson.Stage.Kind == stage);
+    }
+
+    private static Dto.RatedRuns ToApi(Sample sample) => new(sample.Trials, sample.Successes);
+
+    private async Task<Dto.CopiedPlaybook> CopyAsync(Dto.PlaybookCopy request, CancellationToken cancellationToken)
+    {
+        RequestScope.Caller.RequirePerson();
+        var copy = new LessonCommands.Copy(TaskTypes.Normalize(request.To), TaskTypes.Normalize(request.From));
+        var copied = await actors.AskAsync<ActorKeys.Learning, BulletsReflected>(copy, null, cancellationToken, actors.GetWritingScope(audience: null));
+        return new(copied.Bullets.Count);
+    }
+
+    private async Task<Dto.PlaybookStatus> ResumeAsync(string taskType)
+    {
+        RequestScope.Caller.RequirePerson();
+        return ToApi(ApiResults.Require(await playbooks.ResumeAsync(taskType, actors.Scope)));
+    }
+}
