@@ -57,8 +57,17 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
                 CatchUp(get);
             }
         });
-        Command<FollowMessages.AddFollowed>(add => Add(add.TaskType, ActorRefs.Nobody, () => OnUsed(add.TaskType)));
-        Command<FollowMessages.AddPrivate>(OnAddPrivate);
+        Command<TaskTypeUsed>(used =>
+        {
+            if (used.IsPublic)
+            {
+                Add(used.TaskType, ActorRefs.Nobody, () => OnUsed(used.TaskType));
+            }
+            else
+            {
+                OnAddPrivate(used);
+            }
+        });
         Command<FollowMessages.Used>(used => OnUsed(used.TaskType));
         Command<TrajectoryCommands.ListTaskTypes>(_ => Sender.Tell(new TrustedTaskTypes([.. _followed.Union(_private)])));
         Command<FollowMessages.StartAll>(_ => { });
@@ -109,14 +118,12 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
         string[] subjects = _followed.Contains(request.TaskType) ? [request.TaskType] : [];
         _exchange
             .FetchAsync(TaskTypeRecords.Kind, subjects, RunExchangeLimits.TopicIdleTimeout, RunExchangeLimits.CatchUpTimeout)
-            .PipeTo(_registry.Get<LearningExtensions.TaskTypes>(), Sender, read =>
-                read.Count > 0 ? new TaskTypeMessages.CaughtUp(request.TaskType, request) : request
-            );
+            .PipeTo(_registry.Get<ActorKeys.Learning>(), Sender, _ => new FollowMessages.CaughtUp(request));
         OnUsed(request.TaskType);
     }
 
     // A task type beyond the limit still works. It is only missing from the list.
-    private void OnAddPrivate(FollowMessages.AddPrivate command)
+    private void OnAddPrivate(TaskTypeUsed command)
     {
         if (_private.Count < MaxTaskTypes && !_private.Contains(command.TaskType) && !_followed.Contains(command.TaskType))
         {

@@ -1,5 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
+using Akka.Hosting;
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Delivery.Contexts;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Records;
@@ -23,7 +26,11 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     // Gives cluster sharding time to initialize. A message that is still buffered by sharding when the peer stops early would log a warning.
     private static readonly TimeSpan StartDelay = TimeSpan.FromSeconds(3);
 
+    private readonly IActorRef _runs;
+    private readonly IActorRef _curators;
     private readonly IActorRef _followed;
+    private readonly PlaybookReader _playbooks;
+    private readonly ContextBuilder _contexts;
     private readonly PublicExchange _exchange;
     private readonly TrajectoryStore _store;
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -33,15 +40,20 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     private IDisposable? _runSubscription;
 
     public LearningActor(
-        IActorRef taskTypes,
-        IActorRef followed,
+        IReadOnlyActorRegistry registry,
         IActorRef reflector,
         TrajectoryServices services,
         LessonView lessonView,
-        RunEntries runEntries
+        RunEntries runEntries,
+        PlaybookReader playbooks,
+        ContextBuilder contexts
     )
     {
-        _followed = followed;
+        _runs = registry.Get<LearningExtensions.RunRegion>();
+        _curators = registry.Get<LearningExtensions.CuratorRegion>();
+        _followed = registry.Get<LearningExtensions.FollowedTaskTypes>();
+        _playbooks = playbooks;
+        _contexts = contexts;
         _exchange = services.Exchange;
         _store = services.Store;
         _access = services.Access;
@@ -68,12 +80,12 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             }
             else if (message is TrajectoryCommands.Follow or TrajectoryCommands.GetContext)
             {
-                followed.Forward(message);
+                _followed.Forward(message);
             }
             else
             {
-                followed.Tell(new FollowMessages.Used(message.TaskType));
-                taskTypes.Forward(message);
+                _followed.Tell(new FollowMessages.Used(message.TaskType));
+                Route(message);
             }
         });
         Receive<LessonsChecked>(result =>
@@ -84,22 +96,22 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             }
             else
             {
-                taskTypes.Forward(result.CreateCommand(result.Audience.Value));
+                _curators.Forward(result.CreateCommand(result.Audience.Value));
             }
         });
         Receive<IReflectionMessage>(reflector.Forward);
         Receive<TrajectoryCommands.ListTaskTypes>(_followed.Forward);
         Receive<FollowMessages.StartAll>(start =>
         {
-            followed.Tell(start);
+            _followed.Tell(start);
 
             // An approval, the end of review or an edit on a linked device makes a report obsolete without a local command.
             _lessons.WaitAsync().LogFailure(_log, "load the lessons");
             _lessons
                 .Read(state => state.Obsolete.Select(report => new PlaybookMessages.WithdrawObsolete(report.TaskType)).Distinct().ToList())
-                .ForEach(taskTypes.Tell);
+                .ForEach(_curators.Tell);
         });
-        Receive<IFollowMessage>(_followed.Tell);
+        Receive<FollowMessages.CaughtUp>(caughtUp => Respond(() => contexts.BuildAsync(caughtUp.Request)));
         Receive<FindUnfinishedTaskTypes>(_ => _store.GetUnfinishedTaskTypesAsync().PipeTo(Self, success: found => new UnfinishedTaskTypesFound(found)));
         Receive<UnfinishedTaskTypesFound>(found =>
         {
@@ -107,7 +119,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             runEntries.UpdateAsync().LogFailure(_log, "index the runs");
             foreach (var taskType in found.TaskTypes)
             {
-                taskTypes.Tell(new TaskTypeMessages.ResumeRuns(taskType));
+                _runs.Tell(new TrajectoryMessages.Resume(taskType));
             }
         });
         Receive<Status.Failure>(failed =>
@@ -141,11 +153,37 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         _store.Changed -= OnRunsChanged;
     }
 
+    private void Route(ITaskTypeMessage message)
+    {
+        switch (message)
+        {
+            case TrajectoryCommands.GetPlaybook get:
+                Respond<PlaybookView>(async () => await _playbooks.GetAsync(get.TaskType, get.Scope).ConfigureAwait(false));
+                break;
+            case TrajectoryCommands.Curriculum curriculum:
+                Respond(() => _contexts.GetCurriculumAsync(curriculum));
+                break;
+            case TrajectoryCommands.Retract retract when TrajectoryRules.IsTrajectoryId(retract.Id):
+                _runs.Forward(message);
+                break;
+            case ILessonCommand:
+                _curators.Forward(message);
+                break;
+            default:
+                _runs.Forward(message);
+                break;
+        }
+    }
+
+    // Reads run on the thread pool, so that one task type cannot delay the others.
+    private void Respond<T>(Func<Task<Reply<T>>> read)
+        where T : class => Task.Run(read).PipeTo(Sender, Self, reply => reply.ToMessage());
+
     private void OnRunsChanged(RunChanges changes)
     {
         if (changes.Added.Exists(run => run.Audience.CircleId is not null))
         {
-            _followed.Tell(new FollowMessages.AddPrivate(changes.TaskType), ActorRefs.NoSender);
+            _followed.Tell(new TaskTypeUsed(changes.TaskType, IsPublic: false), ActorRefs.NoSender);
         }
     }
 

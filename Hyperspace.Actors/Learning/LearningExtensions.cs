@@ -41,12 +41,8 @@ public static class LearningExtensions
     public static AkkaConfigurationBuilder WithLearning(this AkkaConfigurationBuilder builder) =>
         builder
             .WithJournalFormat("hyperspace-learning", SerializerIds.Learning, LearningJournal.Format)
-            .WithEntities<TaskTypes>(
-                Component.Learning,
-                "task-types",
-                StartTaskTypes,
-                EntityExtensions.CreateIdExtractor<ITaskTypeMessage>(message => message.TaskType)
-            )
+            .WithEntities<RunRegion>(Component.Learning, "runs", StartRuns, GetTaskType)
+            .WithEntities<CuratorRegion>(Component.Learning, "curators", StartCurators, GetTaskType)
             .WithEntities<FollowedTaskTypes>(
                 Component.Learning,
                 "followed-task-types",
@@ -59,45 +55,41 @@ public static class LearningExtensions
             )
             .WithActors(StartLearning);
 
-    private static Func<string, Props> StartTaskTypes(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
+    private static string? GetTaskType(object message) => (message as ITaskTypeMessage)?.TaskType;
+
+    private static Func<string, Props> StartRuns(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
     {
         var runs = resolver.GetService<TrajectoryServices>();
         system.CloseAfterTermination(runs.Store.Dispose);
         resolver.GetService<IRpc>().Handle(RpcMethods.TrajectoriesBody, runs.Bodies.Serve);
 
+        var contexts = resolver.GetService<ContextLog>();
+        var maxBytes = resolver.GetService<PeerOptions>().Learning.MemoryBudgetBytes;
+        var memoryBudget = system.StartChild(Component.Learning, ActorProps.Create(() => new MemoryBudgetActor(maxBytes)), "working-sets");
+        return taskType => ActorProps.Create(() => new TrajectoryActor(taskType, runs, contexts, registry.Get<FollowedTaskTypes>(), memoryBudget, registry));
+    }
+
+    private static Func<string, Props> StartCurators(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
+    {
         var lessons = resolver.GetService<LessonView>();
         system.CloseAfterTermination(lessons.Dispose);
         var runEntries = resolver.GetService<RunEntries>();
         resolver.GetService<LessonCatalog>().SetUpdaters(lessons.WaitAsync, () => runEntries.UpdateAsync());
 
-        var maxBytes = resolver.GetService<PeerOptions>().Learning.MemoryBudgetBytes;
-        var memoryBudget = system.StartChild(Component.Learning, ActorProps.Create(() => new MemoryBudgetActor(maxBytes)), "working-sets");
-        var outcomes = resolver.GetService<OutcomeLog>();
-        var ranker = new BulletRanker(runs.Vectors);
-        var playbooks = new PlaybookReader(lessons, resolver.GetService<LessonSelector>(), ranker, runs.Access, resolver.GetService<ITrust>());
-        return taskType =>
-        {
-            Func<IActorContext, TaskTypeChildren> startChildren = context =>
-                new(
-                    context,
-                    ActorProps.Create(() => new TrajectoryActor(taskType, runs, registry)),
-                    ActorProps.Create(() => new PlaybookCuratorActor(taskType, runs, lessons)),
-                    recorder => ActorProps.Create(() => new ContextActor(taskType, runs, outcomes, ranker, playbooks, recorder))
-                );
-            return ActorProps.Create(() => new TaskTypeActor(taskType, startChildren, memoryBudget, registry));
-        };
+        var runs = resolver.GetService<TrajectoryServices>();
+        return taskType => ActorProps.Create(() => new PlaybookCuratorActor(taskType, runs, lessons, registry.Get<FollowedTaskTypes>()));
     }
 
     private static void StartLearning(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
     {
-        var taskTypes = registry.Get<TaskTypes>();
+        var curators = registry.Get<CuratorRegion>();
         var runs = resolver.GetService<TrajectoryServices>();
         var options = resolver.GetService<PeerOptions>().Learning;
         var model = options.ReflectionModel is { } chosen ? ModelClients.CreateChatClient(chosen, resolver.GetService<IInference>) : null;
         var selector = resolver.GetService<LessonSelector>();
         var lessons = resolver.GetService<LessonView>();
         var log = resolver.GetService<RunLog>();
-        var writer = new LessonWriter(taskTypes);
+        var writer = new LessonWriter(curators);
         var failures = new FailureReflector(selector, writer, runs.Access);
         var feedback = new FeedbackReflector(log, lessons, runs.Records, selector, writer, runs.Time);
         var reflector = system.StartChild(
@@ -109,9 +101,17 @@ public static class LearningExtensions
         lessons.PlaybookChanged += key => reflector.Tell(new PlaybookChanged(key), ActorRefs.NoSender);
         StartFeedback(system, registry, resolver);
 
-        var followed = registry.Get<FollowedTaskTypes>();
         var runEntries = resolver.GetService<RunEntries>();
-        var learning = ActorProps.Create(() => new LearningActor(taskTypes, followed, reflector, runs, lessons, runEntries));
+        var playbooks = new PlaybookReader(lessons, selector, new BulletRanker(runs.Vectors), runs.Access, resolver.GetService<ITrust>());
+        var contexts = new ContextBuilder(
+            registry.Get<RunRegion>(),
+            runs,
+            playbooks,
+            resolver.GetService<OutcomeLog>(),
+            resolver.GetService<ContextLog>(),
+            resolver.GetService<DeliveryLog>()
+        );
+        var learning = ActorProps.Create(() => new LearningActor(registry, reflector, runs, lessons, runEntries, playbooks, contexts));
         registry.Register<ActorKeys.Learning>(system.StartChild(Component.Learning, learning, "learning"));
     }
 
@@ -178,6 +178,11 @@ public static class LearningExtensions
     {
         services.AddSingleton(CreateRunServices);
         AddFeedback(services);
+        services.AddSingleton(s => new ContextLog(
+            s.GetRequiredService<TrajectoryServices>().Store.Database,
+            s.GetRequiredService<OutcomeLog>(),
+            s.GetRequiredService<TimeProvider>()
+        ));
         services.AddSingleton(s => new LessonView(
             s.GetRequiredService<PeerIdentity>().PeerId.ToString(),
             s.GetRequiredService<RecordStore>(),
@@ -234,8 +239,11 @@ public static class LearningExtensions
         };
     }
 
-    /// <summary>The registry key of the shard region that has one entity per task type.</summary>
-    internal sealed class TaskTypes;
+    /// <summary>The registry key of the region that has one <see cref="TrajectoryActor"/> per task type.</summary>
+    internal sealed class RunRegion;
+
+    /// <summary>The registry key of the region that has one <see cref="PlaybookCuratorActor"/> per task type.</summary>
+    internal sealed class CuratorRegion;
 
     /// <summary>The registry key of the region that stores the list of task types that this peer subscribes to. The region has a single entity.</summary>
     internal sealed class FollowedTaskTypes;

@@ -7,6 +7,7 @@ namespace Hyperspace.Actors.Learning;
 internal static class LearningJournal
 {
     /// <summary>The journal format. The protobuf messages serve directly as events, so no conversion is needed.</summary>
+    /// <remarks>Nothing writes the three formats of contexts any more. Existing journals still contain them.</remarks>
     public static JournalFormat Format { get; } =
         new JournalFormat()
             .Map<ContextHanded, ContextHanded>("context-handed:1", e => e, e => e)

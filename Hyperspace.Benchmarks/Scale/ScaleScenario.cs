@@ -189,7 +189,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
     private async Task<IReadOnlyList<IActorRef>> FollowAsync(IHost host, CancellationToken cancellationToken)
     {
         var learning = GetActors(host).Get<ActorKeys.Learning>();
-        var region = GetActors(host).Get<LearningExtensions.TaskTypes>().Path.ToStringWithoutAddress();
+        var region = GetActors(host).Get<LearningExtensions.RunRegion>().Path.ToStringWithoutAddress();
         var entities = new List<IActorRef>();
         for (var i = 0; i < taskTypes; i++)
         {

@@ -85,7 +85,7 @@ public static class TrajectoryCommands
         /// <summary>Whether the reward comes from the application's staff or checks. A model's reward counts like an end user's.</summary>
         public bool IsReviewed { get; init; }
 
-        /// <summary>The lessons that the run received, or null if they are unknown.</summary>
+        /// <summary>The lessons that the run received, or null if they are unknown. The peer supplies those of a context or a session.</summary>
         public LessonExposure? Exposure { get; init; }
 
         /// <summary>Whether the peer must draw no lessons from the run. Coding agents write their own.</summary>

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Cluster.Sharding;
 using Akka.Event;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Records;
@@ -11,11 +12,12 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Lessons;
 
 /// <summary>
-/// Curates the playbook of one task type. It decides and signs this peer's edits one at a time.
+/// The entity that curates the playbook of one task type. It decides and signs this peer's edits one at a time.
 /// It stores nothing: edits go to the record store, and reads to the <see cref="LessonView"/>.
 /// </summary>
 internal sealed class PlaybookCuratorActor : HandlerActor
 {
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(30);
     private static readonly Refusal Unreadable = new(
         ErrorCodes.JournalFailed,
         "Failed to read the stored lessons. Check the disk or the database, then retry."
@@ -24,14 +26,17 @@ internal sealed class PlaybookCuratorActor : HandlerActor
     private readonly string _taskType;
     private readonly TrajectoryServices _services;
     private readonly LessonView _view;
-    private readonly IActorRef _parent = Context.Parent;
+    private readonly IActorRef _followed;
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
-    public PlaybookCuratorActor(string taskType, TrajectoryServices services, LessonView view)
+    public PlaybookCuratorActor(string taskType, TrajectoryServices services, LessonView view, IActorRef followed)
     {
         _taskType = taskType;
         _services = services;
         _view = view;
+        _followed = followed;
+        Context.SetReceiveTimeout(IdleTimeout);
+        Receive<ReceiveTimeout>(_ => Context.Parent.Tell(new Passivate(StopEntity.Instance)));
         ReceiveInTurn<ILessonCommand>(EditAsync);
         ReceiveInTurn<PlaybookMessages.WithdrawObsolete>((_, _) => WithdrawObsoleteAsync());
         Receive<StopEntity>(_ => Context.Stop(Self));
@@ -61,7 +66,7 @@ internal sealed class PlaybookCuratorActor : HandlerActor
         var isReport = command is LessonCommands.Add or LessonCommands.Publish or LessonCommands.Approve or TrajectoryCommands.Reflect { IsPreview: false };
         if (isReport)
         {
-            _parent.Tell(new TrajectoryMessages.TaskTypeUsed(edit.Audiences.Contains(Audience.Public)));
+            _followed.Tell(new TaskTypeUsed(_taskType, edit.Audiences.Contains(Audience.Public)));
         }
 
         var delivery = isReport ? IsWaitingAsync(edit, publication) : Task.FromResult<bool?>(null);

@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Learning.Runs;
 
 /// <summary>
 /// The schema of <c>learning.db</c> and its longer statements. The file indexes the runs of the record store, without their text, and caches the
-/// public ones of other peers. A cached row has no audience.
+/// public ones of other peers. A cached row has no audience. The file also holds the <see cref="ContextLog"/>.
 /// </summary>
 internal static class ExperienceFile
 {
@@ -36,6 +36,10 @@ internal static class ExperienceFile
         END;
         CREATE TABLE IF NOT EXISTS attempts (
             task_type TEXT, goal TEXT, tries INTEGER, successes INTEGER, latest INTEGER, PRIMARY KEY (task_type, goal)) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS contexts (
+            place INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, task_type TEXT NOT NULL, session TEXT, issued_ms INTEGER NOT NULL,
+            lessons TEXT NOT NULL, examples TEXT NOT NULL, run TEXT);
+        CREATE INDEX IF NOT EXISTS contexts_by_session ON contexts (session) WHERE session IS NOT NULL;
         """;
 
     /// <summary>Returns the ID in the first column of a row.</summary>

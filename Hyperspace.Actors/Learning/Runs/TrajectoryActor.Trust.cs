@@ -75,7 +75,7 @@ internal sealed partial class TrajectoryActor
         _state = CreateEmptyState().AddRange(runs);
         if (!_state.BestFirst.SequenceEqual(before))
         {
-            Context.Parent.Tell(new TrajectoryMessages.WorkingSetChanged(_state.BestFirst, _state.EstimatedBytes + _attempts.EstimatedBytes));
+            ReportGrowth();
             ScheduleAuthorComparison();
         }
     }

@@ -8,14 +8,15 @@ using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Learning.Runs;
 
 /// <summary>
-/// Holds the best runs of one task type in memory (the working set, <see cref="TrajectoryState"/>). The runs are loaded from <see cref="TrajectoryStore"/> at
-/// startup. This actor records local runs and answers queries. The store reports every change to it.
+/// The entity that holds the best runs of one task type in memory (the working set, <see cref="TrajectoryState"/>). It loads them from
+/// <see cref="TrajectoryStore"/>, which then reports every change. This actor records local runs and answers queries.
 /// </summary>
 internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWithStash
 {
@@ -34,6 +35,9 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     private readonly EventStream _events = Context.System.EventStream;
     private readonly string _taskType;
     private readonly TrajectoryServices _services;
+    private readonly ContextLog _contexts;
+    private readonly IActorRef _followed;
+    private readonly IActorRef _memoryBudget;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly List<StoredTrajectory> _unrankedRuns = [];
@@ -41,12 +45,14 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     private GoalAttempts _attempts = GoalAttempts.Empty;
     private int _inFlightCount;
     private long _removals;
-    private bool _isStopping;
 
-    public TrajectoryActor(string taskType, TrajectoryServices services, IReadOnlyActorRegistry registry)
+    public TrajectoryActor(string taskType, TrajectoryServices services, ContextLog contexts, IActorRef followed, IActorRef memoryBudget, IReadOnlyActorRegistry registry)
     {
         _taskType = taskType;
         _services = services;
+        _contexts = contexts;
+        _followed = followed;
+        _memoryBudget = memoryBudget;
         _registry = registry;
 
         // Read before any run is ranked, so that a change during the load is noticed.
@@ -62,7 +68,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     protected override void PreStart()
     {
         _services.Store.Changed += OnStoreChanged;
-        LoadAsync(_services.Store, _taskType).PipeTo(Self);
+        LoadAsync().PipeTo(Self);
     }
 
     protected override void PostStop() => _services.Store.Changed -= OnStoreChanged;
@@ -75,12 +81,23 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
     }
 
-    private static async Task<Loaded> LoadAsync(TrajectoryStore store, string taskType)
+    private async Task<Loaded> LoadAsync()
     {
-        var envelopes = await store.LoadAsync(taskType, TrajectoryLimits.Default).ConfigureAwait(false);
-        var unfinished = await store.GetUnfinishedAsync(taskType).ConfigureAwait(false);
-        var attempts = await store.GetAttemptsAsync(taskType).ConfigureAwait(false);
-        return new Loaded(envelopes, unfinished, attempts);
+        var envelopes = await _services.Store.LoadAsync(_taskType, TrajectoryLimits.Default).ConfigureAwait(false);
+        var attempts = await _services.Store.GetAttemptsAsync(_taskType).ConfigureAwait(false);
+        List<StoredTrajectory> credited = [];
+        foreach (var (envelope, origin) in await _services.Store.GetUnfinishedAsync(_taskType).ConfigureAwait(false))
+        {
+            // The previous process may have stopped before it listed the task type.
+            _followed.Tell(new TaskTypeUsed(_taskType, envelope.Audience.IsPublic), _self);
+            var run = StoredTrajectory.Read(envelope)!;
+            if (!(await CreditAsync(run, origin).ConfigureAwait(false)).HasFailed)
+            {
+                credited.Add(run);
+            }
+        }
+
+        return new Loaded(envelopes, credited, attempts);
     }
 
     private void Loading()
@@ -89,16 +106,30 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         {
             _state = _state.AddRange(ReadRuns(loaded.Envelopes));
             _attempts = loaded.Attempts;
+            ReportUse();
 
-            // Send this even if there are no runs, because the parent waits for it.
-            ReportWorkingSet();
-            Resume(loaded.Unfinished);
+            // Whether an outline was allowed is not stored, so none is assumed.
+            loaded.Unfinished.ForEach(run => ReportToolOutcomes(run, hasOutline: false));
             ScheduleAuthorComparison();
             Become(Running);
             Stash.UnstashAll();
         });
-        Receive<Status.Failure>(failure => throw new InvalidOperationException($"Failed to load the runs of task type {_taskType}.", failure.Cause));
+        Receive<Status.Failure>(failure =>
+        {
+            _log.Error(failure.Cause, "Failed to load the runs of task type {0}. The next request retries.", _taskType);
+            Passivate();
+            Become(() => Failed(ToRefusal(failure.Cause)));
+            Stash.UnstashAll();
+        });
         ReceiveAny(_ => Stash.Stash());
+    }
+
+    private void Failed(Refusal refusal)
+    {
+        RegisterPassivationHandlers();
+        Receive<TrajectoryMessages.Resume>(_ => { });
+        Receive<ITaskTypeMessage>(_ => Sender.Tell(refusal));
+        Receive<RunChanges>(_ => { });
     }
 
     private List<StoredTrajectory> ReadRuns(IReadOnlyList<SignedEnvelope> envelopes) =>
@@ -106,26 +137,25 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
 
     private void Running()
     {
-        Receive<TrajectoryCommands.Record>(OnRecord);
-        Receive<TrajectoryCommands.Query>(OnQuery);
+        ReceiveRequest<TrajectoryCommands.Record>(OnRecord);
+        ReceiveRequest<TrajectoryCommands.Query>(OnQuery);
+        ReceiveRequest<TrajectoryCommands.Retract>(command => RetractAsync(command).PipeTo(Sender, Self, reply => reply.ToMessage(), ToRefusal));
+        ReceiveRequest<TrajectoryCommands.Get>(get => _services.Bodies.GetAsync(get).PipeTo(Sender, Self, reply => reply.ToMessage(), ToRefusal));
+        ReceiveRequest<TrajectoryMessages.GetWorkingSet>(_ =>
+        {
+            RankNewRuns();
+            Sender.Tell(new TrajectoryMessages.WorkingSet(_state.BestFirst));
+        });
+        Receive<TrajectoryMessages.Resume>(_ => { });
         Receive<RunChanges>(OnChanges);
         Receive<RunWritten>(OnRunWritten);
         Receive<RankDue>(_ => RankNewRuns());
-        Receive<TrajectoryMessages.Rank>(rank =>
-        {
-            RankNewRuns();
-            Context.Parent.Forward(rank.Request);
-        });
-        Receive<StopEntity>(_ =>
-        {
-            _isStopping = true;
-            StopWhenDone();
-        });
-        RegisterPostProcessingHandlers();
+
+        // If this write is lost, the run is processed again after a restart, which is harmless.
+        Receive<RunObserved>(observed => _services.Store.FinishAsync(observed.RunId).LogFailure(_log, "finish a run"));
+        RegisterPassivationHandlers();
         RegisterAgreementHandlers();
         RegisterTrustHandlers();
-        Receive<TrajectoryCommands.Retract>(command => RetractAsync(command).PipeTo(Sender, Self, reply => reply.ToMessage(), ToRefusal));
-        Receive<TrajectoryCommands.Get>(get => _services.Bodies.GetAsync(get).PipeTo(Sender, Self, reply => reply.ToMessage(), ToRefusal));
     }
 
     private void OnQuery(TrajectoryCommands.Query query)
@@ -170,7 +200,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         var origin = new RunOrigin(command.ContextId, command.SessionId is "" ? null : SessionId.FromNullable(command.SessionId));
         var recording = new Recording(run, sharing, origin, command);
         _inFlightCount++;
-        StoreAsync(recording, Context.Parent).PipeTo(Self, Sender, outcome => new RunWritten(recording, outcome), e => new RunWritten(recording, ToRefusal(e)));
+        StoreAsync(recording).PipeTo(Self, Sender, outcome => new RunWritten(recording, outcome), e => new RunWritten(recording, ToRefusal(e)));
     }
 
     private async Task<Refusal?> CheckSessionAsync(SessionId sessionId)
@@ -195,7 +225,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
     }
 
-    private async Task<Reply<Publication>> StoreAsync(Recording recording, IActorRef parent)
+    private async Task<Reply<Stored>> StoreAsync(Recording recording)
     {
         // The session must exist, because its contexts are credited with this run.
         var (local, sharing, origin, _) = recording;
@@ -204,8 +234,42 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             return refusal;
         }
 
-        parent.Tell(new TrajectoryMessages.TaskTypeUsed(sharing.RevealsTaskType), _self);
-        return await _services.Store.RecordAsync(local, origin, RunOutline.Create(local.Signed, sharing, _services.Access.Tools)).ConfigureAwait(false);
+        if (origin.ContextId is { } context && await _contexts.ValidateAsync(_taskType, context).ConfigureAwait(false) is { } invalid)
+        {
+            return invalid;
+        }
+
+        _followed.Tell(new TaskTypeUsed(_taskType, sharing.RevealsTaskType), _self);
+        var outline = RunOutline.Create(local.Signed, sharing, _services.Access.Tools);
+        var published = await _services.Store.RecordAsync(local, origin, outline).ConfigureAwait(false);
+        return published.IsRefused ? published.Refusal : new Stored(published.Value, await CreditAsync(local.Run, origin).ConfigureAwait(false));
+    }
+
+    // The run is already stored, so a failure must not become the reply.
+    private async Task<Credit> CreditAsync(StoredTrajectory run, RunOrigin origin)
+    {
+        try
+        {
+            return new(await _contexts.CreditAsync(run, origin).ConfigureAwait(false), HasFailed: false);
+        }
+        catch (Exception e) when (RecordStore.IsFailure(e))
+        {
+            _log.Warning("Failed to credit the context of run {0}. This is retried when its task type is next loaded. Check the disk: {1}", run.Id, e.Message);
+            return new(null, HasFailed: true);
+        }
+    }
+
+    /// <summary>Reports the results of a run's calls to the matrix. The run stays marked as unfinished until the matrix has stored them.</summary>
+    private void ReportToolOutcomes(StoredTrajectory run, bool hasOutline)
+    {
+        if (_registry.TryGet<ActorKeys.Matrix>(out var matrix) && LocalRun.GetToolOutcomes(run, run.Parse()) is { Count: > 0 } outcomes)
+        {
+            matrix.Tell(new MatrixCommands.Observe(outcomes, hasOutline || run.Audience.IsPublic));
+        }
+        else
+        {
+            _services.Store.FinishAsync(run.Id).LogFailure(_log, "finish a run");
+        }
     }
 
     private static Refusal ToRefusal(Exception e) => new(ErrorCodes.JournalFailed, $"Failed to access the run: {e.Message} Check the disk, then retry.");
@@ -213,7 +277,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     private void OnRunWritten(RunWritten written)
     {
         _inFlightCount--;
-        var ((local, sharing, origin, command), outcome) = written;
+        var ((local, sharing, _, command), outcome) = written;
         if (outcome.IsRefused)
         {
             UndoAttempt(local.Run);
@@ -224,13 +288,18 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             // Reply after ranking, so that the caller's next request finds the run.
             RankNewRuns();
             ReportPredictions(local.Run);
-            StartPostProcessing(local.Run, origin, sharing.HasOutline);
-            _events.Publish(new RunRecorded(local.Run.Id, command));
+            var (publication, credit) = outcome.Value;
+            if (!credit.HasFailed)
+            {
+                ReportToolOutcomes(local.Run, sharing.HasOutline);
+            }
+
+            _events.Publish(new RunRecorded(local.Run.Id, command with { Exposure = command.Exposure ?? credit.Exposure }));
             var awaitsMembers = command.AwaitsMembers && sharing.Audience.CircleId is not null;
             var recorded = new TrajectoryRecorded(local.Run.Id, sharing.Audience, sharing.HasOutline, local.Redacted);
             if (awaitsMembers)
             {
-                ReplyAfterConfirmation(recorded, outcome.Value);
+                ReplyAfterConfirmation(recorded, publication);
             }
             else
             {
@@ -281,15 +350,6 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
     }
 
-    private void StopWhenDone()
-    {
-        if (_isStopping && _inFlightCount == 0)
-        {
-            RankNewRuns();
-            Context.Stop(Self);
-        }
-    }
-
     /// <summary>Drops removed runs immediately, and queues new runs for the next ranking.</summary>
     private void OnChanges(RunChanges changes)
     {
@@ -311,7 +371,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
     }
 
-    /// <summary>Ranks the newly arrived runs and reports any change in the best runs to the parent actor.</summary>
+    /// <summary>Ranks the newly arrived runs.</summary>
     private void RankNewRuns()
     {
         Timers.Cancel(nameof(RankDue));
@@ -320,18 +380,19 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         if (!ReferenceEquals(next, _state))
         {
             _state = next;
-            ReportWorkingSet();
+            ReportGrowth();
             ScheduleAuthorComparison();
         }
     }
 
-    private void ReportWorkingSet() =>
-        Context.Parent.Tell(new TrajectoryMessages.WorkingSetChanged(_state.BestFirst, _state.EstimatedBytes + _attempts.EstimatedBytes));
-
-    private sealed record Loaded(IReadOnlyList<SignedEnvelope> Envelopes, IReadOnlyList<UnfinishedRun> Unfinished, GoalAttempts Attempts);
+    private sealed record Loaded(IReadOnlyList<SignedEnvelope> Envelopes, List<StoredTrajectory> Unfinished, GoalAttempts Attempts);
 
     /// <summary>The result of writing a local run to the store.</summary>
-    private sealed record RunWritten(Recording Recording, Reply<Publication> Outcome);
+    private sealed record RunWritten(Recording Recording, Reply<Stored> Outcome);
+
+    private sealed record Stored(Publication Publication, Credit Credit);
+
+    private sealed record Credit(LessonExposure? Exposure, bool HasFailed);
 
     /// <summary>A local run that is being recorded.</summary>
     private sealed record Recording(LocalRun Local, RunSharing Sharing, RunOrigin Origin, TrajectoryCommands.Record Command);

@@ -76,6 +76,9 @@ internal sealed class TrajectoryStore : IDisposable
     /// <summary>Raised after runs have changed, before the write is acknowledged. Handlers must not block.</summary>
     public event Action<RunChanges>? Changed;
 
+    /// <summary>The file, which also holds the <see cref="ContextLog"/>.</summary>
+    public SqliteDatabase Database => _database;
+
     /// <inheritdoc cref="RecordFeed.WaitAsync"/>
     public Task<bool> WaitAsync() => _feed.WaitAsync();
 

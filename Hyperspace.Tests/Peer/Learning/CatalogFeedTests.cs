@@ -148,7 +148,7 @@ public class CatalogFeedTests : RealTimeTest
 
     private static async Task<bool> IsActiveAsync(LearningPeer peer, string taskType)
     {
-        var runs = peer.Engine.System.ActorSelection(peer.Engine.Get<LearningExtensions.TaskTypes>().Path / taskType / "runs");
+        var runs = peer.Engine.System.ActorSelection(peer.Engine.Get<LearningExtensions.RunRegion>().Path / taskType);
         return (await runs.Ask<ActorIdentity>(new Identify(taskType), HangGuard.Timeout)).Subject is not null;
     }
 }

@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Learning;
-using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;

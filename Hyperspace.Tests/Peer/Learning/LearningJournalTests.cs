@@ -1,7 +1,6 @@
 using System.Collections.Frozen;
 using Google.Protobuf;
 using Hyperspace.Actors.Learning;
-using Hyperspace.Actors.Learning.Delivery.Contexts;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
@@ -45,13 +44,4 @@ public class LearningJournalTests
 
     [Fact]
     public void Every_frozen_manifest_is_still_supported() => Assert.Subset(LearningJournal.Format.Manifests.ToHashSet(), Frozen.Keys.ToHashSet());
-
-    [Fact]
-    public void Frozen_snapshot_restores_the_context_state()
-    {
-        var state = ContextState.FromSnapshot((ContextSnapshot)Frozen["contexts:1"].Record);
-        Assert.Null(state.ValidateContextId("ctx_1"));
-        Assert.Contains("already used for another run", state.ValidateContextId("ctx_0")!.Message, StringComparison.Ordinal);
-        Assert.Equal(Frozen["contexts:1"].Record, state.ToSnapshot());
-    }
 }

@@ -1,6 +1,6 @@
 using FsCheck;
 using FsCheck.Xunit;
-using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Learning.Runs;
 
 namespace Hyperspace.Tests.Learning;
 

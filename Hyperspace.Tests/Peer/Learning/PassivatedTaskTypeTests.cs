@@ -65,7 +65,7 @@ public class PassivatedTaskTypeTests
     {
         await using var peer = await LearningPeer.StartAsync(1, options: MinimalBudget);
         await FollowAsync(peer, "a", "b");
-        await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook("a"));
+        await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query("a", null, 1));
         await PassivateAsync(peer, "a", by: "b");
 
         var theirs = Runs.Sealed(2, 1.0, "yamux", 0, "a");
@@ -131,23 +131,6 @@ public class PassivatedTaskTypeTests
         );
     }
 
-    [Fact]
-    public async Task Passivation_completes_when_the_contexts_actor_fails_before_it_handles_the_request()
-    {
-        await using var peer = await LearningPeer.StartAsync(1, options: MinimalBudget);
-        await FollowAsync(peer, "a", "b");
-        await peer.Ask<CurriculumView>(new TrajectoryCommands.Curriculum("a", 1));
-        var contexts = FindChild(peer, "a", "contexts")!;
-        contexts.Suspend();
-        await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query("b", null, 1));
-        await Eventually.TrueAsync(() => contexts.Underlying.HasMessages);
-
-        contexts.Stop();
-
-        await Eventually.TrueAsync(() => !IsActive(peer, "a"));
-        Assert.Empty((await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query("a", null, 1))).Trajectories);
-    }
-
     private static async Task FollowAsync(LearningPeer peer, params string[] taskTypes)
     {
         foreach (var taskType in taskTypes)
@@ -165,11 +148,9 @@ public class PassivatedTaskTypeTests
             return !IsActive(peer, taskType);
         });
 
-    private static bool IsActive(LearningPeer peer, string taskType) => FindChild(peer, taskType, "runs") is not null;
-
     // Reads the actor tree, because ResolveOne reports an unanswered lookup as "not found", and only after using up the whole time of a poll.
-    private static ActorRefWithCell? FindChild(LearningPeer peer, string taskType, string name) =>
-        ((ActorRefWithCell)peer.Engine.Get<LearningExtensions.TaskTypes>()).GetChild([taskType, name]) as ActorRefWithCell;
+    private static bool IsActive(LearningPeer peer, string taskType) =>
+        ((ActorRefWithCell)peer.Engine.Get<LearningExtensions.RunRegion>()).GetChild([taskType]) is ActorRefWithCell;
 
     private static TrajectoryCommands.Record Record(string taskType, double reward, string input, string parameters) =>
         new(

@@ -12,7 +12,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Learning;
 
-/// <summary>Tests the working set of runs against a real store. A test probe acts as the actor's parent and receives its messages.</summary>
+/// <summary>Tests the working set of runs against a real store.</summary>
 public class TrustedRunsTests
 {
     [Fact]
@@ -45,17 +45,23 @@ public class TrustedRunsTests
             }
         );
         var registry = peer.Engine.Services.GetRequiredService<ActorRegistry>();
-        var runs = parent.ChildActorOf(Props.Create(() => new TrajectoryActor(Runs.TaskType, services, registry)));
-        Assert.DoesNotContain(proven.Id, Kept());
+        var contexts = peer.Engine.Services.GetRequiredService<ContextLog>();
+        var runs = parent.ChildActorOf(
+            Props.Create(() => new TrajectoryActor(Runs.TaskType, services, contexts, ActorRefs.Nobody, ActorRefs.Nobody, registry))
+        );
+        Assert.DoesNotContain(proven.Id, await GetWorkingSetAsync());
 
         directory.Set(Runs.Author(2).PeerId.ToString(), PeerRelation.Trusted);
         runs.Tell(TrajectoryMessages.CheckTrust.Instance);
-        Assert.Contains(proven.Id, Kept());
+        await Eventually.PollAsync(GetWorkingSetAsync, ids => ids.Contains(proven.Id));
         parent.Watch(runs);
         runs.Tell(StopEntity.Instance);
         parent.ExpectTerminated(runs, EngineFixture.Timeout);
 
-        IEnumerable<string> Kept() =>
-            parent.FishForMessage<TrajectoryMessages.WorkingSetChanged>(_ => true, EngineFixture.Timeout).BestFirst.Select(run => run.Id);
+        async Task<IEnumerable<string>> GetWorkingSetAsync()
+        {
+            var loaded = await runs.Ask<TrajectoryMessages.WorkingSet>(new TrajectoryMessages.GetWorkingSet(Runs.TaskType), EngineFixture.Timeout);
+            return loaded.BestFirst.Select(run => run.Id);
+        }
     }
 }

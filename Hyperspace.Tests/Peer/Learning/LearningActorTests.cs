@@ -17,7 +17,7 @@ using Hyperspace.Tests.Records;
 
 namespace Hyperspace.Tests.Learning;
 
-public class TaskTypeActorTests
+public class LearningActorTests
 {
     private static readonly string Topic = Topics.Trajectories(Runs.TaskType);
 

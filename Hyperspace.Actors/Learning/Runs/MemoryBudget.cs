@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Hyperspace.Actors.Learning;
+namespace Hyperspace.Actors.Learning.Runs;
 
 /// <summary>
 /// Tracks how much memory each of several owners uses. When the total exceeds a limit, selects the least recently used owners for eviction. This type is

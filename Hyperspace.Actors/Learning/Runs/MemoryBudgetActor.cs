@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Hyperspace.Actors.Runtime.Engine;
 
-namespace Hyperspace.Actors.Learning;
+namespace Hyperspace.Actors.Learning.Runs;
 
 /// <summary>
 /// Limits the total memory that a process uses for the learning data of all task types (see <see cref="MemoryBudget{TOwner}"/>). Each task type's actor reports

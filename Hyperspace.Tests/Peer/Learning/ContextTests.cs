@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
@@ -15,7 +16,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Learning;
 
-public class ContextActorTests
+public class ContextTests
 {
     [ThoroughFact]
     public async Task Outcome_credits_only_the_issued_exemplars_once_even_after_a_restart()
@@ -38,6 +39,23 @@ public class ContextActorTests
         var again = await peer.Ask<Refusal>(Record(1.0, "yamux") with { ContextId = context.ContextId });
         Assert.Contains("already used for another run", again.Message, StringComparison.Ordinal);
         Assert.Equal(ErrorCodes.InvalidParams, (await peer.Ask<Refusal>(Record(1.0, "yamux") with { ContextId = "ctx_unknown" })).Code);
+    }
+
+    [Fact]
+    public async Task Recorded_run_reports_the_lessons_of_its_context()
+    {
+        await using var peer = await LearningPeer.StartAsync(1);
+        var probe = new Akka.TestKit.Xunit2.TestKit(peer.Engine.System).CreateTestProbe();
+        peer.Engine.System.EventStream.Subscribe(probe.Ref, typeof(RunRecorded));
+        var seen = await peer.Ask<BulletView>(new LessonCommands.Add(Runs.TaskType, "Use few words."));
+        var context = await Context(peer);
+        await peer.Ask<BulletView>(new LessonCommands.Add(Runs.TaskType, "Name the yamux version."));
+
+        await peer.Ask<TrajectoryRecorded>(Record(1.0, "yamux") with { ContextId = context.ContextId });
+        await peer.Ask<TrajectoryRecorded>(Record(1.0, "noise"));
+
+        Assert.Equal([seen.Id], probe.ExpectMsg<RunRecorded>(EngineFixture.Timeout).Command.Exposure!.Lessons);
+        Assert.Null(probe.ExpectMsg<RunRecorded>(EngineFixture.Timeout).Command.Exposure);
     }
 
     [Fact]

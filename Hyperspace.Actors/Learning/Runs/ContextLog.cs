@@ -1,0 +1,101 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Records;
+using Hyperspace.Contracts.SelfImproving;
+
+namespace Hyperspace.Actors.Learning.Runs;
+
+/// <summary>Limits of the contexts that <c>learning.context</c> returns.</summary>
+internal static class ContextLimits
+{
+    /// <summary>The number of recent contexts whose lessons and examples are remembered. A run that names an older context is recorded without them.</summary>
+    public const int MaxContexts = 16_384;
+}
+
+/// <summary>Remembers which lessons and examples each context delivered, and which run used it. This type is thread-safe.</summary>
+internal sealed partial class ContextLog(SqliteDatabase database, OutcomeLog outcomes, TimeProvider time, int maxContexts = ContextLimits.MaxContexts)
+{
+    // A run uses the context that it names, or else those that its session received before the run. After a crash, a run is credited again when its
+    // session may already have the contexts for its next run.
+    private const string IsUsedByRun = "task_type = $0 AND (id = $1 OR ($1 IS NULL AND session = $2 AND issued_ms <= $3)) AND (run IS NULL OR run = $4)";
+
+    /// <summary>Adds a context, and returns its ID.</summary>
+    public async Task<string> AddAsync(string taskType, string? sessionId, IEnumerable<string> lessons, IEnumerable<TrajectoryView> examples)
+    {
+        var id = $"ctx_{Guid.CreateVersion7():N}";
+        var audiences = JsonSerializer.Serialize(examples.ToDictionary(run => run.TrajectoryId, run => run.Audience.Value));
+        object?[] row = [id, taskType, sessionId is "" ? null : sessionId, time.GetUtcNow().ToUnixTimeMilliseconds(), string.Join(' ', lessons), audiences];
+        await database
+            .WriteAsync(file =>
+            {
+                file.Execute("INSERT INTO contexts VALUES (NULL, $0, $1, $2, $3, $4, $5, NULL)", row);
+                file.Execute("DELETE FROM contexts WHERE place <= last_insert_rowid() - $0", maxContexts);
+            })
+            .ConfigureAwait(false);
+        return id;
+    }
+
+    /// <summary>Returns a refusal if an ID is malformed, of another task type, or already used. A forgotten context is no reason to lose a run.</summary>
+    public async Task<Refusal?> ValidateAsync(string taskType, string id)
+    {
+        var known = await database
+            .ReadAsync(file =>
+                file.Query("SELECT task_type, run FROM contexts WHERE id = $0", row => (TaskType: row.GetString(0), IsUsed: !row.IsDBNull(1)), id)
+            )
+            .ConfigureAwait(false);
+        if (!ContextId().IsMatch(id) || known.Exists(context => context.TaskType != taskType))
+        {
+            return Refuse("The contextId is not valid for this task type.");
+        }
+
+        return known.Exists(context => context.IsUsed) ? Refuse("This contextId was already used for another run.") : null;
+
+        static Refusal Refuse(string cause) =>
+            new(ErrorCodes.InvalidParams, $"{cause} Call learning.context to get a new context, or record the run without contextId.");
+    }
+
+    /// <summary>Marks a run's contexts as used, and counts its result for their examples. Repeating the call changes nothing.</summary>
+    /// <returns>The lessons that the run saw, or null if it used no known context.</returns>
+    public async Task<LessonExposure?> CreditAsync(StoredTrajectory run, RunOrigin origin)
+    {
+        if (origin is { ContextId: null, SessionId: null })
+        {
+            return null;
+        }
+
+        object?[] arguments = [run.TaskType, origin.ContextId, origin.SessionId?.Value, (long)run.Parse().RecordedMs, run.Id];
+        var used = await database
+            .WriteAsync(file =>
+                file.Query(
+                    $"UPDATE contexts SET run = $4 WHERE {IsUsedByRun} RETURNING id, lessons, examples",
+                    row => (Id: row.GetString(0), Lessons: row.GetString(1), Examples: row.GetString(2)),
+                    arguments
+                )
+            )
+            .ConfigureAwait(false);
+
+        // A repair had help, so it says nothing about the examples.
+        List<Outcome> results =
+        [
+            .. from context in used
+            from example in JsonSerializer.Deserialize<Dictionary<string, string>>(context.Examples)!
+            where !run.IsRepair
+            select new Outcome(OutcomeKind.Exemplar, example.Key, Outcome.ResultOf(run.IsSuccess), new Audience(example.Value)) { Occasion = context.Id },
+        ];
+        if (results.Count > 0)
+        {
+            // The log reports a failed write, and retries it.
+            await outcomes.SaveAsync(results).ConfigureAwait(false);
+        }
+
+        var lessons = used.SelectMany(context => context.Lessons.Split(' ', StringSplitOptions.RemoveEmptyEntries));
+        return used.Count == 0 ? null : new LessonExposure([.. lessons.Distinct()], IsHeldOut: false, Share: 0);
+    }
+
+    [GeneratedRegex(@"^ctx_[0-9a-f]{32}\z")]
+    private static partial Regex ContextId();
+}
