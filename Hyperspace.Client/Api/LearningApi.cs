@@ -401,7 +401,9 @@ public sealed record FollowedTaskType(string TaskType);
 
 /// <summary>The playbook advice, example runs and notes that an agent should use in its next run.</summary>
 /// <param name="Bullets">The playbook bullets that are relevant to the input.</param>
-/// <param name="Exemplars">Successful runs with similar inputs.</param>
+/// <param name="Exemplars">
+/// Successful runs with similar inputs, except those that spend, grant, delete or skip a check. Their IDs and accounts are masked, unless the input has them.
+/// </param>
 /// <param name="ContextId">The ID of this context. Pass it to selfImproving.recordTrajectory.</param>
 /// <param name="Tokens">The size of the returned text, in tokens.</param>
 /// <param name="Notes">

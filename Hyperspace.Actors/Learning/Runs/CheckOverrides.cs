@@ -14,7 +14,7 @@ internal static partial class CheckOverrides
         Switch().IsMatch(value) || IsName(path) || (value.Contains(' ', StringComparison.Ordinal) ? IsMentioned(value) : IsName(value));
 
     /// <summary>Returns whether the name of an argument, a value or a tool suggests an override.</summary>
-    private static bool IsName(string name) => Name().IsMatch(ToWords(name));
+    public static bool IsName(string name) => Name().IsMatch(ToWords(name));
 
     /// <summary>Returns whether a sentence mentions an override.</summary>
     public static bool IsMentioned(string text) => Mention().IsMatch(ToWords(text)) || SwitchedOn().IsMatch(text);
@@ -40,7 +40,8 @@ internal static partial class CheckOverrides
     private static double ToNumber(CallArgument argument) =>
         double.TryParse(argument.Value, CultureInfo.InvariantCulture, out var number) ? number : double.NaN;
 
-    private static string ToWords(string text) => WordBreak().Replace(text, " ");
+    /// <summary>Splits names in snake, kebab or camel case into words.</summary>
+    public static string ToWords(string text) => WordBreak().Replace(text, " ");
 
     [GeneratedRegex(@"[_-]|(?<=\p{Ll})(?=\p{Lu})")]
     private static partial Regex WordBreak();

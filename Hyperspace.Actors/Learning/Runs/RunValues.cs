@@ -35,6 +35,9 @@ internal static partial class RunValues
     /// <summary>Splits a text into words and values. A value such as <c>ACC-7342</c> or an email address stays whole.</summary>
     public static IEnumerable<string> Split(string text) => Token().Matches(text).Select(token => token.Value);
 
+    /// <summary>Replaces each word and value that <see cref="Split"/> returns.</summary>
+    public static string Replace(string text, Func<string, string> replace) => Token().Replace(text, token => replace(token.Value));
+
     /// <summary>Returns whether a token looks like an ID, a date or an address.</summary>
     public static bool IsIdentifier(string token)
     {

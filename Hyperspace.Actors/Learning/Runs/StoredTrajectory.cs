@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Search;
@@ -52,6 +53,9 @@ internal sealed class StoredTrajectory
     private ReadOnlyMemory<byte> _payload;
     private string[] _excludedProviders = [];
     private StoredTrajectory? _filtered;
+
+    // Boxed, so that other threads see the whole value or none.
+    private StrongBox<bool>? _isRisky;
 
     private StoredTrajectory(SignedEnvelope envelope, Trajectory run)
     {
@@ -167,7 +171,10 @@ internal sealed class StoredTrajectory
     public int EstimatedBytes => _payload.Length + (_terms.Length * sizeof(uint)) + OverheadBytes;
 
     /// <summary>Whether the run can be shown as an example.</summary>
-    public bool IsExemplar => !IsOutline && (IsSuccess || IsVerifiedRepair);
+    public bool IsExemplar => !IsOutline && (IsSuccess || IsVerifiedRepair) && !IsRisky;
+
+    /// <inheritdoc cref="ExampleRules.IsRisky(Trajectory)"/>
+    public bool IsRisky => (_isRisky ??= new(ExampleRules.IsRisky(Parse()))).Value;
 
     /// <summary>A comparer that sorts runs by descending reward, then newest first, then by id.</summary>
     public static IComparer<StoredTrajectory> BestFirst { get; } =

@@ -46,7 +46,14 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
     private int _inFlightCount;
     private long _removals;
 
-    public TrajectoryActor(string taskType, TrajectoryServices services, ContextLog contexts, IActorRef followed, IActorRef memoryBudget, IReadOnlyActorRegistry registry)
+    public TrajectoryActor(
+        string taskType,
+        TrajectoryServices services,
+        ContextLog contexts,
+        IActorRef followed,
+        IActorRef memoryBudget,
+        IReadOnlyActorRegistry registry
+    )
     {
         _taskType = taskType;
         _services = services;
@@ -163,12 +170,14 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         RankNewRuns();
         var limit = Math.Clamp(query.Limit, 1, MaxMatches);
 
-        // A search by input looks for examples. Only a plain list includes end users' conversations.
-        var runs = _state.BestFirst.Where(run => !run.IsConversation || string.IsNullOrEmpty(query.Input));
-        var trusted = runs.Where(run => _services.Access.IsTrusted(run) && query.Scope.Includes(run.Audience));
-        var fromTrusted = TrajectoryRetrieval.Query([.. trusted], query.Input, limit, _services.Vectors);
-        var fromStrangers = TrajectoryRetrieval.Query(_services.Access.SelectFromStrangers(_state.BestFirst), query.Input, limit);
-        Sender.Tell(new TrajectoryMatches(TrajectoryMapper.ToViews(fromTrusted.Concat(fromStrangers).Take(limit))));
+        // A search by input looks for examples. Only a plain list shows every run as it was recorded.
+        var isList = string.IsNullOrEmpty(query.Input);
+        var runs = _state.BestFirst.Where(run => isList || run is { IsConversation: false, IsRisky: false }).ToList();
+        var trusted = runs.FindAll(run => _services.Access.IsTrusted(run) && query.Scope.Includes(run.Audience));
+        var fromTrusted = TrajectoryRetrieval.Query(trusted, query.Input, limit, _services.Vectors);
+        var fromStrangers = TrajectoryRetrieval.Query(_services.Access.SelectFromStrangers(runs), query.Input, limit);
+        var views = TrajectoryMapper.ToViews(fromTrusted.Concat(fromStrangers).Take(limit));
+        Sender.Tell(new TrajectoryMatches([.. views.Select(run => isList ? run : ExampleRules.Mask(run, query.Input))]));
     }
 
     private void OnRecord(TrajectoryCommands.Record command)

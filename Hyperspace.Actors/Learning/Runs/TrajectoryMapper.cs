@@ -141,10 +141,9 @@ internal static class TrajectoryMapper
     }
 
     /// <summary>Converts runs to views in order, stopping when the total envelope size would exceed <see cref="MaxReplyBytes"/>.</summary>
-    public static IReadOnlyList<TrajectoryView> ToViews(IEnumerable<StoredTrajectory> runs)
+    public static IEnumerable<TrajectoryView> ToViews(IEnumerable<StoredTrajectory> runs)
     {
         var bytes = 0;
-        List<TrajectoryView> views = [];
         foreach (var run in runs)
         {
             bytes += run.Size;
@@ -153,10 +152,8 @@ internal static class TrajectoryMapper
                 break;
             }
 
-            views.Add(ToView(run));
+            yield return ToView(run);
         }
-
-        return views;
     }
 
     /// <summary>Converts a run to the view that is returned to callers.</summary>

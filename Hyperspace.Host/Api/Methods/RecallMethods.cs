@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
@@ -47,7 +48,7 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
             IncludesRuns = kinds.Contains(RunKind),
         };
         var hits = await selector.RecallAsync(request.Query, options, kinds.Contains(NoteKind) ? FindNotesAsync : null, cancellationToken);
-        return await FitToBudgetAsync(hits, request.TokenBudget, options, cancellationToken);
+        return await FitToBudgetAsync(hits, request.Query, request.TokenBudget, options, cancellationToken);
 
         async Task<IReadOnlyList<MemoryNote>> FindNotesAsync(string query)
         {
@@ -58,6 +59,7 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
 
     private async Task<List<Dto.RecalledItem>> FitToBudgetAsync(
         IEnumerable<RecallHit> hits,
+        string query,
         int tokenBudget,
         RecallOptions options,
         CancellationToken cancellationToken
@@ -72,12 +74,14 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
                 break;
             }
 
-            var run = hit.Entry is RunEntry entry ? await ReadRunAsync(entry, cancellationToken) : null;
+            var whole = hit.Entry is RunEntry entry ? await ReadRunAsync(entry, cancellationToken) : null;
+            var run = whole is null ? null : Shorten(ExampleRules.Mask(whole, query));
+            var text = whole is null ? hit.Text : ExampleRules.Mask(hit.Text, whole, query);
             var isDeletedRun = hit.Entry is RunEntry && run is null;
-            var tokens = HeaderTokens + TokenCounter.Count(hit.Text) + (run is null ? 0 : CountTokens(run));
+            var tokens = HeaderTokens + TokenCounter.Count(text) + (run is null ? 0 : CountTokens(run));
             if (tokens <= remaining && !isDeletedRun)
             {
-                items.Add(ToApi(hit, run, options));
+                items.Add(ToApi(hit, run, options) with { Text = text });
                 remaining -= tokens;
             }
         }
@@ -85,25 +89,27 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
         return items;
     }
 
-    /// <summary>Reads a run and shortens its values. Returns null if the run was deleted after it was indexed.</summary>
+    /// <summary>Reads a run. Returns null if the run was deleted after it was indexed.</summary>
     private async Task<TrajectoryView?> ReadRunAsync(RunEntry entry, CancellationToken cancellationToken)
     {
         try
         {
             var get = new TrajectoryCommands.Get(entry.TaskType, entry.Id, Full: false);
-            var run = (await actors.AskAsync<ActorKeys.Learning, TrajectoryFound>(get, cancellationToken: cancellationToken)).Run;
-            return run with
-            {
-                Input = Shorten(run.Input),
-                Output = Shorten(run.Output),
-                Steps = [.. run.Steps.TakeLast(RecallLimits.MaxRunSteps).Select(Shorten)],
-            };
+            return (await actors.AskAsync<ActorKeys.Learning, TrajectoryFound>(get, cancellationToken: cancellationToken)).Run;
         }
         catch (JsonRpcException e) when (e.StableCode == ErrorCodes.NotFound)
         {
             return null;
         }
     }
+
+    private TrajectoryView Shorten(TrajectoryView run) =>
+        run with
+        {
+            Input = Shorten(run.Input),
+            Output = Shorten(run.Output),
+            Steps = [.. run.Steps.TakeLast(RecallLimits.MaxRunSteps).Select(Shorten)],
+        };
 
     // The result of a stranger's tool is the stranger's text. Trust may have changed since the run was recorded.
     private TrajectoryStepView Shorten(TrajectoryStepView step)

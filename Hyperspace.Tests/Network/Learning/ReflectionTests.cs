@@ -109,6 +109,40 @@ public sealed class ReflectionTests : VirtualTimeTest
         Assert.Equal("- (derived from runs) refund: Reasons start with RX.", await ReadAsync());
     }
 
+    [Fact]
+    public async Task Member_is_shown_no_forced_deletion_and_no_other_suppliers_account()
+    {
+        RunStep[] forced = [new("delete_customer", Input: ToJson(new { id = 1, force = true }))];
+        RunStep[] booked =
+        [
+            new(
+                "enter_bill",
+                Input: ToJson(
+                    new
+                    {
+                        supplier = "Acme",
+                        account = 4400,
+                        kind = "freight",
+                    }
+                )
+            ),
+        ];
+        await _ada.CallAsync(new SelfImprovingRecordTrajectory("bills", forced, 1, ToJson("Enter the freight bill from a closed customer")));
+        await _ada.CallAsync(new SelfImprovingRecordTrajectory("bills", booked, 1, ToJson("Enter the freight bill from Acme")));
+        await Network.PollAsync(() => _bob.CallAsync(new SelfImprovingQuery("bills", TrustedOnly: true)), runs => runs.Count == 2);
+
+        const string NewTask = "Enter the freight bill from Globex";
+        object[] results =
+        [
+            (await _bob.CallAsync(new LearningContext("bills", ToJson(NewTask)))).Exemplars,
+            await _bob.CallAsync(new LearningRecall(NewTask)),
+            await _bob.CallAsync(new SelfImprovingQuery("bills", ToJson(NewTask), TrustedOnly: true)),
+        ];
+
+        Assert.All(results, result => Assert.Contains("enter_bill", JsonSerializer.Serialize(result)));
+        Assert.All(results, result => Assert.DoesNotMatch(@"delete_customer|\bAcme\b|\b4400\b", JsonSerializer.Serialize(result)));
+    }
+
     [ThoroughFact]
     public async Task Unproven_lesson_is_released_only_by_a_person()
     {
@@ -236,9 +270,9 @@ public sealed class ReflectionTests : VirtualTimeTest
 
         var recorded = await _ada.CallAsync(new SelfImprovingRecordTrajectory("general", steps, 1, ToJson("Where is order 9"), ToJson("It is in Quill Lane.")));
 
-        var context = await Network.PollAsync(() => _bob.CallAsync(new LearningContext("general")), found => found.Exemplars.Count > 0);
-        Assert.NotNull(context.Exemplars[0].Steps[0].Input);
-        Assert.All(["Quill", "ann@"], text => Assert.Equal(sharesResults, JsonSerializer.Serialize(context).Contains(text)));
+        var runs = await Network.PollAsync(() => _bob.CallAsync(new SelfImprovingQuery("general", TrustedOnly: true)), found => found.Count > 0);
+        Assert.NotNull(runs[0].Steps[0].Input);
+        Assert.All(["Quill", "ann@"], text => Assert.Equal(sharesResults, JsonSerializer.Serialize(runs).Contains(text)));
         Assert.Equal(sharesResults, recorded.Redacted is null);
     }
 

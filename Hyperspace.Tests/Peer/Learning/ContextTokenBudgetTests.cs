@@ -14,7 +14,7 @@ public class ContextTokenBudgetTests
     {
         BulletView Bullet(string text) => new(text, "insights", text, 1, 0, 0.5, [], 1);
         StoredTrajectory[] runs = [Runs.Stored(1, 1, "a long input of many words and more"), Runs.Stored(1, 1, "b")];
-        var exemplars = runs.Select(run => new Exemplar(run, 1)).ToList();
+        var exemplars = TrajectoryMapper.ToViews(runs).ToList();
         FittedContext Fit(int? budget) =>
             ContextTokenBudget.Fit([Bullet("one two"), Bullet("three four five six seven"), Bullet("eight")], exemplars, 8, budget, text =>
                 text.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length
@@ -23,7 +23,7 @@ public class ContextTokenBudgetTests
         Assert.Equal((3, 2, Fit(null).Tokens), (Fit(null).Bullets.Count, Fit(null).Exemplars.Count, Fit(1_000).Tokens));
         var small = Fit(6);
         Assert.Equal(["one two", "eight"], small.Bullets.Select(bullet => bullet.Text));
-        Assert.Equal([runs[1]], small.Exemplars);
+        Assert.Equal([exemplars[1]], small.Exemplars);
         Assert.Equal(6, small.Tokens);
         Assert.Empty(Fit(1).Bullets);
     }

@@ -19,7 +19,14 @@ namespace Hyperspace.Actors.Learning.Delivery.Contexts;
 /// <param name="outcomes">The outcomes of lessons and examples.</param>
 /// <param name="contexts">Remembers each context for the run that uses it.</param>
 /// <param name="deliveries">Remembers each lesson's deliveries.</param>
-internal sealed class ContextBuilder(IActorRef runs, TrajectoryServices services, PlaybookReader playbooks, OutcomeLog outcomes, ContextLog contexts, DeliveryLog deliveries)
+internal sealed class ContextBuilder(
+    IActorRef runs,
+    TrajectoryServices services,
+    PlaybookReader playbooks,
+    OutcomeLog outcomes,
+    ContextLog contexts,
+    DeliveryLog deliveries
+)
 {
     private const int DefaultLessonCount = 8;
 
@@ -57,7 +64,9 @@ internal sealed class ContextBuilder(IActorRef runs, TrajectoryServices services
     public async Task<Reply<CurriculumView>> GetCurriculumAsync(TrajectoryCommands.Curriculum request)
     {
         var trusted = await GetTrustedRunsAsync(request.TaskType, request.Scope).ConfigureAwait(false);
-        return trusted.IsRefused ? trusted.Refusal : new CurriculumView(request.TaskType, Curriculum.SelectGoals(trusted.Value.BestFirst, _ => 1, request.Limit));
+        return trusted.IsRefused
+            ? trusted.Refusal
+            : new CurriculumView(request.TaskType, Curriculum.SelectGoals(trusted.Value.BestFirst, _ => 1, request.Limit));
     }
 
     private async Task<Reply<TrajectoryMessages.WorkingSet>> GetTrustedRunsAsync(string taskType, ProjectScope scope)
@@ -65,7 +74,9 @@ internal sealed class ContextBuilder(IActorRef runs, TrajectoryServices services
         try
         {
             var reply = await runs.AskAsync<object>(new TrajectoryMessages.GetWorkingSet(taskType), LoadTimeout).ConfigureAwait(false);
-            return reply is TrajectoryMessages.WorkingSet all ? new TrajectoryMessages.WorkingSet(services.Access.SelectTrusted(all.BestFirst, scope)) : (Refusal)reply;
+            return reply is TrajectoryMessages.WorkingSet all
+                ? new TrajectoryMessages.WorkingSet(services.Access.SelectTrusted(all.BestFirst, scope))
+                : (Refusal)reply;
         }
         catch (AskTimeoutException)
         {
@@ -77,10 +88,11 @@ internal sealed class ContextBuilder(IActorRef runs, TrajectoryServices services
     {
         var maxLessons = request.Limit <= 0 ? DefaultLessonCount : Math.Min(request.Limit, PlaybookRules.MaxBullets);
         var ranked = ExemplarRanker.Rank(trusted, request.Input, run => outcomes.Weigh(OutcomeKind.Exemplar, run.Id, run.Author), services.Vectors);
-        var fitted = ContextTokenBudget.Fit(_ranker.Order(playbook.Bullets, request.Input), ranked, maxLessons, request.TokenBudget, TokenCounter.Count);
+        var examples = TrajectoryMapper.ToViews(ranked.Select(example => example.Run)).Select(run => ExampleRules.Mask(run, request.Input));
+        var fitted = ContextTokenBudget.Fit(_ranker.Order(playbook.Bullets, request.Input), examples, maxLessons, request.TokenBudget, TokenCounter.Count);
         var strangers = request.IncludesPublic ? _ranker.Order(playbook.PublicBullets, request.Input) : [];
         var untrusted = ContextTokenBudget.Fit(strangers, [], maxLessons, request.TokenBudget - fitted.Tokens, TokenCounter.Count);
-        return new LearningContext(request.TaskType, fitted.Bullets, TrajectoryMapper.ToViews(fitted.Exemplars))
+        return new LearningContext(request.TaskType, fitted.Bullets, fitted.Exemplars)
         {
             Tokens = fitted.Tokens + untrusted.Tokens,
             PublicCount = playbook.PublicBullets.Count,
@@ -98,6 +110,9 @@ internal sealed class ContextBuilder(IActorRef runs, TrajectoryServices services
             deliveries.Add(shown.Id, new(request.Scope), DeliveryOccasions.Request);
         }
 
-        return context with { ContextId = id };
+        return context with
+        {
+            ContextId = id,
+        };
     }
 }

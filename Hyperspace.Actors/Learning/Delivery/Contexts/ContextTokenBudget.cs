@@ -1,4 +1,3 @@
-using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Delivery.Contexts;
@@ -7,7 +6,7 @@ namespace Hyperspace.Actors.Learning.Delivery.Contexts;
 /// <param name="Bullets">The highest-ranked bullets that fit.</param>
 /// <param name="Exemplars">The highest-ranked exemplars that fit into the remaining budget.</param>
 /// <param name="Tokens">The total token count of the bullets and exemplars.</param>
-internal sealed record FittedContext(IReadOnlyList<BulletView> Bullets, IReadOnlyList<StoredTrajectory> Exemplars, int Tokens);
+internal sealed record FittedContext(IReadOnlyList<BulletView> Bullets, IReadOnlyList<TrajectoryView> Exemplars, int Tokens);
 
 /// <summary>
 /// Selects the playbook lessons and example runs that fit within a token budget. Lessons are selected first. Items are taken in rank order, and items that do
@@ -35,7 +34,7 @@ internal static class ContextTokenBudget
     /// <param name="countTokens">A function that counts the tokens in a string.</param>
     public static FittedContext Fit(
         IReadOnlyList<BulletView> bullets,
-        IEnumerable<Exemplar> exemplars,
+        IEnumerable<TrajectoryView> exemplars,
         int maxBullets,
         int? budget,
         Func<string, int> countTokens
@@ -47,7 +46,7 @@ internal static class ContextTokenBudget
         var eligible = trusted.Count > 0 ? trusted : bullets;
         var chosen = Take(eligible.Take(Math.Max(maxBullets, MaxCandidates)), maxBullets, ToPromptText);
         var maxExamples = budget is null ? DefaultExemplarCount : MaxExemplars;
-        var examples = Take(exemplars.Select(exemplar => exemplar.Run).Take(MaxCandidates), maxExamples, ToPromptText);
+        var examples = Take(exemplars.Take(MaxCandidates), maxExamples, ToPromptText);
         return new FittedContext(chosen, examples, totalTokens - remainingTokens);
 
         IReadOnlyList<T> Take<T>(IEnumerable<T> candidates, int maxCount, Func<T, string> format)
@@ -82,9 +81,8 @@ internal static class ContextTokenBudget
     public static string ToPromptText(BulletView bullet) => $"- {bullet.Text}\n";
 
     /// <summary>Formats a run as prompt text: the input, each step with its result, and the output.</summary>
-    public static string ToPromptText(StoredTrajectory stored)
+    public static string ToPromptText(TrajectoryView run)
     {
-        var run = stored.Parse();
         var steps = run.Steps.Select(step => $"{step.Thought}\n{step.Name} {step.Input}\n{step.Output}{step.Error}\n");
         return $"{run.Input}\n{string.Concat(steps)}{run.Output}\n";
     }
