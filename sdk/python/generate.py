@@ -162,7 +162,8 @@ def split_input_records(document: Dict[str, Any]) -> None:
     """Add a NAMEInput copy of each record used in both parameters and results. Inputs are dicts, while results have attributes."""
     schemas = document["components"]["schemas"]
     outputs = records_in(document, (method["result"] for method in document["methods"]))
-    both = [name for name in input_records(document) if name in outputs]
+    inputs = input_records(document)
+    both = [name for name in inputs if name in outputs]
 
     def renamed(part: Any) -> Any:
         text = json.dumps(part)
@@ -172,7 +173,7 @@ def split_input_records(document: Dict[str, Any]) -> None:
 
     for method in document["methods"]:
         method["params"] = renamed(method["params"])
-    schemas.update({f"{name}Input": renamed(schemas[name]) for name in both})
+    schemas.update({f"{name}Input" if name in both else name: renamed(schemas[name]) for name in inputs})
 
 
 def api(document: Dict[str, Any]) -> str:
