@@ -14,6 +14,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Usage">The agent's total usage so far, and its limits. If omitted, no budget applies.</param>
 /// <param name="User">The end user's ID in the application, by which runs.erase finds the run. Only its hash is stored.</param>
 /// <param name="Conversation">An ID that is equal for all runs of one conversation, such as a hash of its first message. The default is the task.</param>
+/// <param name="Parameters">The comma-separated parameter names of each own tool. A derived lesson skips an unrelated tool of the same name.</param>
 [Method("agent.step", Allow.Agent, ResultText.Trusted)]
 public sealed record AgentStep(
     string TaskType = "general",
@@ -23,7 +24,8 @@ public sealed record AgentStep(
     EndedRun? Run = null,
     AgentUsage? Usage = null,
     [MaxLength(256)] string? User = null,
-    [MaxLength(256)] string? Conversation = null
+    [MaxLength(256)] string? Conversation = null,
+    [MaxLength(4096)] IReadOnlyDictionary<string, string>? Parameters = null
 ) : IRequest<AgentGuidance>;
 
 /// <summary>Returns the tools of the project's circle for an agent to offer to its model. Each name is unique, and valid as a model's function name.</summary>
@@ -59,7 +61,7 @@ public sealed record LessonExposure(
 /// <param name="Name">The tool's name, or its ID for a tool of the network.</param>
 /// <param name="Input">The arguments, as JSON text.</param>
 /// <param name="Output">The result, or the error if the call failed.</param>
-/// <param name="Ok">Whether the call succeeded. A result that is a JSON object with an "error", or with "isError": true, also counts as a failure.</param>
+/// <param name="Ok">Whether the call succeeded. A result that is a JSON object with an "error", "isError": true or "success": false is a failure too.</param>
 public sealed record AgentCall(
     [MaxLength(256)] string Name,
     [MaxLength(RunStep.MaxTextLength)] string? Input = null,

@@ -12,6 +12,9 @@ public sealed record AdapterRun(string Model, IReadOnlyList<string> Tools)
 
     /// <summary>An ID that is equal for all runs of one conversation, or null.</summary>
     public string? Conversation { get; init; }
+
+    /// <summary>The <see cref="ToolSignature"/> of each tool whose parameters are known, or null.</summary>
+    public IReadOnlyDictionary<string, string>? Signatures { get; init; }
 }
 
 /// <summary>A message for the actor that draws lessons from this peer's runs.</summary>

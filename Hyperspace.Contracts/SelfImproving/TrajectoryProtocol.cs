@@ -409,7 +409,10 @@ public sealed record BulletEvidence
 
 /// <summary>A network tool that a lesson is about.</summary>
 /// <param name="Id">The tool ID.</param>
-/// <param name="DefinitionHash">A hash of the tool's description and input schema when the lesson was written, or empty if the tool was unknown.</param>
+/// <param name="DefinitionHash">
+/// A hash of the tool's description and input schema when the lesson was written, the <see cref="ToolSignature"/> of an agent's own tool, or empty if the tool
+/// was unknown.
+/// </param>
 public sealed record LessonTool(string Id, string DefinitionHash);
 
 /// <summary>One person's latest rating of a lesson. One of the two numbers is 1, and the other is 0.</summary>

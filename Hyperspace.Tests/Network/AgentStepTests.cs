@@ -106,6 +106,57 @@ public sealed class AgentStepTests : VirtualTimeTest
         Assert.Equal([false, false, true, true, true, true], run.Calls.Select(call => call.Ok));
     }
 
+    [Theory]
+    [InlineData("""{"success":false,"error":"no such column: total"}""", true, "no such column: total")]
+    [InlineData("""{"success":false,"message":"No stock.","allowed":[1,2]}""", true, """No stock.; "allowed": [1,2]""")]
+    [InlineData("""{"error":{"message":"No stock."}}""", true, "No stock.")]
+    [InlineData("""{"content":[{"type":"text","text":"{\"success\":false,\"error\":\"No table.\"}"}],"isError":true}""", true, "No table.")]
+    [InlineData("""{"success":false,"error":"No table.","code":"E1"}""", false, "No table.; \"code\": \"E1\"")]
+    public async Task Error_in_a_json_result_is_recorded_with_its_reason_first(string output, bool isOk, string error)
+    {
+        var peer = await Network.StartAsync("peer");
+
+        await peer.CallAsync(new AgentStep(Run: new([new("order", Output: output, Ok: isOk)])));
+
+        var call = Assert.Single(Assert.Single(await peer.CallAsync(new RunsList())).Calls);
+        Assert.Equal((false, error), (call.Ok, call.Output));
+    }
+
+    [Fact]
+    public async Task Derived_lesson_skips_an_unrelated_tool_of_the_same_name()
+    {
+        var peer = await Network.StartAsync("peer");
+        static AgentStep Offer(string parameters) => new(Tools: ["search"], Parameters: new Dictionary<string, string> { ["search"] = parameters });
+        foreach (var task in new[] { "Find the red shoes.", "Which lamps are cheap?" })
+        {
+            await peer.CallAsync(Offer("query,index") with { Task = task, Run = new([new("search", "{}", "The index is missing.", Ok: false)]) });
+        }
+
+        await Network.PollAsync(() => peer.CallAsync(Offer("index,query")), step => step.Instructions.Contains("index is missing"));
+
+        Assert.Contains("index is missing", (await peer.CallAsync(Offer("query,index,limit"))).Instructions);
+        Assert.Empty((await peer.CallAsync(Offer("query,language"))).Instructions);
+    }
+
+    [Fact]
+    public async Task Task_chooses_among_the_lessons_of_thirty_tools()
+    {
+        var peer = await Network.StartAsync("peer");
+        var subjects = "invoice parcel coupon review ticket wishlist warranty address payment catalog".Split(' ');
+        List<string> tools = [.. from verb in "create find delete".Split(' ') from subject in subjects select $"{verb}_{subject}"];
+        var padding = string.Concat(Enumerable.Repeat(" Dates have the form 2026-01-31 and amounts are cents.", 4));
+        foreach (var tool in tools)
+        {
+            await peer.CallAsync(new LessonsAdd($"{tool} needs a region.{padding}", Tools: [tool]));
+        }
+
+        Assert.DoesNotContain("delete_catalog", (await peer.CallAsync(new AgentStep(Tools: tools))).Instructions);
+        foreach (var tool in tools)
+        {
+            Assert.Contains(tool, (await peer.CallAsync(new AgentStep(Tools: tools, Task: $"Please {tool.Replace('_', ' ')} number 7."))).Instructions);
+        }
+    }
+
     [Fact]
     public async Task Tool_of_a_stranger_must_be_named_and_a_paid_tool_needs_a_budget()
     {

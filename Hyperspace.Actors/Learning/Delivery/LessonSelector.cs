@@ -124,6 +124,9 @@ public sealed class LessonSelector
 
     private static int CountTokens(LessonEntry entry) => HeaderTokens + TokenCounter.Count(new SelectedLesson(entry).Text);
 
+    private static bool AllFit(IEnumerable<LessonEntry> lessons, DeliveryRule rule) =>
+        lessons.Take(rule.MaxTokens / HeaderTokens).Sum(CountTokens) <= rule.MaxTokens;
+
     private static List<SelectedLesson> Fit(IEnumerable<LessonEntry> lessons, DeliveryRule rule)
     {
         var selected = new List<SelectedLesson>();
@@ -186,7 +189,8 @@ public sealed class LessonSelector
 
     private IEnumerable<LessonEntry> FindForReflection(Occasion.Reflection reflection, LessonReader reader, DeliveryRule rule)
     {
-        var lessons = reflection.Tools.Count > 0 ? reflection.Tools.SelectMany(_index.FindAbout) : FindGeneral(new([], reflection.TaskType));
+        var lessons =
+            reflection.Tools.Count > 0 ? reflection.Tools.SelectMany(tool => FindAbout(tool, reflection.Signatures)) : FindGeneral(reflection.TaskType);
         return Admit(BestFirst(lessons.Where(entry => entry.TaskType == reflection.TaskType)).OrderBy(entry => entry.Lesson.Stage.Kind), reader, rule);
     }
 
@@ -201,24 +205,38 @@ public sealed class LessonSelector
     private IEnumerable<LessonEntry> FindForTools(Occasion.OfferedTools offer, LessonReader reader, DeliveryRule rule)
     {
         // The tools take turns, so that one tool's lessons cannot fill the budget.
-        var lists = offer.Tools.Select(tool => BestFirst(_index.FindAbout(tool))).Append(FindGeneral(offer));
-        var interleaved = lists.SelectMany(list => list.Index()).OrderBy(ranked => ranked.Index);
-        return Admit(interleaved.Select(ranked => ranked.Item), reader, rule);
+        var lists = offer.Tools.Select(tool => FindAbout(tool, offer.Signatures)).Append(FindGeneral(offer.TaskType)).Select(BestFirst);
+        var candidates = lists
+            .SelectMany(list => list.Index())
+            .OrderBy(ranked => ranked.Index)
+            .Select(ranked => ranked.Item)
+            .DistinctBy(entry => entry.Id)
+            .ToList();
+
+        // If all lessons fit, every task receives the same text, which a provider can cache.
+        var lessons = Admit(candidates, reader, rule);
+        if (offer.Task is not { } task || AllFit(lessons, rule))
+        {
+            return lessons;
+        }
+
+        // A conversation's request is at its end.
+        var ids = candidates.Select(entry => entry.Id).ToHashSet();
+        var request = string.Concat(task.TakeLast(MaxTaskLength).SkipWhile(char.IsLowSurrogate));
+        var related = _search.FindSimilar(request, entry => ids.Contains(entry.Id), MaxRelatedLessons);
+        return Admit(related.OfType<LessonEntry>(), reader, rule).Concat(lessons);
     }
+
+    private IEnumerable<LessonEntry> FindAbout(string tool, IReadOnlyDictionary<string, string>? signatures) =>
+        _index
+            .FindAbout(tool)
+            .Where(entry =>
+                !entry.Lesson.Tools.Any(listed => listed.Id == tool && ToolSignature.AreUnrelated(listed.DefinitionHash, signatures?.GetValueOrDefault(tool)))
+            );
 
     /// <summary>Returns the lessons of a task type that are about no particular tool or action.</summary>
-    private IEnumerable<LessonEntry> FindGeneral(Occasion.OfferedTools offer)
-    {
-        var lessons = offer.TaskType is null ? [] : GetAll(offer.TaskType).Where(IsGeneral).ToList();
-        var related =
-            lessons.Count > MaxRelatedLessons && offer.Task is { } task
-                ? _search.FindSimilar(Truncation.ToLength(task, MaxTaskLength), IsGeneral, MaxRelatedLessons)
-                : [];
-        return related.OfType<LessonEntry>().Concat(BestFirst(lessons));
-
-        bool IsGeneral(LessonEntry entry) =>
-            entry.TaskType == offer.TaskType && entry.Lesson is { Tools.Count: 0, Before.Count: 0, Section: not PlaybookSections.Feedback };
-    }
+    private IEnumerable<LessonEntry> FindGeneral(string? taskType) =>
+        taskType is null ? [] : GetAll(taskType).Where(entry => entry.Lesson is { Tools.Count: 0, Before.Count: 0, Section: not PlaybookSections.Feedback });
 
     private async Task<IEnumerable<LessonEntry>> FindOpeningAsync(string? task, LessonReader reader, DeliveryRule rule)
     {
@@ -232,7 +250,7 @@ public sealed class LessonSelector
         var stored = GetAll()
             .Where(entry => entry.Lesson.Project is { } project && (entry.Lesson.Origins.Count > 0 || reader.Scope.IsInProject(project)))
             .ToList();
-        var allFit = Admit(stored, reader, rule).Take(rule.MaxTokens / HeaderTokens).Sum(CountTokens) <= rule.MaxTokens;
+        var allFit = AllFit(Admit(stored, reader, rule), rule);
         return Admit(ranking.Order(stored), reader, rule).Where(entry => allFit || ranking.DeservesPlace(entry.Lesson));
     }
 }

@@ -40,8 +40,14 @@ public abstract record Occasion
     /// <summary>A model is offered tools. Selects the lessons about them, then those of the task type. It uses only indexes, and no embedding.</summary>
     /// <param name="Tools">The tools' names, or the IDs of network tools.</param>
     /// <param name="TaskType">The normalized task type, or null to select only by the tools.</param>
-    /// <param name="Task">The task, whose words choose among the task type's lessons if there are many.</param>
-    public sealed record OfferedTools(IReadOnlyList<string> Tools, string? TaskType = null, string? Task = null) : Occasion;
+    /// <param name="Task">The task, whose words choose among the lessons if not all of them fit.</param>
+    /// <param name="Signatures">The signature of each tool whose parameters are known.</param>
+    public sealed record OfferedTools(
+        IReadOnlyList<string> Tools,
+        string? TaskType = null,
+        string? Task = null,
+        IReadOnlyDictionary<string, string>? Signatures = null
+    ) : Occasion;
 
     /// <summary>An MCP client finds or calls a network tool. Selects the lessons that declare the tool.</summary>
     /// <param name="Id">The tool's ID.</param>
@@ -58,7 +64,7 @@ public abstract record Occasion
     public sealed record Run(string TaskType) : Occasion;
 
     /// <summary>The reflector draws lessons about some tools, or about none. Selects a task type's lessons in all stages, so that it repeats none.</summary>
-    public sealed record Reflection(string TaskType, IReadOnlyList<string> Tools) : Occasion;
+    public sealed record Reflection(string TaskType, IReadOnlyList<string> Tools, IReadOnlyDictionary<string, string>? Signatures = null) : Occasion;
 
     /// <summary>An agent or a person searches.</summary>
     public sealed record Recall(string Query, string? TaskType = null) : Occasion;

@@ -15,6 +15,9 @@ public sealed record DerivedLesson(string Tool, string Text, string? Replaces = 
     /// <summary>A hash of each error that the lesson is about.</summary>
     internal IReadOnlyList<string> Causes { get; init; } = [];
 
+    /// <summary>The tool's signature, or an empty string if it is unknown.</summary>
+    internal string Signature { get; init; } = "";
+
     /// <summary>Returns whether another lesson has the same content. The causes follow from it.</summary>
     public bool Equals(DerivedLesson? other) => other is not null && (Tool, Text, Replaces, Hold) == (other.Tool, other.Text, other.Replaces, other.Hold);
 

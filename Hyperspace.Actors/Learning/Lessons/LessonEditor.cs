@@ -143,7 +143,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     {
         var (tool, text, replaces, hold) = command.Lesson;
         var name = ReflectedCall.GetName(tool);
-        var lesson = CreateLesson(text.Contains(name, StringComparison.Ordinal) ? text : $"{name}: {text}", command.Topic.Project, [new() { Id = tool }]);
+        var subject = new BulletTool { Id = tool, DefinitionHash = command.Lesson.Signature };
+        var lesson = CreateLesson(text.Contains(name, StringComparison.Ordinal) ? text : $"{name}: {text}", command.Topic.Project, [subject]);
         lesson.Section = command.Section;
         lesson.HeldReason = hold ?? "";
         lesson.Causes.AddRange(command.Lesson.Causes.Take(PlaybookRules.MaxSources));

@@ -31,7 +31,10 @@ internal sealed class FailureReflector(LessonSelector selector, LessonWriter wri
 
         var audience = access.GetReflectionAudience(command);
         var topic = new ReflectionTopic(command.TaskType, audience, LearningAccess.GetProject(command.Scope, audience));
-        var recent = new RecentRun(recorded.Id, topic, command.Scope with { Origin = TextOrigin.Agent }, command.Adapter?.Model, run);
+        var recent = new RecentRun(recorded.Id, topic, command.Scope with { Origin = TextOrigin.Agent }, command.Adapter?.Model, run)
+        {
+            Signatures = command.Adapter?.Signatures,
+        };
         var facts = _state.Add(recent);
         return () => SaveFactsAsync(recent, facts);
     }
@@ -81,7 +84,7 @@ internal sealed class FailureReflector(LessonSelector selector, LessonWriter wri
         var commands =
             from lesson in curated.Lessons
             let source = runs.MaxBy(recent => recent.Run.Failures.Any(failure => failure.Call.Tool == lesson.Tool))!
-            select new PlaybookMessages.Derive(source.Topic, PlaybookSections.Reflections, lesson, source.Id, source.Scope);
+            select source.Derive(PlaybookSections.Reflections, lesson);
         return await writer.SaveAllAsync(commands, curated.Rejected).ConfigureAwait(false) with { IsUnreadable = curated.IsUnreadable };
     }
 
@@ -96,7 +99,7 @@ internal sealed class FailureReflector(LessonSelector selector, LessonWriter wri
             if (known.Count - same.Count < ReflectionLimits.MaxFactsPerTool && same.TrueForAll(lesson => fact.Completes(lesson.Text)))
             {
                 var lesson = new DerivedLesson(fact.Tool, fact.Text, same.FirstOrDefault()?.Id) { Causes = [fact.Cause] };
-                var derive = new PlaybookMessages.Derive(source.Topic, PlaybookSections.Observations, lesson, source.Id, source.Scope);
+                var derive = source.Derive(PlaybookSections.Observations, lesson);
                 if ((await writer.SaveAsync(derive).ConfigureAwait(false)).Refusal is { Code: not ErrorCodes.Conflict } refusal)
                 {
                     refusals.Add(refusal);
@@ -110,7 +113,7 @@ internal sealed class FailureReflector(LessonSelector selector, LessonWriter wri
     private async Task<List<BulletView>> FindLessonsAsync(RecentRun source, List<string> tools)
     {
         var reader = new LessonReader(source.Scope) { AnswersTo = source.Topic.Audience };
-        var selected = await selector.SelectAsync(reader, new Occasion.Reflection(source.Topic.TaskType, tools)).ConfigureAwait(false);
+        var selected = await selector.SelectAsync(reader, new Occasion.Reflection(source.Topic.TaskType, tools, source.Signatures)).ConfigureAwait(false);
         return [.. selected.Select(lesson => lesson.Lesson)];
     }
 }

@@ -9,6 +9,13 @@ internal sealed record RecentRun(string Id, ReflectionTopic Topic, ProjectScope 
     /// <summary>Whether the run has a failure that no model has reflected on often enough.</summary>
     public bool IsNew { get; init; }
 
+    /// <summary>The signatures of the agent's tools, or null.</summary>
+    public IReadOnlyDictionary<string, string>? Signatures { get; init; }
+
+    /// <summary>Returns the command that saves a lesson about one of the run's tools.</summary>
+    public PlaybookMessages.Derive Derive(string section, DerivedLesson lesson) =>
+        new(Topic, section, lesson with { Signature = Signatures?.GetValueOrDefault(lesson.Tool) ?? "" }, Id, Scope);
+
     /// <summary>Whether the model's answer about the run was unreadable. Recording the run again then asks again.</summary>
     public bool IsUnanswered { get; init; }
 }

@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using System.Text.Json;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Lessons;
@@ -32,7 +31,7 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
 
     private static TrajectoryStepView ToStep(Dto.AgentCall call)
     {
-        var error = call.Ok ? FindReturnedError(call.Output) : call.Output ?? "";
+        var error = ReturnedError.Find(call.Output, call.Ok);
         var output = error is null ? call.Output : null;
         return new TrajectoryStepView(
             Kind: StepKinds.Tool,
@@ -47,28 +46,8 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
         );
     }
 
-    // Frameworks count an error that a tool returns as a success.
-    private static string? FindReturnedError(string? output)
-    {
-        if (ApiResults.ToJsonElement(output) is not { ValueKind: JsonValueKind.Object } result)
-        {
-            return null;
-        }
-
-        if (result.TryGetProperty("isError", out var isError) && isError.ValueKind == JsonValueKind.True)
-        {
-            return output;
-        }
-
-        result.TryGetProperty("error", out var error);
-        return error.ValueKind switch
-        {
-            JsonValueKind.String when error.ValueEquals("") => null,
-            JsonValueKind.String when result.GetPropertyCount() == 1 => error.GetString(),
-            JsonValueKind.String or JsonValueKind.Object or JsonValueKind.True => output,
-            _ => null,
-        };
-    }
+    private static Dictionary<string, string>? GetSignatures(Dto.AgentStep request) =>
+        request.Parameters?.ToDictionary(tool => tool.Key, tool => ToolSignature.Create($"{tool.Value}".Split(',', StringSplitOptions.RemoveEmptyEntries)));
 
     private static Dto.AgentGuidance Warn(Dto.AgentGuidance guidance, string? warning) =>
         warning is null ? guidance : guidance with { Warnings = [.. guidance.Warnings, warning] };
@@ -160,7 +139,8 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
         // Every untagged lesson has the default type, including a team's internal notes, which an agent could repeat to a customer.
         var taskType = request.TaskType == TaskTypes.Default ? null : request.TaskType;
         var reader = new LessonReader(actors.Scope);
-        var advice = await selector.SelectAsync(reader, new Occasion.OfferedTools(tools, taskType, request.Task), cancellationToken);
+        var offer = new Occasion.OfferedTools(tools, taskType, request.Task, GetSignatures(request));
+        var advice = await selector.SelectAsync(reader, offer, cancellationToken);
         foreach (var lesson in advice)
         {
             outcomes.RecordDelivery(lesson.Entry.Id, new ObservedSession(reader.Scope, ""), DeliveryOccasions.Opening, TokenCounter.Count(lesson.Text));
@@ -189,7 +169,12 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
         {
             Scope = actors.Scope,
             IsUnrated = true,
-            Adapter = new AdapterRun(request.Model, request.Tools ?? []) { User = request.User, Conversation = request.Conversation },
+            Adapter = new AdapterRun(request.Model, request.Tools ?? [])
+            {
+                User = request.User,
+                Conversation = request.Conversation,
+                Signatures = GetSignatures(request),
+            },
             Exposure = run.Exposure is { } seen ? new(seen.Lessons, seen.HeldOut, seen.Share) : null,
         };
 

@@ -12,19 +12,17 @@ Amount = Union[int, float, str, Decimal]
 """An amount of money with at most 6 decimal places."""
 
 
-class _AgentCallRequired(TypedDict):
-    name: str
-
-
-class AgentCall(_AgentCallRequired, total=False):
+class AgentCall(Record):
     """A completed tool call of an agent."""
 
-    input: str
+    name: str
+    """The tool's name, or its ID for a tool of the network."""
+    input: Optional[str]
     """The arguments, as JSON text."""
-    output: str
+    output: Optional[str]
     """The result, or the error if the call failed."""
-    ok: bool
-    """Whether the call succeeded. A result that is a JSON object with an "error", or with "is_error": true, also counts as a failure."""
+    ok: Optional[bool]
+    """Whether the call succeeded. A result that is a JSON object with an "error", "is_error": true or "success": false is a failure too."""
 
 
 class _AgentUsageRequired(TypedDict):
@@ -57,7 +55,7 @@ class BudgetTerms(Record):
 
 
 class _EndedRunRequired(TypedDict):
-    calls: Sequence[Union[AgentCall, Record]]
+    calls: Sequence[Union[AgentCallInput, Record]]
 
 
 class EndedRun(_EndedRunRequired, total=False):
@@ -67,7 +65,7 @@ class EndedRun(_EndedRunRequired, total=False):
     """The agent's answer. Omit it if the run was aborted."""
     id: str
     """An unguessable ID, such as a random UUID. Recording it again changes nothing. By default, the peer chooses one."""
-    exposure: Union[LessonExposure, Record]
+    exposure: Union[LessonExposureInput, Record]
     """The exposure that agent.step returned with the run's lessons."""
 
 
@@ -82,16 +80,14 @@ class JudgedResult(_JudgedResultRequired, total=False):
     """The search query that produced the result."""
 
 
-class _LessonExposureRequired(TypedDict):
-    lessons: Sequence[str]
-
-
-class LessonExposure(_LessonExposureRequired, total=False):
+class LessonExposure(Record):
     """The lessons that one run received."""
 
-    heldOut: bool
+    lessons: List[str]
+    """The lessons' IDs."""
+    held_out: Optional[bool]
     """Whether the run received no lessons from feedback, so that their effect can be measured."""
-    share: float
+    share: Optional[float]
     """The probability with which the run was held out, or 0 if it is not part of the comparison."""
 
 
@@ -2833,27 +2829,31 @@ class TaskPlanInput(_TaskPlanInputRequired, total=False):
 
 
 
-class AgentCallInput(Record):
+class _AgentCallInputRequired(TypedDict):
+    name: str
+
+
+class AgentCallInput(_AgentCallInputRequired, total=False):
     """A completed tool call of an agent."""
 
-    name: str
-    """The tool's name, or its ID for a tool of the network."""
-    input: Optional[str]
+    input: str
     """The arguments, as JSON text."""
-    output: Optional[str]
+    output: str
     """The result, or the error if the call failed."""
-    ok: Optional[bool]
-    """Whether the call succeeded. A result that is a JSON object with an "error", or with "is_error": true, also counts as a failure."""
+    ok: bool
+    """Whether the call succeeded. A result that is a JSON object with an "error", "is_error": true or "success": false is a failure too."""
 
 
-class LessonExposureInput(Record):
+class _LessonExposureInputRequired(TypedDict):
+    lessons: Sequence[str]
+
+
+class LessonExposureInput(_LessonExposureInputRequired, total=False):
     """The lessons that one run received."""
 
-    lessons: List[str]
-    """The lessons' IDs."""
-    held_out: Optional[bool]
+    heldOut: bool
     """Whether the run received no lessons from feedback, so that their effect can be measured."""
-    share: Optional[float]
+    share: float
     """The probability with which the run was held out, or 0 if it is not part of the comparison."""
 
 

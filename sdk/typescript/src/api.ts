@@ -603,6 +603,8 @@ export interface AgentStepParams {
   user?: string | null | undefined
   /** An ID that is equal for all runs of one conversation, such as a hash of its first message. The default is the task. */
   conversation?: string | null | undefined
+  /** The comma-separated parameter names of each own tool. A derived lesson skips an unrelated tool of the same name. */
+  parameters?: Record<string, string> | null | undefined
 }
 
 /** The parameters of agent.tools. */
@@ -2067,7 +2069,7 @@ export interface AgentCall {
   input?: string | null | undefined
   /** The result, or the error if the call failed. */
   output?: string | null | undefined
-  /** Whether the call succeeded. A result that is a JSON object with an "error", or with "isError": true, also counts as a failure. Default: true. */
+  /** Whether the call succeeded. A result that is a JSON object with an "error", "isError": true or "success": false is a failure too. Default: true. */
   ok?: boolean | null | undefined
 }
 

@@ -35,6 +35,7 @@ class AgentMethods(Methods):
         usage: Optional[Union[api.AgentUsage, Record]] = None,
         user: Optional[str] = None,
         conversation: Optional[str] = None,
+        parameters: Optional[Mapping[str, str]] = None,
     ) -> api.AgentGuidance:
         """Attaches an agent that has its own model and tools. Before a model call, pass the offered tools to get their lessons as text.
         When a run ends, pass it to record it. Pass the usage with any call to get a budget verdict. Runs stay on this peer, and only
@@ -50,6 +51,7 @@ class AgentMethods(Methods):
         user: The end user's ID in the application, by which runs.erase finds the run. Only its hash is stored.
         conversation: An ID that is equal for all runs of one conversation, such as a hash of its first message. The default is the
             task.
+        parameters: The comma-separated parameter names of each own tool. A derived lesson skips an unrelated tool of the same name.
         """
         params = {
             "taskType": task_type,
@@ -60,6 +62,7 @@ class AgentMethods(Methods):
             "usage": usage,
             "user": user,
             "conversation": conversation,
+            "parameters": parameters,
         }
         return self._caller.call("agent.step", params, api.AgentGuidance)
 
