@@ -1,27 +1,12 @@
 using System.Text.Json;
-using Hyperspace.Client.Api;
 using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Client.Agents;
 
 /// <summary>Reads an agent's run from the messages of its conversation.</summary>
-internal sealed class ChatTranscript(IReadOnlyList<ChatMessage> messages)
+internal static class ChatTranscript
 {
-    private const int MaxCalls = 1000;
-    private const int MaxTextLength = 15_000;
-    private const int MaxRunLength = 500_000;
     private static readonly JsonSerializerOptions JsonOptions = new(AIJsonUtilities.DefaultOptions) { WriteIndented = false };
-
-    private readonly List<AIContent> _current =
-    [
-        .. messages.Reverse().TakeWhile(message => !IsFromUser(message)).Reverse().SelectMany(message => message.Contents),
-    ];
-
-    /// <summary>All messages of the user.</summary>
-    public string UserText { get; } = string.Join('\n', messages.Where(IsFromUser).Select(message => message.Text));
-
-    /// <summary>The ID of the last tool call if no result follows it, or else null.</summary>
-    public string? PendingCallId => (_current.FindLast(content => content is FunctionCallContent or FunctionResultContent) as FunctionCallContent)?.CallId;
 
     /// <summary>Returns the number of characters in the text, calls and results of some messages.</summary>
     public static long GetLength(IEnumerable<ChatMessage> messages) =>
@@ -38,46 +23,30 @@ internal sealed class ChatTranscript(IReadOnlyList<ChatMessage> messages)
                 }
             );
 
-    public bool HasResult(string? callId) => _current.Exists(content => content is FunctionResultContent result && result.CallId == callId);
+    public static List<string> ReadUserMessages(IEnumerable<ChatMessage> messages) => [.. messages.Where(IsFromUser).Select(message => message.Text)];
 
-    public ChatTranscript Append(IEnumerable<ChatMessage> more) => new([.. messages, .. more]);
-
-    /// <summary>Returns the run since the user's last message, shortened to fit into a request.</summary>
-    public EndedRun ToRun(string? answer, Func<string, string> getToolId, Action<string> warn)
+    /// <summary>Returns the calls since the user's last message. A call without a result is pending, and a result without a call has no name.</summary>
+    public static List<ToolCall> ReadCalls(IEnumerable<ChatMessage> messages)
     {
-        var calls = ReadCalls().ToList();
-        if (calls.Count > MaxCalls)
+        List<ToolCall> calls = [];
+        foreach (var content in messages.Reverse().TakeWhile(message => !IsFromUser(message)).Reverse().SelectMany(message => message.Contents))
         {
-            warn($"Only the last {MaxCalls} calls of a run are recorded.");
-            calls = calls[^MaxCalls..];
+            if (content is FunctionCallContent request)
+            {
+                calls.Add(new(request.CallId, request.Name, ToText(request.Arguments ?? new Dictionary<string, object?>())));
+            }
+            else if (content is FunctionResultContent result)
+            {
+                var call = calls.FindLast(call => call.Id == result.CallId && call.Status == CallStatus.Pending) ?? new(result.CallId, "", "");
+                calls.Remove(call);
+                calls.Add(WithResult(call, result));
+            }
         }
 
-        var maxLength = Math.Min(MaxTextLength, MaxRunLength / Math.Max(1, 2 * calls.Count));
-        calls = calls.ConvertAll(call => new AgentCall(
-            getToolId(call.Name),
-            Shorten(call.Input, warn, maxLength),
-            Shorten(call.Output, warn, maxLength),
-            call.Ok
-        ));
-        return new(calls, Shorten(answer, warn));
+        return calls;
     }
 
-    /// <summary>Truncates a long text, with a warning.</summary>
-    public static string? Shorten(string? text, Action<string> warn, int maxLength = MaxTextLength)
-    {
-        if (text is null || text.Length <= maxLength)
-        {
-            return text;
-        }
-
-        warn("A long text was shortened in the recorded run. The model received all of it.");
-        var length = maxLength > 0 && char.IsHighSurrogate(text[maxLength - 1]) ? maxLength - 1 : maxLength;
-        return $"{text[..length]}\n[truncated: {text.Length - length} more characters]";
-    }
-
-    private static bool IsFromUser(ChatMessage message) => message.Role == ChatRole.User;
-
-    private static string ToText(object? value)
+    public static string ToText(object? value)
     {
         try
         {
@@ -90,22 +59,20 @@ internal sealed class ChatTranscript(IReadOnlyList<ChatMessage> messages)
         }
     }
 
-    private IEnumerable<AgentCall> ReadCalls()
+    private static bool IsFromUser(ChatMessage message) =>
+        message.Role == ChatRole.User && !message.Contents.Any(content => content is ToolApprovalResponseContent);
+
+    private static ToolCall WithResult(ToolCall call, FunctionResultContent result)
     {
-        var requested = new Dictionary<string, FunctionCallContent>();
-        foreach (var content in _current)
+        // By default, the result of a failed call is a fixed text without the cause.
+        if (result.Exception is { } error)
         {
-            if (content is FunctionCallContent request)
-            {
-                requested[request.CallId] = request;
-            }
-            else if (content is FunctionResultContent result && requested.TryGetValue(result.CallId, out var call))
-            {
-                // By default, the result of a failed call is a fixed text without the cause.
-                var input = ToText(call.Arguments);
-                var output = result.Exception?.Message ?? ToText(result.Result);
-                yield return new AgentCall(call.Name, input, output, Ok: result.Exception is null);
-            }
+            return call with { Output = error.Message, Status = CallStatus.Failed };
         }
+
+        // A denial has no flag.
+        var output = ToText(result.Result);
+        var isDenied = output.StartsWith("Tool call invocation", StringComparison.Ordinal) && output.Contains("rejected", StringComparison.Ordinal);
+        return call with { Output = output, Status = isDenied ? CallStatus.Denied : CallStatus.Ok };
     }
 }

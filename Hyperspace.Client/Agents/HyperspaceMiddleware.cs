@@ -4,7 +4,7 @@ using Microsoft.Extensions.AI;
 namespace Hyperspace.Client.Agents;
 
 /// <summary>
-/// Middleware for Microsoft.Extensions.AI and Microsoft Agent Framework that records an agent's runs, adds the lessons about its tools to its instructions,
+/// Middleware for Microsoft.Extensions.AI and Microsoft Agent Framework that records an agent's runs, adds its lessons to its instructions,
 /// and enforces a budget. The only error that it adds to a model call is a <see cref="HyperspaceException"/> with the code BUDGET_EXCEEDED. One instance
 /// serves any number of concurrent runs.
 /// </summary>
@@ -36,16 +36,17 @@ public sealed class HyperspaceMiddleware : IAsyncDisposable
         _runs = new(_peer, _options);
     }
 
-    /// <summary>Returns the ID of the run that produced a response, or null if the response did not pass through the middleware.</summary>
-    public static string? GetRunId(ChatResponse response) =>
-        response
-            .Messages.Select(message => message.AdditionalProperties)
-            .Append(response.AdditionalProperties)
-            .Select(properties => properties?.GetValueOrDefault(LearningChatClient.RunIdKey)?.ToString())
-            .LastOrDefault(id => id is not null);
+    /// <summary>Returns the ID and the lessons of the run that produced a response.</summary>
+    /// <exception cref="ArgumentException">The response did not pass through a middleware.</exception>
+    public static RunInfo GetRun(ChatResponse response) =>
+        LearningChatClient.ReadRun(response)
+        ?? throw new ArgumentException("The response names no run. Pass the response of an agent that has the middleware, or its run ID.", nameof(response));
 
     /// <summary>Returns a model's client with this middleware. Add function invocation on top, so that the budget is checked before every model call.</summary>
     public IChatClient Wrap(IChatClient model) => new LearningChatClient(model, _runs, _peer);
+
+    /// <summary>Returns the same tools, whose results the middleware observes. A model does not receive the results that end a run.</summary>
+    public IList<AITool> WrapTools(params IEnumerable<AITool> tools) => [.. tools.Select(_runs.Log.Wrap)];
 
     /// <summary>Returns the circle's tools. Paid tools are included only with a budget.</summary>
     /// <param name="include">The IDs (PEER/NAME) of further tools, such as a stranger's.</param>
@@ -61,22 +62,22 @@ public sealed class HyperspaceMiddleware : IAsyncDisposable
         return [.. tools.Select(tool => new NetworkFunction(tool, _api, _peer))];
     }
 
-    /// <summary>Rates the run that produced a response, from 0 (failed) to 1 (succeeded).</summary>
-    public void Reward(ChatResponse response, double reward) => Reward(GetRunId(response) ?? "", reward);
+    /// <summary>Rates the run that produced a response.</summary>
+    /// <inheritdoc cref="FeedbackAsync(string, RunRating)" path="/exception"/>
+    public Task<FeedbackReceipt> FeedbackAsync(ChatResponse response, RunRating rating) => FeedbackAsync(GetRun(response).RunId, rating);
 
-    /// <summary>Rates one of the last 1,000 runs, from 0 (failed) to 1 (succeeded). An unknown run causes a warning.</summary>
+    /// <summary>Rates a run, also from another process or at another peer of the circle.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The reward is not from 0 to 1.</exception>
-    public void Reward(string runId, double reward)
-    {
-        ArgumentOutOfRangeException.ThrowIfLessThan(reward, 0);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(reward, 1);
-        _runs.Reward(runId, reward);
-    }
+    /// <exception cref="HyperspaceException">The feedback was not stored.</exception>
+    public Task<FeedbackReceipt> FeedbackAsync(string runId, RunRating rating) =>
+        rating.Reward is >= 0 and <= 1
+            ? _runs.SendFeedbackAsync(runId, rating)
+            : throw new ArgumentOutOfRangeException(nameof(rating), $"The reward must be true, false or a number from 0 to 1, but is {rating.Reward}.");
 
-    /// <summary>Waits until the ended runs are recorded and reflected on.</summary>
-    public Task FlushAsync() => _peer.FlushAsync();
+    /// <summary>Waits until the ended runs are recorded, and the model has answered the peer's reflection prompts.</summary>
+    public Task FlushAsync() => _runs.FlushAsync();
 
-    /// <summary>Records unfinished runs as aborted, and flushes. Dispose the middleware before the models that it wraps.</summary>
+    /// <summary>Records unfinished runs, and flushes. Dispose the middleware before the models that it wraps.</summary>
     public async ValueTask DisposeAsync()
     {
         _runs.EndSuspended((_, _) => true);

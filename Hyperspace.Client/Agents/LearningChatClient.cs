@@ -6,8 +6,20 @@ namespace Hyperspace.Client.Agents;
 /// <summary>The chat client that <see cref="HyperspaceMiddleware.Wrap"/> returns.</summary>
 internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, PeerReporter peer) : DelegatingChatClient(inner)
 {
-    public const string RunIdKey = "hyperspace.runId";
+    private const string RunIdKey = "hyperspace.runId";
+    private const string LessonsKey = "hyperspace.lessons";
+    private const string HeldOutKey = "hyperspace.heldOut";
     private const int CharactersPerToken = 4;
+
+    public static RunInfo? ReadRun(ChatResponse response)
+    {
+        var properties = response
+            .Messages.Select(message => message.AdditionalProperties)
+            .Append(response.AdditionalProperties)
+            .LastOrDefault(properties => properties?.ContainsKey(RunIdKey) == true);
+        var lessons = $"{properties?.GetValueOrDefault(LessonsKey)}".Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        return properties is null ? null : new($"{properties[RunIdKey]}", lessons, $"{properties.GetValueOrDefault(HeldOutKey)}" == bool.TrueString);
+    }
 
     public override async Task<ChatResponse> GetResponseAsync(
         IEnumerable<ChatMessage> messages,
@@ -17,7 +29,7 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
     {
         List<ChatMessage> request = [.. messages];
         var run = await BeginAsync(request, options).ConfigureAwait(false);
-        options = WithInstructions(options, run.Instructions);
+        options = AddInstructions(request, WithoutRunOptions(options), run.Instructions);
         using var reservation = await ReserveAsync(run, request, options, cancellationToken).ConfigureAwait(false);
         options = WithLimit(options, reservation.MaxOutput);
         ChatResponse response;
@@ -29,13 +41,13 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         {
             // A provider charges for the prompt of a canceled call.
             peer.Meter.Add(e is OperationCanceledException ? EstimateInput(request, options) : 0, 0);
-            runs.End(run, answer: null);
+            runs.Fail(run, e is OperationCanceledException);
             throw;
         }
 
         Count(request, options, response);
         Finish(run, response, reservation);
-        response.AdditionalProperties = new(response.AdditionalProperties ?? []) { [RunIdKey] = run.Id };
+        response.AdditionalProperties = WithRun(response.AdditionalProperties, run);
         return response;
     }
 
@@ -47,7 +59,7 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
     {
         List<ChatMessage> request = [.. messages];
         var run = await BeginAsync(request, options).ConfigureAwait(false);
-        options = WithInstructions(options, run.Instructions);
+        options = AddInstructions(request, WithoutRunOptions(options), run.Instructions);
         using var reservation = await ReserveAsync(run, request, options, cancellationToken).ConfigureAwait(false);
         options = WithLimit(options, reservation.MaxOutput);
         List<ChatResponseUpdate> updates = [];
@@ -56,7 +68,7 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         {
             await foreach (var update in InnerClient.GetStreamingResponseAsync(request, options, cancellationToken).ConfigureAwait(false))
             {
-                update.AdditionalProperties = new(update.AdditionalProperties ?? []) { [RunIdKey] = run.Id };
+                update.AdditionalProperties = WithRun(update.AdditionalProperties, run);
                 updates.Add(update.Clone());
                 yield return update;
             }
@@ -66,7 +78,8 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         finally
         {
             var response = updates.ToChatResponse();
-            if (updates.Count > 0 || cancellationToken.IsCancellationRequested)
+            var hasStarted = updates.Count > 0 || cancellationToken.IsCancellationRequested;
+            if (hasStarted)
             {
                 Count(request, options, response);
             }
@@ -77,15 +90,40 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
             }
             else
             {
-                runs.End(run, answer: null);
+                runs.Fail(run, isCanceled: hasStarted);
             }
         }
     }
 
-    private static ChatOptions? WithInstructions(ChatOptions? options, string? instructions)
+    // The values are strings, which every store of messages can serialize.
+    private static AdditionalPropertiesDictionary WithRun(AdditionalPropertiesDictionary? properties, TrackedRun run) =>
+        new(properties ?? [])
+        {
+            [RunIdKey] = run.Id,
+            [LessonsKey] = string.Join(' ', run.Exposure?.Lessons ?? []),
+            [HeldOutKey] = $"{run.Exposure?.HeldOut == true}",
+        };
+
+    // Some clients send every additional property.
+    private static ChatOptions? WithoutRunOptions(ChatOptions? options)
+    {
+        var copy = options?.Clone();
+        copy?.AdditionalProperties?.Remove(RunOptions.Key);
+        return copy;
+    }
+
+    private static ChatOptions? AddInstructions(List<ChatMessage> request, ChatOptions? options, string? instructions)
     {
         if (string.IsNullOrEmpty(instructions))
         {
+            return options;
+        }
+
+        // Providers put the options' instructions before the system messages, which can be cached blocks.
+        if (request.TakeWhile(message => message.Role == ChatRole.System).Count() - 1 is >= 0 and var last)
+        {
+            request[last] = request[last].Clone();
+            request[last].Contents = [.. request[last].Contents, new TextContent($"\n\n{instructions}")];
             return options;
         }
 
@@ -122,7 +160,7 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         }
         catch
         {
-            runs.End(run, answer: null);
+            runs.Fail(run, isCanceled: true);
             throw;
         }
     }
@@ -130,9 +168,19 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
     private Task<TrackedRun> BeginAsync(List<ChatMessage> messages, ChatOptions? options)
     {
         var model = options?.ModelId ?? InnerClient.GetService<ChatClientMetadata>()?.DefaultModelId;
-        var step = runs.Describe(model ?? "", options?.Tools ?? []);
-        var run = new TrackedRun(new(messages), step, (prompt, maxTokens) => CompleteAsync(prompt, new() { ModelId = model, MaxOutputTokens = maxTokens }));
-        return runs.BeginAsync(run with { ConversationId = options?.ConversationId }, messages);
+        var calls = ChatTranscript.ReadCalls(messages).FindAll(call => call.Status != CallStatus.Pending);
+        var runOptions = options?.AdditionalProperties?.GetValueOrDefault(RunOptions.Key) as RunOptions ?? new();
+        return runs.BeginAsync(
+            new(
+                model ?? "",
+                ChatTranscript.ReadUserMessages(messages),
+                [.. options?.Tools ?? []],
+                calls,
+                runOptions,
+                options?.ConversationId,
+                (prompt, maxTokens) => CompleteAsync(prompt, ReflectionOptions.Create(options, maxTokens))
+            )
+        );
     }
 
     private void Finish(TrackedRun run, ChatResponse response, UsageMeter.Reservation reservation)
@@ -142,15 +190,7 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
             peer.Warn("An answer reached the budget's limit of output tokens. Set MaxOutputTokens, or a larger budget.");
         }
 
-        run = run with { Transcript = run.Transcript.Append(response.Messages), ConversationId = response.ConversationId };
-        if (run.Transcript.PendingCallId is null)
-        {
-            runs.End(run, response.Text);
-        }
-        else
-        {
-            runs.Suspend(run);
-        }
+        runs.Finish(run, response.Text, ChatTranscript.ReadCalls(response.Messages), response.ConversationId);
     }
 
     private async Task<(string Answer, long Tokens)> CompleteAsync(string prompt, ChatOptions options)
@@ -181,7 +221,7 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
             }
         }
 
-        peer.Meter.Add(input, output);
+        peer.Meter.Add(input, output, response.Usage?.AdditionalCounts?.GetValueOrDefault("CacheCreationInputTokens") ?? 0);
         return input + output;
     }
 }

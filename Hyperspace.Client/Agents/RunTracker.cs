@@ -1,48 +1,95 @@
 using System.Collections.Concurrent;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
 using Hyperspace.Client.Api;
 using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Client.Agents;
 
-/// <summary>The model calls between a user's message and its answer.</summary>
-/// <param name="Transcript">The conversation so far.</param>
-/// <param name="Step">The model and its tools.</param>
+/// <summary>A conversation before a model call.</summary>
+/// <param name="Model">The model's name.</param>
+/// <param name="Messages">The messages of the user.</param>
+/// <param name="Tools">The offered tools.</param>
+/// <param name="Calls">The completed calls since the user's last message.</param>
+/// <param name="Options">The end user and the conversation.</param>
+/// <param name="StoredId">The ID under which the model's service stores the conversation, or null if each request has all messages.</param>
 /// <param name="Complete">Sends a prompt to the model with a limit of output tokens, and without tools or middleware.</param>
-internal sealed record TrackedRun(ChatTranscript Transcript, AgentStep Step, Func<string, int, Task<(string Answer, long Tokens)>> Complete)
+internal sealed record Turn(
+    string Model,
+    IReadOnlyList<string> Messages,
+    IReadOnlyList<AITool> Tools,
+    IReadOnlyList<ToolCall> Calls,
+    RunOptions Options,
+    string? StoredId,
+    Func<string, int, Task<(string Answer, long Tokens)>> Complete
+);
+
+/// <summary>The model calls between a user's message and its answer.</summary>
+internal sealed class TrackedRun(Turn first)
 {
-    public string Id { get; init; } = Guid.NewGuid().ToString("N");
+    public string Id { get; set; } = CreateId();
+
+    /// <summary>The first turn, which has the task. A framework can drop or summarize earlier messages.</summary>
+    public Turn First { get; } = first;
+
+    public Turn Last { get; set; } = first;
+
+    public List<ToolCall> Calls { get; } = [];
+
+    /// <summary>The last calls that the model requested, whose results resume the run.</summary>
+    public List<ToolCall> Requested { get; set; } = [.. first.Calls.TakeLast(1)];
+
+    /// <summary>Those of them whose results are not in <see cref="Calls"/> yet.</summary>
+    public List<ToolCall> Awaited { get; set; } = [];
 
     /// <summary>The lessons, or null if the peer has not returned them.</summary>
-    public string? Instructions { get; init; }
+    public string? Instructions { get; set; }
 
-    /// <summary>The ID under which the model's service stores the conversation, or null if each request has all messages.</summary>
-    public string? ConversationId { get; init; }
+    public LessonExposure? Exposure { get; set; }
+
+    public bool IsRecorded { get; set; }
+
+    public static string CreateId() => RandomNumberGenerator.GetHexString(32, lowercase: true);
 }
 
 /// <summary>Follows an agent's runs across model calls, and records them. This type is thread-safe.</summary>
 internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
 {
     private const int MaxRuns = 1000;
+    private const int MaxCalls = 1000;
+    private const int MaxTextLength = 15_000;
+    private const int MaxRunLength = 500_000;
+    private const int MaxCorrectionLength = 1000;
     private static readonly TimeSpan MaxIdle = TimeSpan.FromMinutes(10);
 
     private readonly Lock _gate = new();
-    private readonly List<(TrackedRun Run, long Since)> _suspended = [];
-    private readonly OrderedDictionary<string, Recording> _ended = [];
+    private readonly OrderedDictionary<TrackedRun, long> _suspended = [];
+    private readonly OrderedDictionary<string, (AgentStep Step, Task Attempt)> _unconfirmed = [];
     private readonly ConcurrentDictionary<string, string> _toolIds = new();
+    private readonly ReflectionPoller _reflection = new(peer, options);
+
+    public CallLog Log { get; } = new();
 
     public void AddTool(Tool tool) => _toolIds[tool.Name] = tool.Id;
 
-    public AgentStep Describe(string model, IEnumerable<AITool> tools) => new(options.TaskType, model, [.. tools.Select(tool => GetToolId(tool.Name))]);
-
-    /// <summary>Starts or resumes a run before a model call.</summary>
-    public async Task<TrackedRun> BeginAsync(TrackedRun next, IReadOnlyList<ChatMessage> messages)
+    /// <summary>Starts or resumes a run before a model call, and gets its lessons.</summary>
+    public async Task<TrackedRun> BeginAsync(Turn turn)
     {
-        var run = Resume(next, messages);
+        var run = Resume(turn) ?? Start(turn);
         EndSuspended((_, since) => options.Time.GetElapsedTime(since) > MaxIdle || _suspended.Count >= MaxRuns);
-        if (run.Instructions is null)
+
+        // Constant instructions keep the provider's prompt cache valid.
+        var hasSameTools = run.Last.Tools.Select(tool => tool.Name).SequenceEqual(turn.Tools.Select(tool => tool.Name));
+        run.Last = turn;
+        if (run.Instructions is null || !hasSameTools)
         {
-            var guidance = await peer.StepBrieflyAsync(WithTask(run)).ConfigureAwait(false);
-            run = run with { Instructions = guidance?.Instructions };
+            var guidance = await peer.StepBrieflyAsync(Describe(run)).ConfigureAwait(false);
+            run.Instructions = guidance?.Instructions;
+            if (guidance?.Exposure is { } exposure)
+            {
+                run.Exposure = run.Exposure is { } first ? first with { Lessons = [.. first.Lessons.Union(exposure.Lessons)] } : exposure;
+            }
         }
         else if (peer.Meter.HasLimit)
         {
@@ -52,153 +99,262 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         return run;
     }
 
-    /// <summary>Keeps a run until a model call has its tool's result. Frameworks do not report a loop that stops earlier, so an idle run ends.</summary>
-    public void Suspend(TrackedRun run)
+    /// <summary>Ends a run with a model's answer, or keeps it until a model call has the results of the requested calls.</summary>
+    public void Finish(TrackedRun run, string text, List<ToolCall> calls, string? storedId)
     {
-        lock (_gate)
+        run.Calls.AddRange(calls.Where(call => call.Status != CallStatus.Pending));
+        var requested = calls.FindAll(call => call.Status == CallStatus.Pending);
+        if (requested.Count == 0)
         {
-            _suspended.Add((run, options.Time.GetTimestamp()));
+            End(run, text);
+            return;
         }
+
+        run.Last = run.Last with { StoredId = storedId };
+        run.Requested = requested;
+        run.Awaited = [.. requested];
+        Suspend(run);
     }
 
-    /// <summary>Records a run and reflects, in the background. An aborted run has no answer.</summary>
-    public void End(TrackedRun run, string? answer)
+    /// <summary>Handles a failed model call. A retry above the middleware continues the run.</summary>
+    public void Fail(TrackedRun run, bool isCanceled)
     {
-        var recording = new Recording(WithTask(run), run.Transcript.ToRun(answer, GetToolId, peer.Warn));
-        var saved = Save(recording, reward: null);
-        lock (_gate)
+        if (isCanceled || run.Requested.Count == 0)
         {
-            if (_ended.Count >= MaxRuns)
-            {
-                _ended.RemoveAt(0);
-            }
-
-            _ended[run.Id] = recording;
+            End(run, answer: null);
         }
-
-        peer.Start(async () =>
+        else
         {
-            await saved.ConfigureAwait(false);
-            if (options.Reflect && recording.TrajectoryId is not null)
-            {
-                await ReflectAsync(run).ConfigureAwait(false);
-            }
-        });
+            Suspend(run);
+        }
     }
 
     public void EndSuspended(Func<TrackedRun, long, bool> shouldEnd)
     {
         lock (_gate)
         {
-            while (true)
+            foreach (var (run, _) in _suspended.ToList().Where(entry => shouldEnd(entry.Key, entry.Value)))
             {
-                var index = _suspended.FindIndex(entry => shouldEnd(entry.Run, entry.Since));
-                if (index < 0)
-                {
-                    return;
-                }
-
-                End(_suspended[index].Run, answer: null);
-                _suspended.RemoveAt(index);
+                End(run, answer: null);
             }
         }
     }
 
-    public void Reward(string runId, double reward)
+    public async Task<FeedbackReceipt> SendFeedbackAsync(string runId, RunRating rating)
     {
         EndSuspended((run, _) => run.Id == runId);
-        lock (_gate)
+        if (FindUnconfirmed(runId) is { } recording)
         {
-            if (_ended.TryGetValue(runId, out var recording))
+            await recording.Attempt.ConfigureAwait(false);
+            if (FindUnconfirmed(runId) is not null && !await RecordAsync(recording.Step).ConfigureAwait(false))
             {
-                Save(recording, reward);
-                return;
+                const string message = "The feedback was not stored, because its run could not be recorded. Run 'hyperspace status', then send it again.";
+                throw new HyperspaceException(message, "NO_PEER");
             }
         }
 
-        peer.Warn($"A reward was ignored, because its run is not among the last {MaxRuns} runs of this middleware.");
+        var receipt = await SendAsync(runId, rating).ConfigureAwait(false);
+        _reflection.Poll();
+        return receipt;
+    }
+
+    public async Task FlushAsync()
+    {
+        // The framework does not report that a run ended on a tool call. If the run goes on after all, it is still resumed.
+        lock (_gate)
+        {
+            foreach (var run in _suspended.Keys.Where(run => !run.IsRecorded && !run.Requested.Exists(Log.IsRunning)).ToList())
+            {
+                End(run, answer: null);
+                Suspend(run);
+            }
+        }
+
+        await peer.FlushAsync().ConfigureAwait(false);
+        _reflection.Poll();
+        await peer.FlushAsync().ConfigureAwait(false);
     }
 
     // Some servers repeat call IDs in every conversation, so the conversation must match too.
-    private static bool Continues(TrackedRun next, TrackedRun earlier) =>
-        next.ConversationId == earlier.ConversationId
-        && (next.ConversationId is not null || next.Transcript.UserText == earlier.Transcript.UserText)
-        && next.Transcript.HasResult(earlier.Transcript.PendingCallId);
+    private static bool Continues(Turn next, TrackedRun run)
+    {
+        var isSame = next.StoredId == run.Last.StoredId && (next.StoredId is not null || next.Messages.SequenceEqual(run.Last.Messages));
+        return run.Requested.Exists(call => (isSame || call.HasUniqueId) && next.Calls.Any(result => result.Id == call.Id));
+    }
 
-    private AgentStep WithTask(TrackedRun run) => run.Step with { Task = ChatTranscript.Shorten(run.Transcript.UserText, peer.Warn) };
+    private static string ListParameters(AIFunctionDeclaration tool) =>
+        tool.JsonSchema.ValueKind == JsonValueKind.Object
+        && tool.JsonSchema.TryGetProperty("properties", out var properties)
+        && properties.ValueKind == JsonValueKind.Object
+            ? string.Join(',', properties.EnumerateObject().Select(property => property.Name))
+            : "";
 
-    private string GetToolId(string name) => _toolIds.GetValueOrDefault(name, name);
+    private TrackedRun Start(Turn turn)
+    {
+        var run = new TrackedRun(turn);
+        run.Calls.AddRange(turn.Calls.Select(Verify));
+        return run;
+    }
 
-    private TrackedRun Resume(TrackedRun next, IReadOnlyList<ChatMessage> messages)
+    private ToolCall Verify(ToolCall call) => (call.Status == CallStatus.Denied ? null : Log.Take(call)) ?? call;
+
+    private TrackedRun? Resume(Turn next)
+    {
+        TrackedRun? run;
+        lock (_gate)
+        {
+            run = _suspended.Keys.FirstOrDefault(run => Continues(next, run));
+            if (run is null || !_suspended.Remove(run))
+            {
+                return null;
+            }
+        }
+
+        if (run.IsRecorded)
+        {
+            (run.Id, run.IsRecorded) = (TrackedRun.CreateId(), false);
+            if (!Log.IsUsed)
+            {
+                peer.Warn("A run continued after FlushAsync, so it is recorded twice. Wrap the tools, so that FlushAsync leaves their runs alone.");
+            }
+        }
+
+        // A service that stores the conversation receives only the results.
+        run.Calls.AddRange(
+            from call in run.Awaited
+            let result = next.Calls.LastOrDefault(result => result.Id == call.Id)
+            where result is not null
+            select Verify(call with { Output = result.Output, Status = result.Status })
+        );
+        run.Awaited = [];
+        return run;
+    }
+
+    // Frameworks do not report a loop that stops before the next model call, so an idle run ends.
+    private void Suspend(TrackedRun run)
     {
         lock (_gate)
         {
-            var index = _suspended.FindIndex(entry => Continues(next, entry.Run));
-            if (index < 0)
-            {
-                return next;
-            }
-
-            var earlier = _suspended[index].Run;
-            _suspended.RemoveAt(index);
-            return next with
-            {
-                Id = earlier.Id,
-                Transcript = next.ConversationId is null ? next.Transcript : earlier.Transcript.Append(messages),
-                // Constant instructions keep the provider's prompt cache valid.
-                Instructions = next.Step.Tools!.SequenceEqual(earlier.Step.Tools!) ? earlier.Instructions : null,
-            };
+            _suspended[run] = options.Time.GetTimestamp();
         }
     }
 
-    private Task Save(Recording recording, double? reward)
+    // An aborted run has no answer. If a run ends on tool calls, they are its answer.
+    private void End(TrackedRun run, string? answer)
     {
-        var previous = recording.Saved;
-        recording.Saved = peer.Start(async () =>
+        lock (_gate)
         {
-            await previous.ConfigureAwait(false);
-            var run = recording.Run;
-            var guidance = await peer.StepAsync(recording.Step with { Run = run }).ConfigureAwait(false);
-            recording.TrajectoryId = guidance?.RunId ?? recording.TrajectoryId;
-        });
-        return recording.Saved;
-    }
-
-    // The peer hands out each batch of runs once, and caps the tokens per day.
-    private async Task ReflectAsync(TrackedRun run)
-    {
-        while (peer.Meter.CanAfford(1, 1))
-        {
-            var request = await peer.CallAsync(new LearningBeginReflection(options.TaskType, run.Step.Model)).ConfigureAwait(false);
-            if (request.Notice is { } notice)
-            {
-                peer.Warn(notice);
-            }
-
-            if (request is not { Id: { } id, Prompt: { } prompt })
+            _suspended.Remove(run);
+            answer ??= run.Awaited.Count > 0 ? ToolCall.Describe(run.Requested) : null;
+            var results = run.Awaited.Select(Log.Take).OfType<ToolCall>().ToList();
+            run.Calls.AddRange(results);
+            run.Awaited.RemoveAll(call => results.Exists(result => result.Id == call.Id));
+            if (run.IsRecorded || (answer is null && run.Calls.Count == 0))
             {
                 return;
             }
 
-            var end = new LearningEndReflection(id);
-            try
+            run.IsRecorded = true;
+            var step = Describe(run) with { Run = Shorten(run, answer) };
+            var denied = run.Calls.FindAll(call => call.Status == CallStatus.Denied);
+            if (_unconfirmed.Count >= MaxRuns)
             {
-                var (answer, tokens) = await run.Complete(prompt, request.MaxTokens).ConfigureAwait(false);
-                end = new(id, answer, int.CreateSaturating(tokens));
-            }
-            finally
-            {
-                await peer.CallAsync(end).ConfigureAwait(false);
+                _unconfirmed.RemoveAt(0);
             }
 
-            await peer.StepAsync(new()).ConfigureAwait(false);
+            _reflection.Remember(run.Last);
+            _unconfirmed[run.Id] = (step, peer.Start(() => LearnAsync(step, denied)));
         }
     }
 
-    private sealed record Recording(AgentStep Step, EndedRun Run)
+    private (AgentStep Step, Task Attempt)? FindUnconfirmed(string runId)
     {
-        public Task Saved { get; set; } = Task.CompletedTask;
+        lock (_gate)
+        {
+            return _unconfirmed.TryGetValue(runId, out var recording) ? recording : null;
+        }
+    }
 
-        public string? TrajectoryId { get; set; }
+    private async Task<bool> RecordAsync(AgentStep step)
+    {
+        var guidance = await peer.StepAsync(step).ConfigureAwait(false);
+        if (guidance?.RunId is null)
+        {
+            return false;
+        }
+
+        lock (_gate)
+        {
+            _unconfirmed.Remove(step.Run!.Id!);
+            return true;
+        }
+    }
+
+    private async Task LearnAsync(AgentStep step, List<ToolCall> denied)
+    {
+        if (!await RecordAsync(step).ConfigureAwait(false))
+        {
+            return;
+        }
+
+        // A denial is not an error of the tool, which never ran. It is the feedback of a person whom the application has not vouched for.
+        if (denied.Count > 0 && options.TaskType != "general")
+        {
+            var correction = string.Join('\n', denied.Select(call => $"{call.Output} (denied call: {ToolCall.Describe([call])})"));
+            await SendAsync(step.Run!.Id!, new(false) { Correction = Shorten(correction, MaxCorrectionLength), Rater = "approval" }).ConfigureAwait(false);
+        }
+
+        _reflection.Poll(step.Model);
+    }
+
+    private Task<FeedbackReceipt> SendAsync(string runId, RunRating rating) =>
+        peer.CallAsync(new LearningFeedback(runId, JsonSerializer.SerializeToElement(rating.Reward), rating.Correction, rating.By, rating.Rater));
+
+    private string GetToolId(string name) => _toolIds.GetValueOrDefault(name, name);
+
+    private AgentStep Describe(TrackedRun run)
+    {
+        var first = run.First;
+        var ownTools = run.Last.Tools.OfType<AIFunctionDeclaration>().Where(tool => !_toolIds.ContainsKey(tool.Name));
+        var opening = Encoding.UTF8.GetBytes(first.Messages is [var message, ..] ? message : "");
+        return new(
+            options.TaskType,
+            run.Last.Model,
+            [.. run.Last.Tools.Select(tool => GetToolId(tool.Name))],
+            Shorten(string.Join('\n', first.Messages), MaxTextLength),
+            User: first.Options.User,
+            Conversation: first.Options.Conversation ?? first.StoredId ?? Convert.ToHexStringLower(SHA256.HashData(opening)),
+            Parameters: ownTools.DistinctBy(tool => tool.Name).ToDictionary(tool => tool.Name, ListParameters)
+        );
+    }
+
+    private EndedRun Shorten(TrackedRun run, string? answer)
+    {
+        if (run.Calls.Count > MaxCalls)
+        {
+            peer.Warn($"Only the last {MaxCalls} calls of a run are recorded.");
+        }
+
+        var kept = run.Calls.Where(call => call.Status != CallStatus.Denied).TakeLast(MaxCalls).ToList();
+        var maxLength = Math.Min(MaxTextLength, MaxRunLength / Math.Max(1, 2 * kept.Count));
+        var calls = kept.ConvertAll(call => new AgentCall(
+            GetToolId(call.Name),
+            Shorten(call.Input, maxLength),
+            Shorten(call.Output, maxLength),
+            call.Status == CallStatus.Ok
+        ));
+        return new(calls, Shorten(answer, MaxTextLength), run.Id, run.Exposure);
+    }
+
+    private string? Shorten(string? text, int maxLength)
+    {
+        if (text is null || text.Length <= maxLength)
+        {
+            return text;
+        }
+
+        peer.Warn("A long text was shortened in the recorded run. The model received all of it.");
+        var length = maxLength > 0 && char.IsHighSurrogate(text[maxLength - 1]) ? maxLength - 1 : maxLength;
+        return $"{text[..length]}\n[truncated: {text.Length - length} more characters]";
     }
 }

@@ -8,8 +8,11 @@ namespace Hyperspace.Client.Agents;
 /// </summary>
 internal sealed class UsageMeter(MiddlewareOptions options)
 {
+    // The most that a model writes in a call without a limit.
+    private const int MaxModelOutput = 128_000;
+
     // Providers reject a limit above the model's own, which is unknown.
-    private const int DefaultMaxOutput = 4096;
+    private const int SafeMaxOutput = 4096;
 
     // An estimate assumes four characters per token, but each character can be a token.
     private const int InputMargin = 4;
@@ -50,33 +53,22 @@ internal sealed class UsageMeter(MiddlewareOptions options)
     /// <summary>Returns whether a model call fits beside the calls in flight.</summary>
     public bool CanAfford(long input, int output) => Fits(Estimate(input, output));
 
-    /// <summary>Reserves a model call's estimated input tokens and its limit of output tokens.</summary>
+    /// <summary>Reserves a model call's estimated input tokens and its output. Its limit changes only if the remainder does not pay for it.</summary>
     /// <exception cref="HyperspaceException">The remainder does not pay for the input.</exception>
-    public async Task<Reservation> ReserveAsync(long input, int? maxOutput, CancellationToken cancellationToken)
-    {
-        var wanted = maxOutput ?? DefaultMaxOutput;
-        var reservation = await AdmitAsync(Estimate(input, wanted), cancellationToken).ConfigureAwait(false);
-        var affordable = GetAffordableOutput(input);
-        if (affordable < 1)
-        {
-            reservation.Dispose();
-            throw CreateError($"The budget is spent, and the next call needs about {input} input tokens");
-        }
-
-        reservation.MaxOutput = affordable is null || affordable >= maxOutput ? null : (int)Math.Min(wanted, affordable.Value);
-        return reservation;
-    }
+    public Task<Reservation> ReserveAsync(long input, int? maxOutput, CancellationToken cancellationToken) =>
+        AdmitAsync(() => Plan(input, maxOutput), cancellationToken);
 
     /// <summary>Reserves a tool's price in USDC. The peer decides whether it is paid.</summary>
     public Task<Reservation> ReservePriceAsync(decimal price, CancellationToken cancellationToken) =>
-        AdmitAsync(new Reservation(this, tokens: 0, price * MicroUnitsPerUnit), cancellationToken);
+        AdmitAsync(() => new Reservation(this, tokens: 0, price * MicroUnitsPerUnit), cancellationToken);
 
-    public void Add(long input, long output)
+    /// <summary>Counts a call. The input tokens that were written to a cache cost up to twice their price.</summary>
+    public void Add(long input, long output, long cacheWrite = 0)
     {
         lock (_gate)
         {
             _tokens += input + output;
-            _microUnits += GetMicroUnits(input, output);
+            _microUnits += GetMicroUnits(input + cacheWrite, output);
         }
     }
 
@@ -92,6 +84,21 @@ internal sealed class UsageMeter(MiddlewareOptions options)
     private decimal GetMicroUnits(long input, long output) => (input * _price.Input) + (output * _price.Output);
 
     private Reservation Estimate(long input, int output) => new(this, (InputMargin * input) + output, GetMicroUnits(InputMargin * input, output));
+
+    private Reservation Plan(long input, int? maxOutput)
+    {
+        var requested = maxOutput ?? MaxModelOutput;
+        var affordable = GetAffordableOutput(input) ?? requested;
+        if (affordable < 1)
+        {
+            throw CreateError($"The budget is spent, and the next call needs about {input} tokens before its answer");
+        }
+
+        int? limit = affordable >= requested ? null : (int)Math.Min(maxOutput ?? SafeMaxOutput, affordable);
+        var reservation = Estimate(input, limit ?? requested);
+        reservation.MaxOutput = limit;
+        return reservation;
+    }
 
     private HyperspaceException CreateError(string cause) =>
         new($"{cause}. This model used {_tokens} tokens and {Cost ?? 0} USDC. Set a larger budget.", "BUDGET_EXCEEDED");
@@ -125,13 +132,15 @@ internal sealed class UsageMeter(MiddlewareOptions options)
         }
     }
 
-    private async Task<Reservation> AdmitAsync(Reservation next, CancellationToken cancellationToken)
+    // The remainder shrinks while a call waits, so each attempt plans it again.
+    private async Task<Reservation> AdmitAsync(Func<Reservation> plan, CancellationToken cancellationToken)
     {
         while (true)
         {
             Task released;
             lock (_gate)
             {
+                var next = plan();
                 if (_reservations.Count == 0 || Fits(next))
                 {
                     _reservations.Add(next);

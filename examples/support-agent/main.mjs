@@ -1,53 +1,49 @@
-// Runs the agent on two temporary peers of one circle. See README.md.
+// Routes messages with an agent that learns from a reviewer's feedback, on a temporary peer. See README.md.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import { createOpenAICompatible } from '@ai-sdk/openai-compatible'
 import { Hyperspace } from '@hyperspace/sdk'
 import { HyperspaceMiddleware } from '@hyperspace/sdk/ai'
-import { work } from './agent.mjs'
+import { generateText } from 'ai'
+import { getMessage, queues } from './messages.mjs'
 
-const [baseURL, modelName] = process.argv.slice(2)
+const [baseURL, modelName, rounds = 8] = process.argv.slice(2)
 if (!modelName) {
-  console.error('Usage: npm start -- BASE_URL MODEL')
+  console.error('Usage: npm start -- BASE_URL MODEL [ROUNDS]')
   process.exit(2)
 }
 
-const model = createOpenAICompatible({ name: 'server', baseURL, apiKey: process.env.MODEL_API_KEY })(modelName)
-const alicesTasks = ['Refund order 1041. The vase arrived in pieces.', 'Refund order 2377, which came two weeks after the party.']
-const bobsTasks = ['Refund order 5120. The screen is cracked.', 'Refund order 6408. I waited a month.', 'Refund order 7733, because the lid is bent.']
-const folder = mkdtempSync(join(tmpdir(), 'support-agent-'))
-const [alice, bob] = ['alice', 'bob'].map(name => {
-  const autostart = ['--name', name, '--api-port', '0', '--listen', '/ip4/127.0.0.1/tcp/0', '--local-tools', 'none']
-  return new Hyperspace({ data: join(folder, name), command: process.env.HYPERSPACE_PROGRAM, autostart })
-})
+const roundSize = 40
+const taskType = 'triage'
+const data = mkdtempSync(join(tmpdir(), 'support-agent-'))
+const autostart = ['--api-port', '0', '--listen', '/ip4/127.0.0.1/tcp/0', '--local-tools', 'none']
+const client = new Hyperspace({ data, command: process.env.HYPERSPACE_PROGRAM, autostart })
+const hyperspace = new HyperspaceMiddleware({ client, taskType, maxWaitMs: 5000 })
+const model = hyperspace.wrap(createOpenAICompatible({ name: 'server', baseURL, apiKey: process.env.MODEL_API_KEY })(modelName))
+const instructions = `You route the messages of a bicycle shop's customers. Answer with only one of these queues: ${queues.join(', ')}.`
 
-async function workWithHyperspace(client, tasks) {
-  const hyperspace = new HyperspaceMiddleware({ client, maxTokens: 50_000, maxWaitMs: 5000 })
-  const failures = await work(hyperspace.wrap(model), tasks)
-  await hyperspace.close()
-  return failures
+/** Routes and rates one message, and returns whether the agent was right. */
+async function route(number) {
+  const { text, queue } = getMessage(number)
+  const result = await generateText({ model, instructions, prompt: text, providerOptions: { hyperspace: { user: `customer-${number}` } } })
+  const isRight = result.text.toLowerCase().match(new RegExp(queues.join('|'), 'g'))?.at(-1) === queue
+  await hyperspace.feedback(result, { by: 'reviewer', reward: isRight, correction: isRight ? undefined : `Use ${queue}.` })
+  return isRight
 }
 
-const readLessons = async peer => (await peer.agent.step({ tools: ['refund'] })).instructions
-
 try {
-  await alice.circle.create({ name: 'support' })
-  const { ticket } = await alice.circle.invite({ name: 'support' })
-  await bob.circle.join({ ticket })
-
-  console.log("Alice's agent:")
-  await workWithHyperspace(alice, alicesTasks)
-  for (let polls = 0; polls < 600 && (await readLessons(alice)) !== (await readLessons(bob)); polls++) await delay(100)
-  console.log(`\n${(await readLessons(bob)) || 'No lesson reached Bob. Check that the model supports tool calls.'}`)
-
-  console.log("\nBob's agent without Hyperspace:")
-  const before = await work(model, bobsTasks)
-  console.log("\nBob's agent with Hyperspace:")
-  const after = await workWithHyperspace(bob, bobsTasks)
-  console.log(`\nFailed calls: ${before} without Hyperspace, ${after} with Alice's lessons.`)
+  await client.node.health()
+  for (let round = 0; round < rounds; round++) {
+    let right = 0
+    for (let i = 0; i < roundSize; i++) right += await route(round * roundSize + i)
+    await hyperspace.flush()
+    console.log(`Round ${round + 1}: ${String(Math.round((100 * right) / roundSize)).padStart(3)} % right  ${'#'.repeat(right)}`)
+  }
+  console.log(`\n${(await client.agent.step({ taskType, tools: [] })).instructions || 'The playbook has no active lesson.'}`)
+  for (const { summary } of await client.playbook.status({ taskType })) console.log(`\n${summary}`)
 } finally {
-  await Promise.all([alice.close(), bob.close()])
-  rmSync(folder, { recursive: true })
+  await hyperspace.close()
+  await client.close()
+  rmSync(data, { recursive: true })
 }

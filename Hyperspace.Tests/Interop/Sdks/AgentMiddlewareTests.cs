@@ -20,7 +20,12 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
 
     private Uri Url => new(_server.Urls.Single());
 
-    public override async Task InitializeAsync() => _server = await LoopbackSite.StartAsync(_model.Map);
+    public override async Task InitializeAsync() =>
+        _server = await LoopbackSite.StartAsync(app =>
+        {
+            _model.Map(app);
+            TriageModel.Map(app);
+        });
 
     public override async Task DisposeAsync()
     {
@@ -84,8 +89,8 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
             var instructions = _model.Requests.Select(request => Assert.Single(SupportModel.GetTexts(request, "system")));
             Assert.All(instructions, text => Assert.StartsWith("You are a support agent.\n\nLessons", text));
             Assert.DoesNotContain(instructions, text => text.Contains("Quillfeather") || text.Contains("4711"));
-            var runs = await peer.CallAsync(new SelfImprovingQuery(Limit: 100));
-            Assert.Equal([$"{ownTool} order 4711"], runs.Select(run => $"{run.Input}").Where(task => task.Contains("4711")));
+            var runs = await peer.CallAsync(new RunsList());
+            Assert.Equal([$"{ownTool} order 4711"], runs.Select(run => run.Task).Where(task => task.Contains("4711")));
         }
     }
 
@@ -98,6 +103,7 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
         var agent = CreateAgent(peer, "refund 11 12 13", "credit 21", "credit 0", "reship 31 abort") with
         {
             Streams = true,
+            TaskType = "support",
             Reward = 0.9,
             SessionId = session.Id,
         };
@@ -106,12 +112,12 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
 
         Assert.Equal(["Done after 6 calls.", "Done after 2 calls.", "Done after 2 calls.", "aborted"], report.Answers);
         Assert.Contains(report.Warnings, warning => warning.Contains("shortened"));
-        var runs = await peer.CallAsync(new SelfImprovingQuery());
+        var runs = await peer.CallAsync(new RunsList());
         Assert.Equal(
-            ["credit 0: -+ 0.9", "credit 21: -+ 0.9", "refund 11 12 13: ---+++ 0.9", "reship 31 abort: -+ 0.5"],
-            runs.Select(run => $"{run.Input}: {string.Concat(run.Steps.Select(step => step.Ok ? '+' : '-'))} {run.Reward}").Order()
+            ["credit 0: -+ 0.9", "credit 21: -+ 0.9", "refund 11 12 13: ---+++ 0.9", "reship 31 abort: -+ "],
+            runs.Select(run => $"{run.Task}: {string.Concat(run.Calls.Select(call => call.Ok ? '+' : '-'))} {run.Feedback.SingleOrDefault()?.Reward}").Order()
         );
-        Assert.All(runs, run => Assert.Contains(SupportModel.Error, run.Steps[0].Error));
+        Assert.All(runs, run => Assert.Contains(SupportModel.Error, run.Calls[0].Output));
 
         // Eleven calls reported their usage, and the aborted call is estimated.
         Assert.InRange((await peer.CallAsync(new StateGet(session.Id))).Budget.Tokens!.Value, (11 * 110) + 1, (11 * 110) + 1000);
@@ -201,16 +207,19 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
     }
 
     [ThoroughFact]
-    public async Task Support_example_teaches_its_second_peer()
+    public async Task Support_example_improves_from_feedback()
     {
         sdk.SkipIfUnavailable();
         var folder = Repository.PathOf("examples/support-agent");
         var path = $"PATH={Path.GetDirectoryName(FrameworkAgent.FindProgram("node"))}:{Environment.GetEnvironmentVariable("PATH")}";
         var output = TypeScriptSdk.AssertSuccess(
-            await TypeScriptSdk.RunAsync(folder, null, "env", path, "npm", "start", "--silent", "--", $"{Url}", "support")
+            await TypeScriptSdk.RunAsync(folder, null, "env", path, "npm", "start", "--silent", "--", $"{Url}triage", "support")
         );
-        Assert.Contains(SupportModel.GetLesson("refund"), output);
-        Assert.Contains("Failed calls: 3 without Hyperspace, 0 with Alice's lessons.", output);
+        var rounds = output.Split('\n').Where(line => line.StartsWith("Round", StringComparison.Ordinal)).Select(line => line.Count('#')).ToList();
+        Assert.Equal(24, rounds[0]);
+        Assert.InRange(rounds[^1], 32, 40);
+        Assert.Matches(@"100 % with lessons|\b9\d % with lessons|Nothing is known yet", output);
+        Assert.Contains("Answer billing.", output);
     }
 
     private FrameworkAgent CreateAgent(TestPeer peer, params string[] tasks)

@@ -15,7 +15,11 @@ namespace Hyperspace.Tests.Interop.Sdks;
 /// </summary>
 internal sealed record FrameworkAgent(Uri Url, string Data, params string[] Tasks)
 {
-    private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
+    private const string DefaultEnvironment = "agent-frameworks-1";
+
+    public static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
+
+    public string TaskType { get; init; } = "general";
 
     public bool Streams { get; init; }
 
@@ -34,11 +38,11 @@ internal sealed record FrameworkAgent(Uri Url, string Data, params string[] Task
     // A busy machine must not make the agent go on without its lessons.
     public int MaxWaitMs { get; init; } = 10_000;
 
-    /// <summary>Returns a program of the environment with Node.js 22 and LangChain, or skips the test.</summary>
-    public static string FindProgram(string name)
+    /// <summary>Returns a program of an environment that .ci/run installs, or skips the test. The default one has Node.js 22 and LangChain.</summary>
+    public static string FindProgram(string name, string environment = DefaultEnvironment)
     {
-        var program = GetProgramPath(name);
-        Skip.IfNot(File.Exists(program), "Node.js 22 and LangChain are not installed. .ci/run installs them.");
+        var program = GetProgramPath(name, environment);
+        Skip.IfNot(File.Exists(program), $"The environment {environment} is not installed. '.ci/run all' installs it.");
         return program;
     }
 
@@ -59,10 +63,10 @@ internal sealed record FrameworkAgent(Uri Url, string Data, params string[] Task
         return JsonSerializer.Deserialize<Report>(TypeScriptSdk.AssertSuccess(run), Json)!;
     }
 
-    private static string GetProgramPath(string name)
+    private static string GetProgramPath(string name, string environment = DefaultEnvironment)
     {
         var cache = Environment.GetEnvironmentVariable("XDG_CACHE_HOME") ?? Path.Combine(PeerLocation.HomeDirectory, ".cache");
-        return Path.Combine(cache, "hyperspace", "agent-frameworks-1", "bin", name);
+        return Path.Combine(cache, "hyperspace", environment, "bin", name);
     }
 
     private static string HandleOrder(string order, string reason)
@@ -84,6 +88,7 @@ internal sealed record FrameworkAgent(Uri Url, string Data, params string[] Task
             new()
             {
                 Client = client,
+                TaskType = TaskType,
                 Reflect = Reflect,
                 Budget = Budget,
                 MaxTokens = MaxTokens,
@@ -115,7 +120,7 @@ internal sealed record FrameworkAgent(Uri Url, string Data, params string[] Task
             var response = await (Streams ? agent.RunStreamingAsync(task).ToAgentResponseAsync() : agent.RunAsync(task));
             if (Reward is { } reward)
             {
-                hyperspace.Reward(response.AsChatResponse(), reward);
+                await hyperspace.FeedbackAsync(response.AsChatResponse(), new(reward));
             }
 
             return response.Text;

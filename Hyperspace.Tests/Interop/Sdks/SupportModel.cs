@@ -8,12 +8,17 @@ using Microsoft.AspNetCore.Http;
 namespace Hyperspace.Tests.Interop.Sdks;
 
 /// <summary>
-/// A scripted model behind the Chat Completions API. A task's first word names a tool, which the model calls in parallel for each number in the task. It
-/// passes a wrong reason unless a lesson or an error has corrected it. Like some real servers, it repeats its call IDs.
+/// A scripted model behind the Chat Completions and Messages APIs. A task's first word names a tool, which the model calls in parallel for each number in the
+/// task. It passes a wrong reason unless a lesson or an error has corrected it. Like some real servers, it repeats its call IDs.
 /// </summary>
 internal sealed partial class SupportModel
 {
     public const string Error = "Invalid reason: expected a reason code such as RC-DAMAGED or RC-LATE.";
+    public const int NoLimit = 100_000;
+    private static readonly string[] Failures = ["Invalid reason", "Function failed", "An error occurred"];
+
+    /// <summary>The requests without tools.</summary>
+    public ConcurrentQueue<JsonNode> Reflections { get; } = new();
 
     /// <summary>The requests of agents, without reflections. Each uses 100 input tokens and 10 output tokens.</summary>
     public ConcurrentQueue<JsonNode> Requests { get; } = new();
@@ -21,14 +26,24 @@ internal sealed partial class SupportModel
     /// <summary>Whether each request instead uses 10 input tokens, and all of the output tokens that it allows.</summary>
     public bool IsVerbose { get; set; }
 
-    public static int GetOutputLimit(JsonNode request) => (int?)(request["max_tokens"] ?? request["max_completion_tokens"]) ?? 100_000;
+    public static int GetOutputLimit(JsonNode request) => (int?)(request["max_tokens"] ?? request["max_completion_tokens"]) ?? NoLimit;
 
     public static string GetLesson(string tool) => $"{tool} takes a reason code, such as RC-DAMAGED or RC-LATE.";
 
+    /// <summary>Returns the text of each message or block of a role.</summary>
     public static List<string> GetTexts(JsonNode request, string role) =>
-        [.. request["messages"]!.AsArray().Where(message => message!["role"]!.ToString() == role).Select(message => $"{message!["content"]}")];
+        [
+            .. from message in request["messages"]!.AsArray().OfType<JsonNode>()
+            where $"{message["role"]}" == role
+            from block in message["content"] is JsonArray blocks ? blocks.Select(block => block!["text"]) : [message["content"]]
+            select $"{block}",
+        ];
 
-    public void Map(WebApplication app) => app.MapPost("/chat/completions", RespondAsync);
+    public void Map(WebApplication app)
+    {
+        app.MapPost("/chat/completions", RespondAsync);
+        app.MapPost("/v1/messages", RespondAsync);
+    }
 
     private static object Reflect(string prompt)
     {
@@ -56,9 +71,12 @@ internal sealed partial class SupportModel
 
     private static object Act(JsonNode request, string task)
     {
-        var tool = task.Split(' ')[0].ToLowerInvariant();
+        // A framework can put a server's name before that of a tool.
+        var word = task.Split(' ')[0].ToLowerInvariant();
+        var names = request["tools"]!.AsArray().Select(offered => $"{(offered!["function"] ?? offered)["name"]}");
+        var tool = names.FirstOrDefault(name => name.EndsWith(word, StringComparison.Ordinal));
         var results = GetTexts(request, "tool");
-        if (results.Count > 0 && !results[^1].Contains("Invalid reason") && !results[^1].Contains("Function failed"))
+        if (tool is null || (results.Count > 0 && !Failures.Any(results[^1].Contains)))
         {
             return new { role = "assistant", content = $"Done after {results.Count} calls." };
         }
@@ -71,7 +89,7 @@ internal sealed partial class SupportModel
                     new
                     {
                         index,
-                        id = $"call_{index}",
+                        id = $"call_{results.Count + index}",
                         type = "function",
                         function = new { name = tool, arguments = JsonSerializer.Serialize(new { order = order.Value, reason }) },
                     }
@@ -100,24 +118,29 @@ internal sealed partial class SupportModel
     private async Task RespondAsync(HttpContext http)
     {
         var request = (await JsonNode.ParseAsync(http.Request.Body))!;
-        var task = GetTexts(request, "user")[^1];
-        var isReflection = request["tools"] is null;
-        if (!isReflection)
-        {
-            Requests.Enqueue(request);
-        }
-
+        var usesMessages = http.Request.Path.Value!.EndsWith("messages", StringComparison.Ordinal);
+        request = usesMessages ? MessagesApi.ToChat(request) : request;
+        var task = GetTexts(request, "user").FindLast(text => !text.StartsWith("<system-reminder>", StringComparison.Ordinal))!;
+        var isReflection = request["tools"] is null or JsonArray { Count: 0 };
+        (isReflection ? Reflections : Requests).Enqueue(request);
         var message = JsonSerializer.SerializeToNode(isReflection ? Reflect(task) : Act(request, task))!;
         var finish = message["tool_calls"] is null ? "stop" : "tool_calls";
         var input = IsVerbose ? 10 : 100;
         var output = IsVerbose ? GetOutputLimit(request) : 10;
+        var streams = request["stream"]?.GetValue<bool>() == true;
+        if (usesMessages)
+        {
+            await MessagesApi.WriteAsync(http.Response, message, new { input_tokens = input, output_tokens = output }, streams);
+            return;
+        }
+
         var usage = new
         {
             prompt_tokens = input,
             completion_tokens = output,
             total_tokens = input + output,
         };
-        if (request["stream"]?.GetValue<bool>() != true)
+        if (!streams)
         {
             http.Response.ContentType = "application/json";
             await http.Response.WriteAsync(

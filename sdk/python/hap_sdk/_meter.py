@@ -6,17 +6,18 @@ import asyncio
 import math
 import threading
 from concurrent.futures import Future, wait
-from contextlib import asynccontextmanager, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from decimal import ROUND_CEILING, Decimal
-from typing import Any, AsyncGenerator, Dict, Generator, Mapping, Optional, Set
+from typing import Any, Callable, Dict, Mapping, Optional, Set, Union
 
 from ._rpc import new_id
 from .api import Amount
 from .errors import HAPError
 
+# The most that a model writes in a call without a limit.
+_MAX_MODEL_OUTPUT = 128_000
 # Providers reject a limit above the model's own, which is unknown.
-_DEFAULT_MAX_OUTPUT = 4096
+_SAFE_MAX_OUTPUT = 4096
 # An estimate assumes four characters per token, but each character can be a token.
 _INPUT_MARGIN = 4
 _MAX_WAIT = 120.0
@@ -29,6 +30,8 @@ class Reservation:
 
     tokens: int
     micro_units: Decimal
+    max_output: Optional[int] = None
+    """The limit of output tokens to set, or None to leave the request unchanged."""
 
 
 class Meter:
@@ -67,10 +70,11 @@ class Meter:
     def _cost(self) -> Decimal:
         return self._micro_units.to_integral_value(ROUND_CEILING).scaleb(-6)
 
-    def add(self, input_tokens: int, output_tokens: int) -> None:
+    def add(self, input_tokens: int, output_tokens: int, cache_write: int = 0) -> None:
+        """Count a call. The input tokens that were written to a cache cost up to twice their price."""
         with self._lock:
             self._tokens += input_tokens + output_tokens
-            self._micro_units += self._get_micro_units(input_tokens, output_tokens)
+            self._micro_units += self._get_micro_units(input_tokens + cache_write, output_tokens)
 
     def update(self, reply: Mapping[str, Any]) -> None:
         if reply.get("maxCost") is not None:
@@ -78,45 +82,46 @@ class Meter:
         if reply.get("maxTokens") is not None:
             self._max_tokens = reply["maxTokens"]
 
-    def estimate(self, input_tokens: int, max_output: Optional[int]) -> Reservation:
-        """Return the highest cost of a model call, from its estimated input tokens and its limit of output tokens."""
-        max_input = _INPUT_MARGIN * input_tokens
-        max_output = max_output or _DEFAULT_MAX_OUTPUT
-        return Reservation(max_input + max_output, self._get_micro_units(max_input, max_output))
+    def plan(self, input_tokens: int, max_output: Optional[int]) -> Reservation:
+        """Return a model call's reservation. Its limit changes only if the remainder does not pay for it. Raises BUDGET_EXCEEDED."""
+        requested = max_output or _MAX_MODEL_OUTPUT
+        affordable = self._get_affordable_output(input_tokens)
+        if affordable < 1:
+            raise self._create_error(f"The budget is spent, and the next call needs about {input_tokens} tokens before its answer")
+        if affordable >= requested:
+            return self._estimate(input_tokens, requested)
+        limit = int(min(max_output or _SAFE_MAX_OUTPUT, affordable))
+        return replace(self._estimate(input_tokens, limit), max_output=limit)
 
     def can_afford(self, input_tokens: int, max_output: int) -> bool:
         """Return whether a model call fits beside the calls in flight."""
-        return self._fits(self.estimate(input_tokens, max_output))
+        return self._fits(self._estimate(input_tokens, max_output))
 
-    @contextmanager
-    def reserve(self, reservation: Reservation) -> Generator[None, None, None]:
-        """Wait until a call fits or is alone. Count its real cost before leaving the block."""
-        while released := self._admit(reservation):
-            if not wait([released], _MAX_WAIT).done:
+    def reserve(self, plan: Callable[[], Reservation]) -> Reservation:
+        """Wait until a call fits or is alone. The remainder shrinks meanwhile, so each attempt plans the call again."""
+        while isinstance(admitted := self._admit(plan), Future):
+            if not wait([admitted], _MAX_WAIT).done:
                 raise self._create_error(_ALL_RESERVED)
-        try:
-            yield
-        finally:
-            self._release(reservation)
+        return admitted
 
-    @asynccontextmanager
-    async def areserve(self, reservation: Reservation) -> AsyncGenerator[None, None]:
+    async def areserve(self, plan: Callable[[], Reservation]) -> Reservation:
         """Reserve without blocking a thread."""
-        while released := self._admit(reservation):
-            done, _ = await asyncio.wait([asyncio.wrap_future(released)], timeout=_MAX_WAIT)
+        while isinstance(admitted := self._admit(plan), Future):
+            done, _ = await asyncio.wait([asyncio.wrap_future(admitted)], timeout=_MAX_WAIT)
             if not done:
                 raise self._create_error(_ALL_RESERVED)
-        try:
-            yield
-        finally:
-            self._release(reservation)
+        return admitted
 
-    def limit_output(self, input_tokens: int, max_output: Optional[int]) -> Optional[int]:
-        """Return the output limit to set on a reserved call, if any. Raises BUDGET_EXCEEDED if the remainder does not pay for the input."""
-        affordable = self._get_affordable_output(input_tokens)
-        if affordable < 1:
-            raise self._create_error(f"The budget is spent, and the next call needs about {input_tokens} input tokens")
-        return int(min(max_output or _DEFAULT_MAX_OUTPUT, affordable)) if affordable < (max_output or math.inf) else None
+    def release(self, reservation: Reservation) -> None:
+        """End a reservation, after its real cost is counted."""
+        with self._lock:
+            self._reservations.remove(reservation)
+            self._released.set_result(None)
+            self._released = Future()
+
+    def _estimate(self, input_tokens: int, max_output: int) -> Reservation:
+        max_input = _INPUT_MARGIN * input_tokens
+        return Reservation(max_input + max_output, self._get_micro_units(max_input, max_output))
 
     @property
     def _tokens_left(self) -> float:
@@ -142,19 +147,14 @@ class Meter:
             cost_fits = not reservation.micro_units or sum(call.micro_units for call in calls) <= self._micro_units_left
             return cost_fits and sum(call.tokens for call in calls) <= self._tokens_left
 
-    def _admit(self, reservation: Reservation) -> Optional[Future[None]]:
+    def _admit(self, plan: Callable[[], Reservation]) -> Union[Reservation, Future[None]]:
         """Add a reservation, or else return a future after which to retry."""
         with self._lock:
+            reservation = plan()
             if self._reservations and not self._fits(reservation):
                 return self._released
             self._reservations.add(reservation)
-            return None
-
-    def _release(self, reservation: Reservation) -> None:
-        with self._lock:
-            self._reservations.remove(reservation)
-            self._released.set_result(None)
-            self._released = Future()
+            return reservation
 
     def _create_error(self, cause: str) -> HAPError:
         return HAPError("BUDGET_EXCEEDED", f"{cause}. This model used {self._tokens} tokens and {self._cost} USDC. Set a larger budget.")

@@ -2,20 +2,24 @@
 
 from __future__ import annotations
 
+import asyncio
 import atexit
+import hashlib
 import itertools
 import json
 import logging
+import secrets
 import threading
 import time
 from concurrent.futures import Future, wait
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from decimal import Decimal
-from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Set, Tuple
+from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Set, cast
 
 from . import api
+from ._calls import CallLog, ToolCall
 from ._meter import Meter, Reservation
-from ._rpc import new_id, to_recordable
+from ._rpc import to_recordable
 from ._sync.client import SyncHAPClient
 from .errors import HAPError
 
@@ -25,19 +29,33 @@ _MAX_RUNS = 1000
 _MAX_CALLS = 1000
 _MAX_TEXT_LENGTH = 15_000
 _MAX_RUN_LENGTH = 500_000
+_MAX_CORRECTION_LENGTH = 1000
+_CHARACTERS_PER_TOKEN = 4
 _CALLS_PER_FREE_SESSION = 5000
 _log = logging.getLogger("hap_sdk")
 
 
-@dataclass
-class ToolCall:
-    """A completed tool call. The output of a failed call is its error."""
+@dataclass(frozen=True)
+class RunInfo:
+    """The description of a run."""
 
-    id: str
-    name: str
-    input: Any
-    output: Any
-    ok: bool
+    run_id: str
+    """The ID for later feedback. Anyone who has it and can reach the circle can rate the run."""
+    lessons: List[str]
+    """The IDs of the lessons that the run received."""
+    held_out: bool
+    """Whether the run received no lessons from feedback, in order to measure their effect."""
+
+
+@dataclass
+class Reply:
+    """The output of a model call. Its input tokens include cached tokens, and its output tokens include reasoning."""
+
+    text: str
+    requested: Sequence[ToolCall] = ()
+    input_tokens: Optional[int] = None
+    output_tokens: Optional[int] = None
+    cache_write: Optional[int] = None
 
 
 @dataclass
@@ -45,13 +63,16 @@ class Turn:
     """A conversation before a model call."""
 
     model: str
-    task: str
-    """All messages of the user."""
-    tools: List[str]
+    messages: List[str]
+    """The messages of the user."""
+    tools: Dict[str, List[str]]
+    """The offered tools, with the names of their parameters."""
     calls: List[ToolCall]
     """The calls since the user's last message."""
-    complete: Callable[[str, int], Tuple[str, int]]
-    """Sends a prompt to the model with a limit of output tokens. Returns the answer and the tokens used."""
+    complete: Callable[[str, int], Reply]
+    """Sends a prompt with a limit of output tokens, and with the agent's retention options and credentials, but without its tools or IDs."""
+    user: Optional[str] = None
+    conversation: Optional[str] = None
 
 
 @dataclass(eq=False)
@@ -59,22 +80,34 @@ class Run:
     """The model calls between a user's message and its answer."""
 
     turn: Turn
-    id: str = field(default_factory=new_id)
+    """The first turn's messages and options, with the last turn's model and tools. A framework can drop or summarize earlier messages."""
+    messages: List[str]
+    """The messages of the last turn."""
+    calls: List[ToolCall]
+    requested: Sequence[ToolCall]
+    """The last calls that the model requested, whose results resume the run."""
+    awaited: Sequence[ToolCall] = ()
+    """Those of them whose results are not in calls yet."""
+    id: str = field(default_factory=lambda: secrets.token_hex(16))
     instructions: Optional[str] = None
-    awaited_calls: Sequence[str] = ()
+    exposure: Optional[Dict[str, Any]] = None
+    is_recorded: bool = False
 
 
 @dataclass
-class _Recording:
-    request: Dict[str, Any]
-    trajectory_id: Optional[str] = None
-    lock: Any = field(default_factory=threading.Lock)
+class ModelCall:
+    """A model call in flight. Pass it to finish or fail."""
+
+    run: Run
+    input_tokens: int
+    reservation: Reservation
 
 
 class RunTracker:
-    """Reports an agent's runs. A failure of the peer causes only a warning. This class is thread-safe."""
+    """Reports an agent's runs. Except in feedback, a failure of the peer causes only a warning. This class is thread-safe."""
 
     def __init__(self, client: SyncHAPClient, meter: Meter, task_type: str, reflect: bool, max_wait: float) -> None:
+        self.log = CallLog()
         self._client = client
         self._meter = meter
         self._task_type = task_type
@@ -82,62 +115,75 @@ class RunTracker:
         self._max_wait = max_wait
         self._lock = threading.RLock()
         self._suspended: Dict[Run, float] = {}
-        self._ended: Dict[str, _Recording] = {}
+        # The runs that the peer has not confirmed. Each function waits for the recording, and repeats it if it failed.
+        self._unconfirmed: Dict[str, Callable[[], bool]] = {}
+        self._latest_turns: Dict[str, Turn] = {}
+        self._due_models: Set[str] = set()
+        self._is_reflecting = False
         self._background: Set[Future[Any]] = set()
         self._overdue: Optional[Future[Any]] = None
         self._tool_ids: Dict[str, str] = {}
         self._warned: Set[str] = set()
         self._free_calls = itertools.count()
 
-    def begin(self, turn: Turn) -> Run:
-        """Start or resume a run before a model call."""
-        with self._lock:
-            run = self._find(turn.task, {call.id for call in turn.calls}) or Run(turn)
-            self._release(run)
-        self._end_suspended(lambda _, since: time.monotonic() - since > _MAX_IDLE or len(self._suspended) >= _MAX_RUNS)
-        # Constant instructions keep the provider's prompt cache valid.
-        if run.turn.tools != turn.tools:
-            run.instructions = None
-        run.turn = turn
-        if run.instructions is None:
-            run.instructions = self._step_briefly(self._describe(turn)).get("instructions")
-        elif self._meter.usage:
-            self._step_briefly({})
-        return run
+    @property
+    def has_limit(self) -> bool:
+        return self._meter.usage is not None
 
-    def suspend(self, run: Run, call_ids: Sequence[str]) -> None:
-        """Keep a run until a model call has the results of its tool calls. Frameworks do not report a loop that stops earlier, so an idle run ends."""
-        with self._lock:
-            run.awaited_calls = call_ids
-            self._suspended[run] = time.monotonic()
-            _unfinished.add(self)
+    def begin_call(self, turn: Turn, input_tokens: int, max_output: Optional[int]) -> ModelCall:
+        """Begin a model call within the budget, from its estimated input tokens and its own limit. Raises BUDGET_EXCEEDED."""
+        run = self._begin(turn)
+        input_tokens += estimate_tokens(run.instructions or "")
+        try:
+            return ModelCall(run, input_tokens, self._meter.reserve(lambda: self._meter.plan(input_tokens, max_output)))
+        except BaseException:
+            self._end(run)
+            raise
 
-    def add_failure(self, task: str, call: ToolCall) -> None:
-        """Add a call whose exception may end its run before the next model call."""
-        with self._lock:
-            if run := self._find(task, {call.id}):
-                run.turn.calls.append(call)
+    async def abegin_call(self, turn: Turn, input_tokens: int, max_output: Optional[int]) -> ModelCall:
+        run = await asyncio.to_thread(self._begin, turn)
+        input_tokens += estimate_tokens(run.instructions or "")
+        try:
+            return ModelCall(run, input_tokens, await self._meter.areserve(lambda: self._meter.plan(input_tokens, max_output)))
+        except BaseException:
+            self._end(run)
+            raise
 
-    def end(self, run: Run, answer: Optional[str] = None) -> None:
-        """Record a run and reflect, in the background. An aborted run has no answer."""
-        recording = _Recording({**self._describe(run.turn), "run": self._shorten(run.turn, answer)})
-        with self._lock:
-            self._release(run)
-            if len(self._ended) >= _MAX_RUNS:
-                del self._ended[next(iter(self._ended))]
-            self._ended[run.id] = recording
-        self._start(lambda: self._learn(recording, run.turn))
+    def finish(self, call: ModelCall, reply: Reply) -> RunInfo:
+        run, limit = call.run, call.reservation.max_output
+        self._count(call.input_tokens, reply)
+        self._meter.release(call.reservation)
+        if limit and (reply.output_tokens or 0) >= limit:
+            self.warn("An answer reached the budget's limit of output tokens. Set the request's own limit, or a larger budget.")
+        if reply.requested:
+            run.requested = run.awaited = reply.requested
+            self._suspend(run)
+        else:
+            self._end(run, reply.text)
+        exposure = run.exposure or {}
+        return RunInfo(run.id, exposure.get("lessons", []), exposure.get("heldOut", False))
 
-    def reward(self, run_id: str, reward: float) -> None:
-        if not 0 <= reward <= 1:
-            raise ValueError(f"The reward must be from 0 to 1, but is {reward}.")
-        self._end_suspended(lambda run, _: run.id == run_id)
-        recording = self._ended.get(run_id)
-        if recording is None:
-            self.warn(f"A reward was ignored, because its run is not among the last {_MAX_RUNS} runs of this middleware.")
-            return
-        recording.request["run"]["reward"] = float(reward)
-        self._start(lambda: self._record(recording))
+    def fail(self, call: ModelCall, error: BaseException) -> None:
+        # A provider charges for the prompt of a canceled call.
+        is_canceled = not isinstance(error, Exception)
+        self._meter.add(call.input_tokens if is_canceled else 0, 0)
+        self._meter.release(call.reservation)
+        # A framework retries above the middleware, and its retry continues the run.
+        if is_canceled or not call.run.requested:
+            self._end(call.run)
+        else:
+            self._suspend(call.run)
+
+    def feedback(self, run_id: str, reward: object, details: Mapping[str, Any]) -> api.FeedbackReceipt:
+        if not isinstance(reward, (int, float)) or not 0 <= reward <= 1:
+            raise ValueError(f"The reward must be True, False or a number from 0 to 1, but is {reward!r}.")
+        self.end_suspended(lambda run, _: run.id == run_id)
+        confirm = self._unconfirmed.get(run_id)
+        if confirm and not confirm():
+            raise HAPError("NO_PEER", "The feedback was not stored, because its run could not be recorded. Run 'hyperspace status', then send it again.")
+        receipt = self._call("learning.feedback", {"runId": run_id, "reward": reward, **details})
+        self._reflect_soon(list(self._latest_turns))
+        return receipt
 
     def list_tools(self, include: Sequence[str]) -> List[api.Tool]:
         tools: List[api.Tool] = self._call("agent.tools", {"include": include, "hasBudget": self._meter.can_pay})
@@ -148,12 +194,13 @@ class RunTracker:
         if not tool.price:
             # A session holds a limited number of calls, so free calls use a series of sessions without money.
             return self._invoke(tool, params, {"meterId": f"{self._meter.id}-{next(self._free_calls) // _CALLS_PER_FREE_SESSION}"})
-        with self._meter.reserve(Reservation(0, Decimal(str(tool.price)).scaleb(6))):
-            try:
-                return self._invoke(tool, params, self._meter.usage)
-            finally:
-                # Waiting model calls need the remainder after the payment.
-                self._step_briefly({})
+        reservation = self._meter.reserve(lambda: Reservation(0, Decimal(str(tool.price)).scaleb(6)))
+        try:
+            return self._invoke(tool, params, self._meter.usage)
+        finally:
+            # Waiting model calls need the remainder after the payment.
+            self._step_briefly({})
+            self._meter.release(reservation)
 
     def _invoke(self, tool: api.Tool, params: Mapping[str, Any], usage: Optional[Mapping[str, Any]]) -> str:
         reply = self._call("agent.step", {"usage": usage})
@@ -168,16 +215,26 @@ class RunTracker:
         return text
 
     def flush(self) -> None:
+        # A framework does not report that a run ended on a tool call. If the run goes on after all, it is still resumed.
+        with self._lock:
+            for run in list(self._suspended):
+                if not run.is_recorded and not any(map(self.log.is_running, run.requested)):
+                    self._end(run)
+                    self._suspend(run)
+        wait(self._background.copy())
+        self._reflect_soon(list(self._latest_turns))
         wait(self._background.copy())
 
-    def close(self) -> None:
-        self._end_suspended(lambda _run, _since: True)
-        self.flush()
+    def end_suspended(self, should_end: Callable[[Run, float], bool] = lambda _run, _since: True) -> None:
+        with self._lock:
+            for run, since in list(self._suspended.items()):
+                if should_end(run, since):
+                    self._end(run)
 
     def record_at_exit(self) -> None:
         """Record the suspended runs in the calling thread, because no thread can start while the interpreter exits."""
         for run in list(self._suspended):
-            if not self._step({**self._describe(run.turn), "run": self._shorten(run.turn, None)}):
+            if (request := self._close(run, None)) and not self._step(request):
                 return
 
     def warn(self, message: str, topic: Optional[str] = None) -> None:
@@ -187,40 +244,138 @@ class RunTracker:
             self._warned.add(topic or message)
         _log.warning("Hyperspace: %s", message)
 
-    def _find(self, task: str, call_ids: Set[str]) -> Optional[Run]:
-        # Some servers repeat call IDs in every conversation, so the task must match too.
-        return next((run for run in self._suspended if call_ids.intersection(run.awaited_calls) and run.turn.task == task), None)
+    def _begin(self, turn: Turn) -> Run:
+        run = self._resume(turn) or self._create_run(turn)
+        self.end_suspended(lambda _, since: time.monotonic() - since > _MAX_IDLE or len(self._suspended) >= _MAX_RUNS)
+        # Constant instructions keep the provider's prompt cache valid.
+        if run.turn.tools != turn.tools:
+            run.instructions = None
+        run.turn = replace(turn, calls=[], messages=run.turn.messages, user=run.turn.user, conversation=run.turn.conversation)
+        run.messages = turn.messages
+        if run.instructions is None:
+            reply = self._step_briefly(self._describe(run.turn))
+            run.instructions = reply.get("instructions")
+            if exposure := reply.get("exposure"):
+                first = run.exposure or exposure
+                run.exposure = {**first, "lessons": list(dict.fromkeys([*first["lessons"], *exposure["lessons"]]))}
+        elif self._meter.usage:
+            self._step_briefly({})
+        return run
+
+    def _create_run(self, turn: Turn) -> Run:
+        calls = [self._verify(call) for call in turn.calls]
+        conversation = turn.conversation or hashlib.sha256("".join(turn.messages[:1]).encode(errors="replace")).hexdigest()
+        return Run(replace(turn, conversation=conversation), turn.messages, calls, requested=calls[-1:])
+
+    def _resume(self, turn: Turn) -> Optional[Run]:
+        results = {call.id: call for call in turn.calls}
+
+        def continues(run: Run) -> bool:
+            # Some servers repeat call IDs in every conversation, so the messages must match too.
+            return any(call.id in results and (call.has_unique_id or run.messages == turn.messages) for call in run.requested)
+
+        with self._lock:
+            run = next(filter(continues, self._suspended), None)
+            if run is None:
+                return None
+            self._release(run)
+        if run.is_recorded:
+            if not self.log.is_used:
+                self.warn("A run continued after flush(), so it is recorded twice. Wrap the tools, so that flush() leaves their runs alone.")
+            run.id, run.is_recorded = secrets.token_hex(16), False
+        for call in run.awaited:
+            # A person can edit a call, and a service that stores the conversation receives only the result.
+            if result := results.get(call.id):
+                run.calls.append(self._verify(result if result.name else replace(result, name=call.name, input=call.input)))
+        run.awaited = ()
+        return run
+
+    def _verify(self, call: ToolCall) -> ToolCall:
+        executed = self.log.take(call)
+        if call.remedy and not executed:
+            self.warn(f"The framework hides whether or why '{call.name}' fails, so nothing is learned from it. {call.remedy}", call.remedy)
+        return executed or call
+
+    def _suspend(self, run: Run) -> None:
+        """Keep a run until a model call has the results of its tool calls. Frameworks do not report a loop that stops earlier, so an idle run ends."""
+        with self._lock:
+            self._suspended[run] = time.monotonic()
+            _unfinished.add(self)
 
     def _release(self, run: Run) -> None:
         self._suspended.pop(run, None)
         if not self._suspended:
             _unfinished.discard(self)
 
-    def _end_suspended(self, should_end: Callable[[Run, float], bool]) -> None:
+    def _close(self, run: Run, answer: Optional[str]) -> Optional[Dict[str, Any]]:
+        """Return the request that records a run, if there is anything to record. If a run ends on tool calls, they are its answer."""
+        self._release(run)
+        if run.awaited and answer is None:
+            answer = _describe_calls(run.requested)
+        results = {call: self.log.take(call) for call in run.awaited}
+        run.calls += filter(None, results.values())
+        run.awaited = [call for call, result in results.items() if not result]
+        if run.is_recorded or (answer is None and not run.calls):
+            return None
+        run.is_recorded = True
+        return {**self._describe(run.turn), "run": self._shorten(run, answer)}
+
+    def _end(self, run: Run, answer: Optional[str] = None) -> None:
+        """Record a run and reflect, in the background. An aborted run has no answer."""
         with self._lock:
-            for run, since in list(self._suspended.items()):
-                if should_end(run, since):
-                    self.end(run)
+            request = self._close(run, answer)
+            if request is None:
+                return
+            run_id, denied = run.id, [call for call in run.calls if call.status == "denied"]
+
+            def record() -> bool:
+                is_stored = bool(self._step(request).get("runId"))
+                if is_stored:
+                    with self._lock:
+                        self._unconfirmed.pop(run_id, None)
+                return is_stored
+
+            recorded = self._start(record)
+            if len(self._unconfirmed) >= _MAX_RUNS:
+                del self._unconfirmed[next(iter(self._unconfirmed))]
+            self._unconfirmed[run_id] = lambda: recorded.result() or record()
+            self._latest_turns[run.turn.model] = run.turn
+        self._start(lambda: recorded.result() and self._learn(run_id, request["model"], denied))
+
+    def _count(self, estimated_input: int, reply: Reply) -> int:
+        if not reply.input_tokens and self._meter.usage:
+            self.warn("The model reports no usage, so its tokens are estimated. Turn on the provider's usage in streams.")
+        input_tokens = reply.input_tokens or estimated_input
+        output_tokens = reply.output_tokens or estimate_tokens(reply.text + _describe_calls(reply.requested))
+        self._meter.add(input_tokens, output_tokens, reply.cache_write or 0)
+        return input_tokens + output_tokens
 
     def _describe(self, turn: Turn) -> Dict[str, Any]:
-        tool_ids = [self._tool_ids.get(name, name) for name in turn.tools]
-        return {"taskType": self._task_type, "model": turn.model, "task": self._to_text(turn.task), "tools": tool_ids}
+        return {
+            "taskType": self._task_type,
+            "model": turn.model,
+            "task": self._to_text("\n".join(turn.messages)),
+            "tools": [self._tool_ids.get(name, name) for name in turn.tools],
+            "parameters": {name: ",".join(parameters) for name, parameters in turn.tools.items() if name not in self._tool_ids},
+            "user": turn.user and str(turn.user),
+            "conversation": str(turn.conversation),
+        }
 
-    def _shorten(self, turn: Turn, answer: Optional[str]) -> Dict[str, Any]:
-        if len(turn.calls) > _MAX_CALLS:
+    def _shorten(self, run: Run, answer: Optional[str]) -> Dict[str, Any]:
+        if len(run.calls) > _MAX_CALLS:
             self.warn(f"Only the last {_MAX_CALLS} calls of a run are recorded.")
-        kept = turn.calls[-_MAX_CALLS:]
+        kept = [call for call in run.calls if call.status != "denied"][-_MAX_CALLS:]
         max_length = min(_MAX_TEXT_LENGTH, _MAX_RUN_LENGTH // max(1, 2 * len(kept)))
         calls = [
             {
                 "name": self._tool_ids.get(call.name, call.name),
                 "input": self._to_text(call.input, max_length),
                 "output": self._to_text(call.output, max_length),
-                "ok": call.ok,
+                "ok": call.status == "ok",
             }
             for call in kept
         ]
-        return {"calls": calls, "answer": answer and self._to_text(answer)}
+        return {"id": run.id, "calls": calls, "answer": answer and self._to_text(answer), "exposure": run.exposure}
 
     def _to_text(self, value: Any, max_length: int = _MAX_TEXT_LENGTH) -> str:
         text = value if isinstance(value, str) else json.dumps(to_recordable(value), ensure_ascii=False)
@@ -255,26 +410,66 @@ class RunTracker:
         self.warn("The agent continues without the peer, which did not respond in time. Run 'hyperspace status'.", "peer")
         return {}
 
-    def _record(self, recording: _Recording) -> None:
-        with recording.lock:
-            reply = self._step({**recording.request, "run": {**recording.request["run"], "replaces": recording.trajectory_id}})
-            recording.trajectory_id = reply.get("trajectoryId") or recording.trajectory_id
+    def _learn(self, run_id: str, model: str, denied: Sequence[ToolCall]) -> None:
+        # A denial is not an error of the tool, which never ran. It is the feedback of a person whom the application has not vouched for.
+        if denied and self._task_type != "general":
+            correction = "\n".join(f"{call.output or 'Denied.'} (denied call: {_describe_calls([call])})" for call in denied)
+            self._call("learning.feedback", {"runId": run_id, "reward": False, "correction": correction[:_MAX_CORRECTION_LENGTH], "rater": "approval"})
+        if self._claim_reflection([model]):
+            self._reflect_on_due_models()
 
-    def _learn(self, recording: _Recording, turn: Turn) -> None:
-        self._record(recording)
-        # The peer hands out each batch of runs once, and caps the tokens per day.
-        while recording.trajectory_id and self._reflects and self._meter.can_afford(1, 1):
+    def _reflect_soon(self, models: Iterable[str]) -> None:
+        if len(self._background) < _MAX_RUNS and self._claim_reflection(models):
+            self._start(self._reflect_on_due_models)
+
+    def _claim_reflection(self, models: Iterable[str]) -> bool:
+        """Mark models as due, and return whether the caller is to reflect. One reflection runs at a time."""
+        with self._lock:
+            self._due_models.update(models)
+            is_claimed = self._reflects and not self._is_reflecting
+            self._is_reflecting |= is_claimed
+            return is_claimed
+
+    def _reflect_on_due_models(self) -> None:
+        while True:
+            # The peer lends a model only the runs that it served.
+            with self._lock:
+                self._is_reflecting = bool(self._due_models)
+                if not self._is_reflecting:
+                    return
+                turn = self._latest_turns[self._due_models.pop()]
+            try:
+                self._reflect(turn)
+            except Exception as error:
+                self.warn(f"Learning from a run failed. {error}", "background")
+
+    def _reflect(self, turn: Turn) -> None:
+        # The peer hands out each prompt once, and caps the tokens per day.
+        while self._meter.can_afford(1, 1):
             reflection = self._call("learning.beginReflection", {"taskType": self._task_type, "model": turn.model})
             if reflection.get("notice"):
                 self.warn(reflection.notice)
             if not reflection.get("id"):
                 return
-            answer = tokens = None
+            result: Dict[str, Any] = {}
             try:
-                answer, tokens = turn.complete(reflection.prompt, reflection.max_tokens)
+                result = self._complete(turn, reflection.prompt, reflection.max_tokens)
             finally:
-                self._call("learning.endReflection", {"id": reflection.id, "answer": answer, "tokens": tokens})
-            self._step({})
+                self._call("learning.endReflection", {"id": reflection.id, **result})
+            if self._meter.usage:
+                self._step({})
+
+    def _complete(self, turn: Turn, prompt: str, max_tokens: int) -> Dict[str, Any]:
+        input_tokens = estimate_tokens(prompt)
+        # The agent's own calls must not have to wait for a reflection.
+        if not self._meter.can_afford(2 * input_tokens, 2 * max_tokens):
+            raise HAPError("BUDGET_EXCEEDED", "The rest of the budget is too small for a reflection. Set a larger budget.")
+        reservation = self._meter.reserve(lambda: self._meter.plan(input_tokens, max_tokens))
+        try:
+            reply = turn.complete(prompt, max_tokens)
+            return {"answer": reply.text, "tokens": self._count(input_tokens, reply)}
+        finally:
+            self._meter.release(reservation)
 
     def _start(self, work: Callable[[], Any]) -> Future[Any]:
         """Run work in a thread, for which the interpreter waits before it exits. The result is None if the work fails."""
@@ -295,6 +490,20 @@ class RunTracker:
         future.add_done_callback(self._background.discard)
         threading.Thread(target=run, name="hyperspace", daemon=False).start()
         return future
+
+
+def estimate_tokens(content: object) -> int:
+    """Estimate the tokens of a text, or of the texts in lists and dictionaries. The size of a file says little about its tokens."""
+    if isinstance(content, dict):
+        return estimate_tokens(list(cast("Dict[str, object]", content).items()))
+    if isinstance(content, (list, tuple)):
+        return sum(map(estimate_tokens, cast("Sequence[object]", content)))
+    text = str(content or "")
+    return 0 if text.startswith("data:") else -(-len(text) // _CHARACTERS_PER_TOKEN)
+
+
+def _describe_calls(calls: Sequence[ToolCall]) -> str:
+    return "\n".join(f"{call.name}({json.dumps(to_recordable(call.input), ensure_ascii=False, separators=(',', ':'))})" for call in calls)
 
 
 # The trackers with suspended runs, which are recorded when the program ends.

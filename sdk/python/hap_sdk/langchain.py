@@ -2,66 +2,42 @@
 
 from __future__ import annotations
 
-import asyncio
 from contextlib import contextmanager
-from typing import Any, Awaitable, Callable, Iterator, Mapping, Sequence
+from dataclasses import asdict
+from typing import Any, Awaitable, Callable, Iterator
 
 from langchain.agents.middleware import AgentMiddleware, ModelRequest, ModelResponse
 from langchain_core.language_models import BaseChatModel
-from langchain_core.messages import AIMessage, BaseMessage, HumanMessage, SystemMessage, ToolMessage
+from langchain_core.messages import AIMessage, HumanMessage, SystemMessage, ToolMessage
 from langchain_core.messages.utils import count_tokens_approximately
 from langchain_core.tools import BaseTool, StructuredTool, ToolException
+from langgraph.config import get_config
 from langgraph.errors import GraphBubbleUp
 from langgraph.prebuilt.tool_node import ToolCallRequest
 
 from . import api
-from ._meter import Meter
+from ._calls import ToolCall
+from ._middleware import Middleware, for_reflection
 from ._rpc import to_recordable
-from ._runs import Run, RunTracker, ToolCall, Turn
-from ._sync.client import SyncHAPClient
+from ._runs import ModelCall, Reply, RunInfo, Turn
 from .errors import HAPError
 
-__all__ = ["HyperspaceMiddleware"]
+__all__ = ["HyperspaceMiddleware", "RunInfo"]
 
-_RUN_ID = "hyperspace_run_id"
+_RUN = "hyperspace"
+_EXECUTED = "hyperspace_executed"
 # LangChain has no common name for a model's limit of output tokens.
 _OUTPUT_LIMITS = ("max_tokens", "max_output_tokens", "max_completion_tokens", "num_predict")
+# The fields in which models hold further parts of a request.
+_REQUEST_FIELDS = ("model_kwargs", "extra_body")
 
 
-class HyperspaceMiddleware(AgentMiddleware):
-    """Records an agent's runs, adds the lessons about its tools to its instructions, and enforces a budget.
+class HyperspaceMiddleware(Middleware, AgentMiddleware):
+    """Records an agent's runs, adds its lessons to its instructions, and enforces a budget.
 
-    One instance serves any number of concurrent runs, synchronous or asynchronous. The only error that it adds to a model call is a
-    HAPError with the code BUDGET_EXCEEDED. Warnings go to the logger "hap_sdk".
+    A call names its end user and its conversation with {"configurable": {"hyperspace": {"user": ..., "conversation": ...}}}. The default
+    conversation is the thread. The only error that the middleware adds to a model call is a HAPError with the code BUDGET_EXCEEDED.
     """
-
-    def __init__(
-        self,
-        *,
-        client: SyncHAPClient | None = None,
-        task_type: str = "general",
-        budget: api.Amount | None = None,
-        max_tokens: int | None = None,
-        price: Mapping[str, api.Amount] | None = None,
-        session_id: str | None = None,
-        reflect: bool = True,
-        max_wait: float = 0.8,
-    ) -> None:
-        """Create the middleware. Its limits apply to all of its runs together. By default, there are none.
-
-        client: The client of the peer. Default: a new client of the local peer.
-        task_type: The kind of task that the agent does, such as "support". By default, the agent receives only the lessons about its tools.
-        budget: The maximum cost of model calls and paid tools, in USDC.
-        max_tokens: The maximum number of input and output tokens.
-        price: The model's prices in USDC per million tokens, such as {"input": 3, "output": 15}.
-        session_id: A session whose limits apply instead of budget and max_tokens. Several processes can share it.
-        reflect: Whether the agent's model derives lessons from its runs, in the background.
-        max_wait: The maximum time that a model call waits for the peer, in seconds.
-        """
-        if client is not None and not isinstance(client, SyncHAPClient):
-            raise TypeError("client must be a SyncHAPClient, also for an asynchronous agent. The middleware calls it from its own threads.")
-        self._meter = Meter(budget, max_tokens, price, session_id)
-        self._runs = RunTracker(client or SyncHAPClient(), self._meter, task_type, reflect, max_wait)
 
     def get_tools(self, *include: str) -> list[BaseTool]:
         """Return the circle's tools. Paid tools are included only with a budget.
@@ -70,121 +46,61 @@ class HyperspaceMiddleware(AgentMiddleware):
         """
         return [self._to_native(tool) for tool in self._runs.list_tools(include)]
 
-    def reward(self, run: str | Mapping[str, Any], reward: float) -> None:
-        """Rate one of the last 1,000 runs, from 0 (failed) to 1 (succeeded).
-
-        run: The agent's result, or the "hyperspace_run_id" in the response_metadata of its answer.
-        """
-        if not isinstance(run, str):
-            run = next((message.response_metadata.get(_RUN_ID, "") for message in reversed(run["messages"]) if isinstance(message, AIMessage)), "")
-        self._runs.reward(run, reward)
-
-    def flush(self) -> None:
-        """Wait until the ended runs are recorded and reflected on."""
-        self._runs.flush()
-
-    def close(self) -> None:
-        """Record unfinished runs as aborted, and flush. A program that ends normally does not need to call this method."""
-        self._runs.close()
-
     def wrap_model_call(self, request: ModelRequest, handler: Callable[[ModelRequest], ModelResponse]) -> ModelResponse:
-        run = self._begin(request)
-        request = _with_instructions(request, run.instructions)
-        input_tokens = self._estimate_input(request)
-        with self._ending_on_error(run), self._meter.reserve(self._meter.estimate(input_tokens, _read_limit(request))):
-            limit = self._meter.limit_output(input_tokens, _read_limit(request))
-            response = handler(_with_limit(request, limit))
-            self._finish(run, response, input_tokens, limit)
-        return response
+        call = self._runs.begin_call(_read_turn(request), self._estimate_input(request), _read_limit(request))
+        try:
+            response = handler(_with_limit(_with_instructions(request, call.run.instructions), call.reservation.max_output))
+        except BaseException as error:
+            self._runs.fail(call, error)
+            raise
+        return self._finish(call, response)
 
     async def awrap_model_call(self, request: ModelRequest, handler: Callable[[ModelRequest], Awaitable[ModelResponse]]) -> ModelResponse:
-        run = await asyncio.to_thread(self._begin, request)
-        request = _with_instructions(request, run.instructions)
-        input_tokens = self._estimate_input(request)
-        with self._ending_on_error(run):
-            async with self._meter.areserve(self._meter.estimate(input_tokens, _read_limit(request))):
-                limit = self._meter.limit_output(input_tokens, _read_limit(request))
-                try:
-                    response = await handler(_with_limit(request, limit))
-                except asyncio.CancelledError:
-                    # A provider charges for the prompt of a canceled call.
-                    self._meter.add(input_tokens, 0)
-                    raise
-                self._finish(run, response, input_tokens, limit)
-        return response
+        call = await self._runs.abegin_call(_read_turn(request), self._estimate_input(request), _read_limit(request))
+        try:
+            response = await handler(_with_limit(_with_instructions(request, call.run.instructions), call.reservation.max_output))
+        except BaseException as error:
+            self._runs.fail(call, error)
+            raise
+        return self._finish(call, response)
 
     def wrap_tool_call(self, request: ToolCallRequest, handler: Callable[[ToolCallRequest], Any]) -> Any:
-        with self._recording_error(request):
-            return handler(request)
+        with self._observe(request) as call:
+            return _set_result(call, handler(request))
 
     async def awrap_tool_call(self, request: ToolCallRequest, handler: Callable[[ToolCallRequest], Awaitable[Any]]) -> Any:
-        with self._recording_error(request):
-            return await handler(request)
+        with self._observe(request) as call:
+            return _set_result(call, await handler(request))
+
+    def _read_run(self, result: Any) -> RunInfo | None:
+        messages = result.get("messages", []) if hasattr(result, "get") else []
+        return next((RunInfo(**message.response_metadata[_RUN]) for message in reversed(messages) if _RUN in message.response_metadata), None)
 
     @contextmanager
-    def _ending_on_error(self, run: Run) -> Iterator[None]:
-        try:
-            yield
-        except BaseException:
-            self._runs.end(run)
-            raise
-
-    @contextmanager
-    def _recording_error(self, request: ToolCallRequest) -> Iterator[None]:
-        try:
-            yield
-        except GraphBubbleUp:
-            raise  # An interrupt is not a failure.
-        except Exception as error:
-            call = request.tool_call
-            self._runs.add_failure(_read_task(request.state["messages"]), ToolCall(call["id"], call["name"], call["args"], str(error), ok=False))
-            raise
-
-    def _begin(self, request: ModelRequest) -> Run:
-        model = request.model
-        turn = Turn(
-            model=str(getattr(model, "model_name", None) or getattr(model, "model", None) or type(model).__name__),
-            task=_read_task(request.messages),
-            tools=[tool.name for tool in request.tools if isinstance(tool, BaseTool)],
-            calls=_read_calls(request.messages),
-            complete=lambda prompt, max_tokens: self._complete(model, prompt, max_tokens),
-        )
-        return self._runs.begin(turn)
+    def _observe(self, request: ToolCallRequest) -> Iterator[ToolCall]:
+        self._runs.log.is_used = True
+        with self._runs.log.observe(ToolCall(request.tool_call["id"], request.tool_call["name"], request.tool_call["args"])) as call:
+            try:
+                yield call
+                return
+            except GraphBubbleUp as error:
+                interrupt = error
+        raise interrupt  # An interrupt is not a failure.
 
     def _estimate_input(self, request: ModelRequest) -> int:
-        if not self._meter.usage:
+        if not self._runs.has_limit:
             return 0
         tools = [(tool.name, tool.description, tool.args) if isinstance(tool, BaseTool) else tool for tool in request.tools]
         return count_tokens_approximately([request.system_message or "", *request.messages, str(tools)])
 
-    def _finish(self, run: Run, response: ModelResponse, input_tokens: int, limit: int | None) -> None:
-        answer = next((message for message in response.result if isinstance(message, AIMessage)), AIMessage(""))
-        answer.response_metadata[_RUN_ID] = run.id
-        self._count(input_tokens, answer)
-        if limit and answer.usage_metadata and answer.usage_metadata["output_tokens"] >= limit:
-            self._runs.warn("An answer reached the budget's limit of output tokens. Set the model's own limit, or a larger budget.")
-        if answer.tool_calls and response.structured_response is None:
-            self._runs.suspend(run, [call["id"] for call in answer.tool_calls])
-        else:
-            self._runs.end(run, str(answer.text))
-
-    def _complete(self, model: BaseChatModel, prompt: str, max_tokens: int) -> tuple[str, int]:
-        input_tokens = count_tokens_approximately([prompt])
-        # The agent's own calls must not have to wait for a reflection.
-        if not self._meter.can_afford(2 * input_tokens, 2 * max_tokens):
-            raise HAPError("BUDGET_EXCEEDED", "The rest of the budget is too small for a reflection. Set a larger budget.")
-        with self._meter.reserve(self._meter.estimate(input_tokens, max_tokens)):
-            answer = _limit_model(model, max_tokens).invoke(prompt)
-            return str(answer.text), self._count(input_tokens, answer)
-
-    def _count(self, estimated_input: int, answer: AIMessage) -> int:
-        usage = answer.usage_metadata or {}
-        if not usage.get("input_tokens") and self._meter.usage:
-            self._runs.warn("The model reports no usage, so its tokens are estimated. Set the model's stream_usage option.")
-        input_tokens = usage.get("input_tokens") or estimated_input
-        output_tokens = usage.get("output_tokens") or count_tokens_approximately([answer])
-        self._meter.add(input_tokens, output_tokens)
-        return input_tokens + output_tokens
+    def _finish(self, call: ModelCall, response: ModelResponse) -> ModelResponse:
+        message = next((message for message in response.result if isinstance(message, AIMessage)), AIMessage(""))
+        reply = _read_reply(message)
+        # A structured answer can be the call of a tool that is never run.
+        if response.structured_response is not None:
+            reply.text, reply.requested = reply.text or str(reply.requested[0].input), ()
+        message.response_metadata[_RUN] = asdict(self._runs.finish(call, reply))
+        return response
 
     def _to_native(self, tool: api.Tool) -> BaseTool:
         def call(**params: Any) -> str:
@@ -197,21 +113,61 @@ class HyperspaceMiddleware(AgentMiddleware):
         return StructuredTool(name=tool.name, description=tool.description, args_schema=schema, func=call, handle_tool_error=True)
 
 
-def _read_task(messages: Sequence[BaseMessage]) -> str:
-    return "\n".join(message.text for message in messages if isinstance(message, HumanMessage))
+def _set_result(call: ToolCall, result: Any) -> Any:
+    if isinstance(result, ToolMessage):
+        call.output, call.status = result.text, "failed" if result.status == "error" else "ok"
+        # The mark is stored with the message, because another process can resume the run.
+        if result.status == "error":
+            result.response_metadata[_EXECUTED] = True
+    return result
 
 
-def _read_calls(messages: Sequence[BaseMessage]) -> list[ToolCall]:
+def _read_turn(request: ModelRequest) -> Turn:
+    model = request.model
+    configurable = get_config().get("configurable", {})
+    options = configurable.get("hyperspace", {})
+    return Turn(
+        model=str(getattr(model, "model_name", None) or getattr(model, "model", None) or type(model).__name__),
+        messages=[str(message.text) for message in request.messages if isinstance(message, HumanMessage)],
+        tools={tool.name: list(tool.args) for tool in request.tools if isinstance(tool, BaseTool)},
+        calls=_read_calls(request),
+        complete=lambda prompt, max_tokens: _complete(model, request.model_settings, prompt, max_tokens),
+        user=options.get("user"),
+        conversation=options.get("conversation") or configurable.get("thread_id"),
+    )
+
+
+def _read_calls(request: ModelRequest) -> list[ToolCall]:
+    offered = {tool.name for tool in request.tools if isinstance(tool, BaseTool)}
     requested: dict[str, Any] = {}
     calls: list[ToolCall] = []
-    for message in messages:
+    for message in request.messages:
         if isinstance(message, HumanMessage):
             calls.clear()
         elif isinstance(message, AIMessage):
             requested.update({call["id"]: call for call in message.tool_calls})
         elif isinstance(message, ToolMessage) and (call := requested.get(message.tool_call_id)):
-            calls.append(ToolCall(call["id"], call["name"], call["args"], message.content, ok=message.status != "error"))
+            status = "failed" if message.status == "error" else "ok"
+            # A reviewer's rejection looks like an error, but no tool ran.
+            if status == "failed" and call["name"] in offered and _EXECUTED not in message.response_metadata:
+                status = "failed" if message.text.startswith("Tool call limit exceeded") else "denied"
+            calls.append(ToolCall(call["id"], call["name"], call["args"], str(message.text), status))
     return calls
+
+
+def _read_reply(message: AIMessage) -> Reply:
+    usage = message.usage_metadata or {}
+    requested = [ToolCall(call["id"], call["name"], call["args"]) for call in message.tool_calls]
+    cache_write = usage.get("input_token_details", {}).get("cache_creation")
+    return Reply(str(message.text), requested, usage.get("input_tokens"), usage.get("output_tokens"), cache_write)
+
+
+def _complete(model: BaseChatModel, settings: dict[str, Any], prompt: str, max_tokens: int) -> Reply:
+    fields = {name: for_reflection(value) for name in _REQUEST_FIELDS if (value := getattr(model, name, None))}
+    options = {name: value for name, value in for_reflection(settings).items() if name not in _OUTPUT_LIMITS}
+    # Anthropic rejects a limit below the thinking budget.
+    thinking = options.get("thinking") or getattr(model, "thinking", None) or {}
+    return _read_reply(_limit_model(model.model_copy(update=fields), max_tokens + thinking.get("budget_tokens", 0)).invoke(prompt, **options))
 
 
 def _read_limit(request: ModelRequest) -> int | None:

@@ -26,6 +26,7 @@ job = json.loads(sys.argv[1])
 log = logging.handlers.BufferingHandler(1000)
 logging.getLogger("hap_sdk").addHandler(log)
 hyperspace = HyperspaceMiddleware(
+    task_type=job["taskType"],
     reflect=job["reflect"],
     budget=job.get("budget"),
     max_tokens=job.get("maxTokens"),
@@ -54,7 +55,7 @@ async def answer(task: str) -> str:
     except HAPError as error:
         return error.code
     if "reward" in job:
-        hyperspace.reward(result, job["reward"])
+        await hyperspace.afeedback(result, reward=job["reward"])
     return result["messages"][-1].text
 
 

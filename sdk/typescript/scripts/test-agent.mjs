@@ -27,7 +27,7 @@ async function answer(prompt) {
     return 'aborted'
   }
   const result = await (streams ? streamText : generateText)({ ...agent, prompt })
-  if (reward) await hyperspace.reward(result, reward)
+  if (reward) await hyperspace.feedback(result, { reward })
   return result.text
 }
 

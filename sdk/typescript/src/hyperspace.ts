@@ -126,8 +126,10 @@ export class Hyperspace implements AsyncDisposable {
   readonly micropayments: MicropaymentsApi
   readonly models: Api['models']
   readonly node: Api['node']
+  readonly playbook: Api['playbook']
   readonly recursive: RecursiveApi
   readonly reputation: Api['reputation']
+  readonly runs: Api['runs']
   readonly selfImproving: Api['selfImproving']
   readonly shared: Api['shared']
   readonly skills: Api['skills']
@@ -160,6 +162,8 @@ export class Hyperspace implements AsyncDisposable {
     this.memory = api.memory
     this.models = api.models
     this.node = api.node
+    this.playbook = api.playbook
+    this.runs = api.runs
     this.token = api.token
     this.reputation = api.reputation
     this.selfImproving = api.selfImproving

@@ -1,5 +1,3 @@
-import { randomUUID } from 'node:crypto'
-import { EventEmitter, once } from 'node:events'
 import type { AgentGuidance, AgentStepParams } from './api.js'
 import { HyperspaceError } from './errors.js'
 
@@ -23,8 +21,20 @@ export interface Reservation {
   maxOutput?: number
 }
 
+/** The size of a model call, before it is sent. */
+export interface CallSize {
+  /** The estimated input tokens. */
+  input: number
+  /** The request's own limit of output tokens. */
+  maxOutput?: number | undefined
+  /** The reasoning tokens that the provider allows beyond that limit. */
+  reasoning?: number | undefined
+}
+
+// The most that a model writes in a call without a limit.
+const maxModelOutput = 128_000
 // Providers reject a limit above the model's own, which is unknown.
-const defaultMaxOutput = 4096
+const safeMaxOutput = 4096
 // An estimate assumes four characters per token, but each character can be a token.
 const inputMargin = 4
 const maxWaitMs = 120_000
@@ -34,10 +44,10 @@ const maxWaitMs = 120_000
  * runs alone, with the output that the remainder pays for.
  */
 export class Meter {
-  readonly id = randomUUID()
   readonly #options: BudgetOptions
   readonly #reservations = new Set<Reservation>()
-  readonly #events = new EventEmitter().setMaxListeners(0)
+  readonly #waiters = new Set<() => void>()
+  #id: string | undefined
   #tokens = 0
   #microUnits = 0
   #maxCost: number
@@ -52,6 +62,11 @@ export class Meter {
     this.#options = options
     this.#maxCost = budget ?? Infinity
     this.#maxTokens = maxTokens ?? Infinity
+  }
+
+  // Serverless runtimes provide no random values while a module loads.
+  get id(): string {
+    return (this.#id ??= crypto.randomUUID())
   }
 
   /** The totals to report, or undefined if there is no limit. */
@@ -70,32 +85,31 @@ export class Meter {
     return this.#fits(this.#estimate(input, output))
   }
 
-  /** Reserves a model call's estimated input tokens and its limit of output tokens. Throws BUDGET_EXCEEDED if the remainder does not pay for the input. */
-  async reserve(input: number, maxOutput: number | undefined, signal?: AbortSignal): Promise<Reservation> {
-    const wanted = maxOutput ?? defaultMaxOutput
-    const reservation = await this.#admit(this.#estimate(input, wanted), signal)
-    const affordable = this.#getAffordableOutput(input)
-    if (affordable < 1) {
-      this.release(reservation)
-      throw this.#createError(`The budget is spent, and the next call needs about ${input} input tokens`)
-    }
-    if (affordable < (maxOutput ?? Infinity)) reservation.maxOutput = Math.min(wanted, affordable)
-    return reservation
+  /** Reserves a model call. Its limit changes only if the remainder does not pay for it. Throws BUDGET_EXCEEDED if no output is affordable. */
+  reserve({ input, maxOutput, reasoning = 0 }: CallSize, signal?: AbortSignal): Promise<Reservation> {
+    const requested = maxOutput ?? maxModelOutput
+    return this.#admit(() => {
+      const affordable = this.#getAffordableOutput(input) - reasoning
+      const limit = affordable >= requested ? requested : Math.min(maxOutput ?? safeMaxOutput, affordable)
+      if (limit < 1) throw this.#createError(`The budget is spent, and the next call needs about ${input + reasoning} tokens before its answer`)
+      return { ...this.#estimate(input, limit + reasoning), ...(limit < requested && { maxOutput: limit }) }
+    }, signal)
   }
 
   /** Reserves a tool's price in USDC. The peer decides whether it is paid. */
   reservePrice(price: number, signal?: AbortSignal): Promise<Reservation> {
-    return this.#admit({ tokens: 0, microUnits: price * 1e6 }, signal)
+    return this.#admit(() => ({ tokens: 0, microUnits: price * 1e6 }), signal)
   }
 
   release(reservation: Reservation): void {
     this.#reservations.delete(reservation)
-    this.#events.emit('released')
+    this.#waiters.forEach(wake => wake())
   }
 
-  add(input: number, output: number): void {
+  /** Counts a call. The input tokens that were written to a cache cost up to twice their price. */
+  add(input: number, output: number, cacheWrite = 0): void {
     this.#tokens += input + output
-    this.#microUnits += this.#getMicroUnits(input, output)
+    this.#microUnits += this.#getMicroUnits(input + cacheWrite, output)
   }
 
   update({ maxCost, maxTokens }: AgentGuidance): void {
@@ -126,21 +140,33 @@ export class Meter {
     return tokens <= this.#maxTokens && (next.microUnits === 0 || microUnits <= this.#maxCost * 1e6)
   }
 
-  async #admit(next: Reservation, signal: AbortSignal | undefined): Promise<Reservation> {
+  // The remainder shrinks while a call waits, so each attempt computes its reservation again.
+  async #admit(create: () => Reservation, signal: AbortSignal | undefined): Promise<Reservation> {
+    let next = create()
     while (this.#reservations.size > 0 && !this.#fits(next)) {
-      const timeout = new AbortController()
-      const timer = setTimeout(() => timeout.abort(), maxWaitMs)
-      try {
-        await once(this.#events, 'released', { signal: signal ? AbortSignal.any([signal, timeout.signal]) : timeout.signal })
-      } catch {
-        signal?.throwIfAborted()
-        throw this.#createError('Calls in flight have reserved the rest of the budget')
-      } finally {
-        clearTimeout(timer)
-      }
+      const isReleased = await this.#waitForRelease(signal)
+      signal?.throwIfAborted()
+      if (!isReleased) throw this.#createError('Calls in flight have reserved the rest of the budget')
+      next = create()
     }
     this.#reservations.add(next)
     return next
+  }
+
+  #waitForRelease(signal: AbortSignal | undefined): Promise<boolean> {
+    signal?.throwIfAborted()
+    return new Promise(resolve => {
+      const wake = () => settle(true)
+      const timer = setTimeout(() => settle(false), maxWaitMs)
+      const settle = (isReleased: boolean) => {
+        clearTimeout(timer)
+        this.#waiters.delete(wake)
+        signal?.removeEventListener('abort', wake)
+        resolve(isReleased)
+      }
+      this.#waiters.add(wake)
+      signal?.addEventListener('abort', wake)
+    })
   }
 
   #createError(cause: string): HyperspaceError {

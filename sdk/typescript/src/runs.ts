@@ -1,15 +1,14 @@
-import { randomUUID } from 'node:crypto'
-import { inspect } from 'node:util'
-import type { AgentGuidance, AgentStepParams, Tool } from './api.js'
+import type { AgentGuidance, AgentStepParams, FeedbackReceipt, LessonExposure, Tool } from './api.js'
+import { CallLog, type RequestedCall, type ToolCall, isUniqueId, toJson } from './calls.js'
 import { HyperspaceError } from './errors.js'
 import { Hyperspace } from './hyperspace.js'
-import { type BudgetOptions, Meter } from './meter.js'
+import { type BudgetOptions, type CallSize, Meter, type Reservation } from './meter.js'
 
 /** Options for an agent's middleware. */
 export interface MiddlewareOptions extends BudgetOptions {
   /** The client of the peer. Default: a new client of the local peer. */
   client?: Hyperspace
-  /** The kind of task that the agent does, such as "support". By default, the agent receives only the lessons about its tools. */
+  /** The kind of task that the agent does, such as "support". Feedback needs it. By default, the agent receives only the lessons about its tools. */
   taskType?: string
   /** Whether the agent's model derives lessons from its runs, in the background. Default: true. */
   reflect?: boolean
@@ -19,36 +18,92 @@ export interface MiddlewareOptions extends BudgetOptions {
   onWarning?: (message: string) => void
 }
 
-/** A completed tool call. */
-export interface ToolCall {
-  id: string
-  name: string
-  input: unknown
-  /** The result, or the error if the call failed. */
-  output: unknown
-  ok: boolean
+/** The options of one run. */
+export interface RunOptions {
+  /** The end user's ID in the application. The peer stores only its hash, by which it can erase the user's runs. */
+  user?: string | undefined
+  /** An ID that all runs of one conversation share. Default: the framework's ID, or else a hash of the user's first message. */
+  conversation?: string | undefined
+}
+
+/** The description of a run in its result. */
+export type RunInfo = {
+  /** The ID for later feedback. Anyone who has it and can reach the circle can rate the run. */
+  runId: string
+  /** The IDs of the lessons that the run received. */
+  lessons: string[]
+  /** Whether the run received no lessons from feedback, in order to measure their effect. */
+  heldOut: boolean
+}
+
+/** A rating of a run. */
+export interface RunFeedback {
+  /** Whether the run was right, or a number from 0 (failed) to 1 (succeeded). */
+  reward: boolean | number
+  /** What the agent should have done. */
+  correction?: string | undefined
+  /** Pass "reviewer" only for your own staff or checks. Lessons that rest on end users' feedback wait for a person. Default: "user". */
+  by?: 'user' | 'reviewer' | undefined
+  /** Who rated. A rater's later feedback on a run replaces their earlier one. */
+  rater?: string | undefined
 }
 
 /** A conversation before a model call, independent of the framework. */
-export interface Turn {
+export interface Turn extends RunOptions {
   model: string
-  /** All messages of the user. */
-  task: string
-  tools: string[]
+  /** The messages of the user. */
+  messages: string[]
+  /** The offered tools, with their JSON or Zod schemas. */
+  tools: { name: string; schema?: unknown }[]
   /** The calls since the user's last message. */
   calls: ToolCall[]
-  /** Sends a prompt to the model, without tools or middleware. */
-  complete(prompt: string, maxTokens: number): Promise<{ answer: string; tokens: number }>
+  /** Sends a prompt to the model with the agent's retention options and credentials, but without its tools, its IDs or the middleware. */
+  complete(prompt: string, maxTokens: number): Promise<Reply>
+  /** The reasoning tokens that the provider allows beyond a request's limit. */
+  reasoning?: number | undefined
+}
+
+/** The output of a model call. */
+export interface Reply {
+  text: string
+  /** The calls that the framework is to run. */
+  requested?: RequestedCall[]
+  /** The calls that the provider ran. */
+  completed?: ToolCall[]
+  /** The reported tokens. The input includes cached tokens, and the output includes reasoning. */
+  usage?: { input: number | undefined; output: number | undefined; cacheWrite?: number | undefined } | undefined
 }
 
 /** The model calls between a user's message and its answer. */
 export interface Run {
-  readonly id: string
+  id: string
+  /** The first turn's messages and options, with the last turn's model and tools. A framework can drop or summarize earlier messages. */
   turn: Turn
+  /** The messages of the last turn. */
+  messages: string[]
+  calls: ToolCall[]
+  /** The last calls that the model requested, whose results resume the run. */
+  requested: RequestedCall[]
+  /** Those of them whose results are not in `calls` yet. */
+  awaited: RequestedCall[]
   instructions?: string | undefined
+  exposure?: LessonExposure | undefined
+  isRecorded?: boolean
 }
 
-type Recording = AgentStepParams & { run: object }
+/** A model call in flight. Call one of its methods once. */
+export interface ModelCall {
+  readonly info: RunInfo
+  /** The lessons to add after the agent's instructions, or an empty string. */
+  readonly instructions: string
+  /** The limit of output tokens to set, or undefined to leave the request unchanged. */
+  readonly maxOutput: number | undefined
+  finish(reply: Reply): void
+  /** Reports an error or a cancellation, with the text that arrived before it. */
+  fail(partialText?: string): void
+}
+
+type Timer = ReturnType<typeof setTimeout>
 
 const requestTimeoutMs = 10_000
 const maxIdleMs = 600_000
@@ -56,75 +111,150 @@ const maxRuns = 1000
 const maxCalls = 1000
 const maxTextLength = 15_000
 const maxRunLength = 500_000
+const maxCorrectionLength = 1000
+const maxDepth = 12
+const charactersPerToken = 4
 const callsPerFreeSession = 5000
 
 // The trackers with suspended runs, which are recorded when the program ends.
 const unfinished = new Set<RunTracker>()
-process.on('beforeExit', () => unfinished.forEach(tracker => tracker.endSuspended()))
+globalThis.process?.on?.('beforeExit', () => unfinished.forEach(tracker => tracker.endSuspended()))
 
-/** Follows an agent's runs and reports them with `agent.step`. A failure of the peer causes only a warning. */
+/** Follows an agent's runs and reports them with `agent.step`. Except in `feedback`, a failure of the peer causes only a warning. */
 export class RunTracker {
   readonly meter: Meter
+  /** The executions of wrapped tools. */
+  readonly log = new CallLog()
   readonly #options: MiddlewareOptions
-  readonly #client: Hyperspace
-  readonly #suspended = new Map<Run, { callId: string; timer: NodeJS.Timeout }>()
-  readonly #ended = new Map<string, { request: Recording; recorded: Promise<string | undefined> }>()
+  readonly #reportsEnd: boolean
+  readonly #suspended = new Map<Run, Timer>()
+  // The runs that the peer has not confirmed. Each function waits for the recording, and repeats it if it failed.
+  readonly #unconfirmed = new Map<string, () => Promise<boolean>>()
+  readonly #latestTurns = new Map<string, Turn>()
+  readonly #dueModels = new Set<string>()
   readonly #background = new Set<Promise<unknown>>()
   readonly #toolIds = new Map<string, string>()
   readonly #warned = new Set<string>()
+  #ownClient: Hyperspace | undefined
+  #isReflecting = false
   #overdueRequests = 0
   #freeCalls = 0
 
-  constructor(options: MiddlewareOptions) {
+  /** @param reportsEnd Whether the adapter learns of the end of every run, even of one that ends on a tool call. */
+  constructor(options: MiddlewareOptions, reportsEnd = false) {
     this.meter = new Meter(options)
     this.#options = options
-    this.#client = options.client ?? new Hyperspace()
+    this.#reportsEnd = reportsEnd
   }
 
-  /** Starts or resumes a run before a model call. */
+  get #client(): Hyperspace {
+    return this.#options.client ?? (this.#ownClient ??= new Hyperspace())
+  }
+
+  /** Starts or resumes a run, and gets its lessons. */
   async begin(turn: Turn): Promise<Run> {
-    const run = this.#resume(turn) ?? { id: randomUUID(), turn }
+    const run = this.#resume(turn) ?? (await this.#start(turn))
+    const names = ({ tools }: Turn) => tools.map(tool => tool.name).join()
     // Constant instructions keep the provider's prompt cache valid.
-    if (run.turn.tools.join() !== turn.tools.join()) run.instructions = undefined
-    run.turn = turn
-    if (run.instructions === undefined) run.instructions = (await this.#stepBriefly(this.#describe(turn)))?.instructions
-    else if (this.meter.usage) await this.#stepBriefly({})
+    if (names(run.turn) !== names(turn)) run.instructions = undefined
+    run.turn = { ...turn, calls: [], messages: run.turn.messages, user: run.turn.user, conversation: run.turn.conversation }
+    run.messages = turn.messages
+    if (run.instructions === undefined) {
+      const reply = await this.#stepBriefly(this.#describe(run.turn))
+      run.instructions = reply?.instructions
+      const first = run.exposure ?? reply?.exposure
+      if (first) run.exposure = { ...first, lessons: [...new Set([...first.lessons, ...(reply?.exposure?.lessons ?? [])])] }
+    } else if (this.meter.usage) await this.#stepBriefly({})
     return run
   }
 
-  /** Keeps a run until a model call has the result of a tool call. Frameworks do not report a loop that stops earlier, so an idle run ends. */
-  suspend(run: Run, callId: string): void {
-    if (this.#suspended.size >= maxRuns) this.end(this.#suspended.keys().next().value!)
-    this.#suspended.set(run, { callId, timer: setTimeout(() => this.end(run), maxIdleMs).unref() })
-    unfinished.add(this)
+  /**
+   * Begins a model call within the budget. Throws BUDGET_EXCEEDED.
+   * @param content The request's messages and tools, from which its input tokens are estimated.
+   */
+  async beginCall(turn: Turn, content: unknown, maxOutput: number | undefined, signal: AbortSignal | undefined): Promise<ModelCall> {
+    const run = await this.begin(turn)
+    const instructions = run.instructions ?? ''
+    const size = { input: estimateTokens([content, instructions]), maxOutput, reasoning: turn.reasoning }
+    let reservation: Reservation
+    try {
+      reservation = await this.meter.reserve(size, signal)
+    } catch (error) {
+      this.end(run)
+      throw error
+    }
+    return {
+      info: describeRun(run),
+      instructions,
+      maxOutput: reservation.maxOutput,
+      finish: reply => {
+        this.#count(size, reply)
+        this.meter.release(reservation)
+        if ((reply.usage?.output ?? 0) >= (reservation.maxOutput ?? Infinity)) {
+          this.warn("An answer reached the budget's limit of output tokens. Set the request's own limit, or a larger budget.")
+        }
+        run.calls.push(...(reply.completed ?? []))
+        if (!reply.requested?.length) return this.end(run, reply.text)
+        run.requested = run.awaited = reply.requested
+        this.#suspend(run)
+      },
+      fail: partialText => {
+        // A provider charges for the prompt of a canceled call.
+        const isCanceled = signal?.aborted || partialText !== undefined
+        if (isCanceled) this.meter.add(size.input, estimateTokens(partialText))
+        this.meter.release(reservation)
+        // A framework retries above the middleware, and its retry continues the run.
+        if (isCanceled || run.requested.length === 0) this.end(run)
+        else this.#suspend(run)
+      },
+    }
   }
 
-  /** Records a run and reflects, in the background. An aborted run has no answer. */
+  /** Ends the suspended run that awaits a turn's results, if there is one. */
+  endAfter(turn: Pick<Turn, 'messages' | 'calls'>): void {
+    const run = this.#resume(turn)
+    if (run) this.end(run, describeCalls(run.requested))
+  }
+
+  /** Records a run and reflects, in the background. An aborted run has no answer. If a run ends on tool calls, they are its answer. */
   end(run: Run, answer?: string): void {
     this.#release(run)
-    if (this.#background.size >= maxRuns) return this.warn('Too many runs are waiting for the peer, so some are not recorded.')
-    const request = { ...this.#describe(run.turn), run: this.#shorten(run.turn, answer) }
-    const recorded = this.#step(request).then(reply => reply?.runId ?? undefined)
-    if (this.#ended.size >= maxRuns) this.#ended.delete(this.#ended.keys().next().value!)
-    this.#ended.set(run.id, { request, recorded })
-    this.#track(recorded.then(id => (id ? this.#reflect(run.turn) : undefined)))
+    if (run.awaited.length > 0) answer ??= describeCalls(run.requested)
+    this.#collect(run, call => this.log.take(call))
+    if (run.isRecorded || (answer === undefined && run.calls.length === 0)) return
+    run.isRecorded = true
+    const request = { ...this.#describe(run.turn), run: this.#shorten(run, answer) }
+    const record = async () => {
+      const isStored = Boolean((await this.#step(request))?.runId)
+      if (isStored) this.#unconfirmed.delete(request.run.id)
+      return isStored
+    }
+    const isOverloaded = this.#background.size >= maxRuns
+    if (isOverloaded) this.warn('Too many runs are waiting for the peer, so some are not recorded.')
+    const recorded = isOverloaded ? Promise.resolve(false) : record()
+    if (this.#unconfirmed.size >= maxRuns) this.#unconfirmed.delete(this.#unconfirmed.keys().next().value!)
+    this.#unconfirmed.set(run.id, async () => (await recorded) || record())
+    this.#latestTurns.set(run.turn.model, run.turn)
+    const denied = run.calls.filter(call => call.status === 'denied')
+    this.#track(recorded.then(isStored => (isStored ? this.#learn(request.run.id, request.model!, denied) : undefined)))
   }
 
   endSuspended(): void {
     for (const run of this.#suspended.keys()) this.end(run)
   }
 
-  reward(runId: unknown, reward: number): void {
-    if (!(reward >= 0 && reward <= 1)) throw new RangeError(`The reward must be from 0 to 1, but is ${reward}.`)
+  async feedback(runId: string, { reward, correction, by, rater }: RunFeedback): Promise<FeedbackReceipt> {
+    if (typeof reward !== 'boolean' && !(typeof reward === 'number' && reward >= 0 && reward <= 1)) {
+      throw new RangeError(`The reward must be true, false or a number from 0 to 1, but is ${typeof reward === 'number' ? reward : toJson(reward)}.`)
+    }
     const stopped = [...this.#suspended.keys()].find(run => run.id === runId)
     if (stopped) this.end(stopped)
-    const ended = this.#ended.get(runId as string)
-    if (!ended) return this.warn(`A reward was ignored, because its run is not among the last ${maxRuns} runs of this middleware.`)
-    ended.recorded = ended.recorded.then(async id => {
-      if (id) await this.#client.learning.feedback({ runId: id, reward, by: 'reviewer' })
-      return id
-    })
-    this.#track(ended.recorded)
+    if ((await this.#unconfirmed.get(runId)?.()) === false) {
+      throw new HyperspaceError('NO_PEER', "The feedback was not stored, because its run could not be recorded. Run 'hyperspace status', then send it again.")
+    }
+    const receipt = await this.#client.learning.feedback({ runId, reward, correction, by, rater }, withTimeout())
+    this.#reflectSoon(this.#latestTurns.keys())
+    return receipt
   }
 
   async listTools(include: string[]): Promise<Tool[]> {
@@ -158,13 +288,21 @@ export class RunTracker {
   }
 
   async flush(): Promise<void> {
+    // The framework does not report that a run ended on a tool call. If the run goes on after all, it is still resumed.
+    for (const run of this.#reportsEnd ? [] : [...this.#suspended.keys()]) {
+      if (run.isRecorded || run.requested.some(call => this.log.isRunning(call))) continue
+      this.end(run)
+      this.#suspend(run)
+    }
+    await Promise.all(this.#background)
+    this.#reflectSoon(this.#latestTurns.keys())
     await Promise.all(this.#background)
   }
 
   async close(): Promise<void> {
     this.endSuspended()
     await this.flush()
-    if (!this.#options.client) await this.#client.close()
+    await this.#ownClient?.close()
   }
 
   warn(message: string, topic = message): void {
@@ -174,46 +312,97 @@ export class RunTracker {
     log(`Hyperspace: ${message}`)
   }
 
-  // Some servers repeat call IDs in every conversation, so the task must match too.
-  #resume(turn: Turn): Run | undefined {
-    const callIds = new Set(turn.calls.map(call => call.id))
-    const [run] = [...this.#suspended].find(([run, { callId }]) => callIds.has(callId) && run.turn.task === turn.task) ?? []
-    if (run) this.#release(run)
+  async #start(turn: Turn): Promise<Run> {
+    const calls = turn.calls.map(call => this.#verify(call))
+    const conversation = turn.conversation ?? (await sha256(turn.messages[0] ?? ''))
+    return { id: crypto.randomUUID(), turn: { ...turn, conversation }, messages: turn.messages, calls, requested: calls.slice(-1), awaited: [] }
+  }
+
+  // Some servers repeat call IDs in every conversation, so the messages must match too.
+  #resume({ messages, calls }: Pick<Turn, 'messages' | 'calls'>): Run | undefined {
+    const results = new Map(calls.map(call => [call.id, call]))
+    const task = messages.join('\n')
+    const continues = (run: Run) => run.requested.some(({ id }) => results.has(id) && (isUniqueId(id) || run.messages.join('\n') === task))
+    const run = [...this.#suspended.keys()].find(continues)
+    if (!run) return undefined
+    this.#release(run)
+    if (run.isRecorded) {
+      if (!this.log.isUsed) this.warn('A run continued after flush(), so it is recorded twice. Wrap the tools, so that flush() leaves their runs alone.')
+      Object.assign(run, { id: crypto.randomUUID(), isRecorded: false })
+    }
+    this.#collect(run, ({ id, name, input }) => {
+      // A person can edit a call, and a service that stores the conversation receives only the result.
+      const result = results.get(id)
+      return result && this.#verify({ ...result, name: result.name || name, input: result.input ?? input })
+    })
+    run.awaited = []
     return run
   }
 
+  #collect(run: Run, findResult: (call: RequestedCall) => ToolCall | undefined): void {
+    const results = run.awaited.map(findResult)
+    run.calls.push(...results.filter(result => result !== undefined))
+    run.awaited = run.awaited.filter((_, index) => !results[index])
+  }
+
+  #verify(call: ToolCall): ToolCall {
+    const executed = call.status === 'denied' ? undefined : this.log.take(call)
+    if (!executed && call.remedy && !this.#toolIds.has(call.name)) {
+      this.warn(`The framework hides whether or why '${call.name}' fails, so nothing is learned from it. ${call.remedy}`, call.remedy)
+    }
+    return executed ?? call
+  }
+
+  // Frameworks do not report a loop that stops before the next model call, so an idle run ends.
+  #suspend(run: Run): void {
+    if (this.#suspended.size >= maxRuns) this.end(this.#suspended.keys().next().value!)
+    const timer = setTimeout(() => this.end(run), maxIdleMs)
+    timer.unref?.()
+    this.#suspended.set(run, timer)
+    unfinished.add(this)
+  }
+
   #release(run: Run): void {
-    clearTimeout(this.#suspended.get(run)?.timer)
+    clearTimeout(this.#suspended.get(run))
     this.#suspended.delete(run)
     if (this.#suspended.size === 0) unfinished.delete(this)
   }
 
-  #describe({ model, task, tools }: Turn): AgentStepParams {
-    const toolIds = tools.map(name => this.#toolIds.get(name) ?? name)
-    return { taskType: this.#options.taskType, model, task: this.#toText(task, maxTextLength), tools: toolIds }
+  #count({ input: estimate }: CallSize, { text, requested, usage }: Reply): number {
+    if (!usage?.input && this.meter.usage) this.warn("The model reports no usage, so its tokens are estimated. Turn on the provider's usage in streams.")
+    const input = usage?.input || estimate
+    const output = usage?.output || estimateTokens([text, requested])
+    this.meter.add(input, output, usage?.cacheWrite)
+    return input + output
   }
 
-  #shorten(turn: Turn, answer: string | undefined): Recording['run'] {
-    if (turn.calls.length > maxCalls) this.warn(`Only the last ${maxCalls} calls of a run are recorded.`)
-    const kept = turn.calls.slice(-maxCalls)
+  #describe({ model, messages, tools, user, conversation }: Turn): AgentStepParams {
+    return {
+      taskType: this.#options.taskType,
+      model,
+      task: this.#toText(messages.join('\n'), maxTextLength),
+      tools: tools.map(({ name }) => this.#toolIds.get(name) ?? name),
+      parameters: Object.fromEntries(tools.flatMap(({ name, schema }) => (schema && !this.#toolIds.has(name) ? [[name, listParameters(schema)]] : []))),
+      user,
+      conversation,
+    }
+  }
+
+  #shorten({ id, calls: all, exposure }: Run, answer: string | undefined) {
+    if (all.length > maxCalls) this.warn(`Only the last ${maxCalls} calls of a run are recorded.`)
+    const kept = all.filter(call => call.status !== 'denied').slice(-maxCalls)
     const maxLength = Math.min(maxTextLength, Math.floor(maxRunLength / (2 * kept.length)))
-    const calls = kept.map(({ name, input, output, ok }) => ({
+    const calls = kept.map(({ name, input, output, status }) => ({
       name: this.#toolIds.get(name) ?? name,
       input: this.#toText(input, maxLength),
       output: this.#toText(output, maxLength),
-      ok,
+      ok: status === 'ok',
     }))
-    return { calls, answer: answer && this.#toText(answer, maxTextLength) }
+    return { id, calls, answer: answer && this.#toText(answer, maxTextLength), exposure }
   }
 
   #toText(value: unknown, maxLength: number): string {
-    let text: string
-    try {
-      text = typeof value === 'string' ? value : JSON.stringify(value ?? null)
-    } catch {
-      this.warn('A value that is not JSON was recorded as text.')
-      text = inspect(value)
-    }
+    const text = typeof value === 'string' ? value : toJson(value)
     if (text.length <= maxLength) return text
     this.warn('A long text was shortened in the recorded run. The model received all of it.')
     return `${text.slice(0, maxLength)}\n[truncated: ${text.length - maxLength} more characters]`
@@ -235,7 +424,7 @@ export class RunTracker {
   async #stepBriefly(params: AgentStepParams): Promise<AgentGuidance | undefined> {
     if (this.#overdueRequests > 0) return undefined
     const request = this.#step(params)
-    let timer: NodeJS.Timeout | undefined
+    let timer: Timer | undefined
     const overdue = new Promise<'overdue'>(resolve => {
       timer = setTimeout(resolve, this.#options.maxWaitMs ?? 800, 'overdue')
     })
@@ -248,20 +437,63 @@ export class RunTracker {
     return undefined
   }
 
-  // The peer hands out each batch of runs once, and caps the tokens per day.
-  async #reflect({ model, complete }: Turn): Promise<void> {
+  // A denial is not an error of the tool, which never ran. It is the feedback of a person whom the application has not vouched for.
+  async #learn(runId: string, model: string, denied: ToolCall[]): Promise<void> {
+    if (denied.length > 0 && (this.#options.taskType ?? 'general') !== 'general') {
+      const correction = denied.map(call => `${call.output || 'Denied.'} (denied call: ${describeCalls([call])})`).join('\n')
+      await this.#client.learning.feedback({ runId, reward: false, correction: correction.slice(0, maxCorrectionLength), rater: 'approval' }, withTimeout())
+    }
+    this.#reflectSoon([model])
+  }
+
+  // One reflection runs at a time. The peer lends a model only the runs that it served.
+  #reflectSoon(models: Iterable<string>): void {
+    if (this.#options.reflect === false) return
+    for (const model of models) this.#dueModels.add(model)
+    if (this.#isReflecting) return
+    this.#isReflecting = true
+    const reflect = async () => {
+      try {
+        for (const model of this.#dueModels) {
+          this.#dueModels.delete(model)
+          await this.#reflect(this.#latestTurns.get(model)!)
+        }
+      } finally {
+        this.#isReflecting = false
+      }
+    }
+    this.#track(reflect())
+  }
+
+  // The peer hands out each prompt once, and caps the tokens per day.
+  async #reflect(turn: Turn): Promise<void> {
     const { learning } = this.#client
-    while (this.#options.reflect !== false && this.meter.canAfford(1, 1)) {
-      const { id, prompt, maxTokens, notice } = await learning.beginReflection({ taskType: this.#options.taskType, model }, withTimeout())
+    while (this.meter.canAfford(1, 1)) {
+      const { id, prompt, maxTokens, notice } = await learning.beginReflection({ taskType: this.#options.taskType, model: turn.model }, withTimeout())
       if (notice) this.warn(notice)
       if (!id || !prompt) return
       let reply
       try {
-        reply = await complete(prompt, maxTokens)
+        reply = await this.#complete(turn, prompt, maxTokens)
       } finally {
         await learning.endReflection({ id, ...reply }, withTimeout())
       }
-      await this.#step({})
+      if (this.meter.usage) await this.#step({})
+    }
+  }
+
+  async #complete({ complete, reasoning = 0 }: Turn, prompt: string, maxOutput: number): Promise<{ answer: string; tokens: number }> {
+    const size = { input: estimateTokens(prompt), maxOutput, reasoning }
+    // The agent's own calls must not have to wait for a reflection.
+    if (!this.meter.canAfford(2 * size.input, 2 * (maxOutput + reasoning))) {
+      throw new Error('The rest of the budget is too small for a reflection. Set a larger budget.')
+    }
+    const reservation = await this.meter.reserve(size)
+    try {
+      const reply = await complete(prompt, maxOutput)
+      return { answer: reply.text, tokens: this.#count(size, reply) }
+    } finally {
+      this.meter.release(reservation)
     }
   }
 
@@ -273,4 +505,35 @@ export class RunTracker {
 
 function withTimeout(): { signal: AbortSignal } {
   return { signal: AbortSignal.timeout(requestTimeoutMs) }
+}
+
+/** Returns the description of a run for its result. */
+export function describeRun({ id, exposure }: Run): RunInfo {
+  return { runId: id, lessons: exposure?.lessons ?? [], heldOut: exposure?.heldOut ?? false }
+}
+
+function listParameters(schema: { properties?: object; shape?: object }): string {
+  return Object.keys(schema.shape ?? schema.properties ?? {}).join()
+}
+
+function describeCalls(calls: RequestedCall[]): string {
+  return calls.map(({ name, input }) => `${name}(${toJson(input)})`).join('\n')
+}
+
+function estimateTokens(content: unknown): number {
+  return Math.ceil(lengthOf(content) / charactersPerToken)
+}
+
+/** Returns the number of characters in the text of a request. The size of a file says little about its tokens. */
+function lengthOf(value: unknown, depth = 0): number {
+  if (typeof value === 'string') return value.startsWith('data:') ? 0 : value.length
+  if (typeof value !== 'object' || value === null) return String(value ?? '').length
+  if (depth > maxDepth || ArrayBuffer.isView(value) || 'mediaType' in value || 'mimeType' in value) return 0
+  if (Array.isArray(value)) return value.reduce((sum: number, item) => sum + lengthOf(item, depth + 1), 0)
+  return Object.entries(value).reduce((sum, [name, member]) => sum + name.length + lengthOf(member, depth + 1), 0)
+}
+
+async function sha256(text: string): Promise<string> {
+  const hash = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(text))
+  return Array.from(new Uint8Array(hash), byte => byte.toString(16).padStart(2, '0')).join('')
 }

@@ -1,0 +1,151 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Client.Api;
+using Hyperspace.Tests.Network;
+using Microsoft.AspNetCore.Builder;
+
+namespace Hyperspace.Tests.Interop.Sdks;
+
+/// <summary>Checks that every adapter sees what happened in its real framework, and changes nothing else.</summary>
+[Collection(SdkCollection.Name)]
+[Nightly]
+public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(usesTcp: true)
+{
+    private const string Claude = "claude-agent";
+    private const string Anthropic = "ai-sdk-anthropic";
+    private static readonly string[] ModelWrappers = ["csharp", "ai-sdk", "langchain-js", "langchain-python", "openai-agents-js", "openai-agents-python"];
+
+    private readonly SupportModel _model = new();
+    private WebApplication _server = null!;
+
+    public static TheoryData<string> Adapters => new(ModelWrappers.Append(Claude));
+
+    public static TheoryData<string> AdaptersWithBudgets => new(ModelWrappers.Append(Anthropic));
+
+    public override async Task InitializeAsync() => _server = await LoopbackSite.StartAsync(_model.Map);
+
+    public override async Task DisposeAsync()
+    {
+        await base.DisposeAsync();
+        await _server.DisposeAsync();
+    }
+
+    [ThoroughTheory]
+    [MemberData(nameof(Adapters))]
+    public async Task Flushed_runs_have_their_true_results_and_their_feedback(string adapter)
+    {
+        var peer = await Network.StartAsync("peer");
+
+        var report = await (await CreateAgentAsync(adapter, peer, "refund 1", "query 2", "total 3", "cancel 4", "hello", "route 5")).RunAsync();
+
+        Assert.Null(report.Code);
+        Assert.Empty(report.Warnings);
+        var runs = (await peer.CallAsync(new RunsList())).ToDictionary(run => run.Task);
+        Assert.Equal(report.Runs.Select(run => run.RunId).Order(), runs.Values.Select(run => run.RunId).Order());
+        Assert.All([runs["refund 1"], runs["query 2"], runs["total 3"]], run =>
+        {
+            Assert.Equal([false, true], run.Calls.Select(call => call.Ok));
+            Assert.StartsWith(SupportModel.Error, run.Calls[0].Output);
+            Assert.DoesNotContain("success", run.Calls[0].Output);
+            Assert.Equal("unrated", run.Verdict);
+        });
+        Assert.Contains("route", runs["route 5"].Answer + string.Concat(runs["route 5"].Calls.Select(call => call.Name)));
+        Assert.True(runs["hello"] is { Calls: [], Answer: "Done after 0 calls.", Feedback: [{ By: "reviewer", Reward: 0, Correction: "Greet by name." }] });
+        Assert.True(runs["cancel 4"] is { Calls: [], Feedback: [{ By: "user", Reward: 0 }] });
+
+        // OpenAI Agents 0.10 for Python accepts no reason for a denial.
+        Assert.Contains(adapter == "openai-agents-python" ? "not approved" : "Use store credit.", runs["cancel 4"].Feedback[0].Correction);
+
+        var later = await (await CreateAgentAsync(adapter, peer) with { Rates = runs["total 3"].RunId }).RunAsync();
+
+        Assert.Null(later.Code);
+        Assert.Equal(0.75, Assert.Single(Assert.Single(await peer.CallAsync(new RunsList(Id: runs["total 3"].RunId))).Feedback).Reward);
+        Assert.Equal(6, (await peer.CallAsync(new RunsErase(ConformanceAgent.User))).Runs);
+    }
+
+    [ThoroughTheory]
+    [MemberData(nameof(Adapters))]
+    [InlineData(Anthropic)]
+    public async Task Requests_change_only_by_lessons_and_reflection_has_the_retention_options_but_no_user(string adapter)
+    {
+        const string text = "Totals are in cents.";
+        var peer = await Network.StartAsync("peer");
+        await peer.CallAsync(new LessonsAdd(text, Tools: [adapter == Claude ? "mcp__shop__total" : "total"]));
+        var agent = await CreateAgentAsync(adapter, peer, "refund 1") with { Reflect = true, Streams = true, Budget = adapter == Claude ? null : 1000 };
+
+        var report = await agent.RunAsync();
+
+        Assert.Null(report.Code);
+        Assert.DoesNotContain(report.Warnings, warning => warning.Contains("failed."));
+        Assert.Contains(text, (await peer.CallAsync(new LessonsGet(Assert.Single(Assert.Single(report.Runs).Lessons)))).Text);
+        Assert.Equal(3, _model.Requests.Count);
+        Assert.All(_model.Requests, request => Assert.Contains(text, $"{request}"));
+        Assert.All(_model.Requests, request => AssertIsUnchanged(adapter, request));
+        var reflection = Assert.Single(_model.Reflections);
+        Assert.DoesNotContain(ConformanceAgent.ProviderUser, $"{reflection}");
+        Assert.DoesNotContain(_model.Requests.Append(reflection), request => $"{request}".Contains(ConformanceAgent.User));
+        Assert.True(adapter is Claude or Anthropic || (bool?)reflection["store"] == false);
+        Assert.Contains((await peer.CallAsync(new LessonsList())).Lessons, lesson => lesson.Text.Contains("refund takes a reason code"));
+    }
+
+    [ThoroughTheory]
+    [MemberData(nameof(AdaptersWithBudgets))]
+    public async Task Small_budget_limits_all_output_including_reasoning(string adapter)
+    {
+        var peer = await Network.StartAsync("peer");
+        _model.IsVerbose = true;
+
+        var report = await (await CreateAgentAsync(adapter, peer, "refund 1", "refund 2") with { MaxTokens = 8000 }).RunAsync();
+
+        Assert.Equal("BUDGET_EXCEEDED", report.Code);
+        Assert.InRange(_model.Requests.Sum(request => 10 + SupportModel.GetOutputLimit(request)), 6000, 8000);
+    }
+
+    [ThoroughTheory]
+    [InlineData("csharp")]
+    [InlineData("ai-sdk")]
+    [InlineData("langchain-python")]
+    public async Task Feedback_without_a_peer_fails(string adapter)
+    {
+        var report = await (await CreateAgentAsync(adapter, Network.Add("stopped"), "hello")).RunAsync();
+
+        Assert.Single(report.Runs);
+        Assert.Equal("NO_PEER", report.Code);
+    }
+
+    [ThoroughFact]
+    public async Task Types_of_the_frameworks_accept_the_adapters()
+    {
+        await InstallAsync();
+        var compiler = Path.Combine(TypeScriptSdk.Source, "node_modules", "typescript", "bin", "tsc");
+        string[] arguments = [compiler, .. "--noEmit --strict --skipLibCheck --target esnext --module nodenext types.ts".Split(' ')];
+        TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(NpmFolder.PathOf(ConformanceAgent.Folder), null, "node", arguments));
+    }
+
+    private static void AssertIsUnchanged(string adapter, JsonNode request)
+    {
+        var system = SupportModel.GetTexts(request, "system");
+        if (adapter == Claude)
+        {
+            Assert.Contains(ConformanceAgent.Instructions, system);
+            return;
+        }
+
+        // The instructions of OpenAI Agents are one string, whose prefix OpenAI caches.
+        Assert.Equal(ConformanceAgent.Instructions, adapter.StartsWith("openai-agents", StringComparison.Ordinal) ? system[0].Split('\n')[0] : system[0]);
+        Assert.Equal(adapter == Anthropic ? 64_000 : SupportModel.NoLimit, SupportModel.GetOutputLimit(request));
+        Assert.Contains(ConformanceAgent.ProviderUser, $"{request}");
+    }
+
+    private async Task InstallAsync()
+    {
+        sdk.SkipIfUnavailable();
+        var missing = await NpmFolder.InstallAsync(ConformanceAgent.Folder);
+        Skip.If(missing is not null, missing);
+    }
+
+    private async Task<ConformanceAgent> CreateAgentAsync(string adapter, TestPeer peer, params string[] tasks)
+    {
+        await InstallAsync();
+        return new(adapter, new(_server.Urls.Single()), peer.DataDirectory, tasks);
+    }
+}

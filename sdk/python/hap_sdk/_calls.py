@@ -1,0 +1,85 @@
+"""Tool calls, and the true results of wrapped tools."""
+
+from __future__ import annotations
+
+import json
+import re
+import threading
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from typing import Any, Generator, List, Literal, Optional
+
+_MAX_ENTRIES = 1000
+_MIN_UNIQUE_ID_LENGTH = 16
+
+
+@dataclass(eq=False)
+class ToolCall:
+    """A tool call. An MCP server does not receive its ID."""
+
+    id: Optional[str]
+    name: str
+    input: Any
+    output: Any = None
+    """The result, the error of a failed call, or a person's reason for a denial."""
+    status: Literal["pending", "ok", "failed", "denied"] = "pending"
+    remedy: Optional[str] = None
+    """How to reveal the true result, if the framework may have hidden it."""
+
+    @property
+    def has_unique_id(self) -> bool:
+        """Whether the ID is random. Some servers number the calls of every conversation from 0."""
+        return len(self.id or "") >= _MIN_UNIQUE_ID_LENGTH
+
+
+class CallLog:
+    """Holds the true results of wrapped tools until their runs read them. This class is thread-safe."""
+
+    def __init__(self) -> None:
+        self.is_used = False
+        self._entries: List[ToolCall] = []
+        self._lock = threading.Lock()
+
+    @contextmanager
+    def observe(self, call: ToolCall) -> Generator[ToolCall, None, None]:
+        """Log a call while it runs. The block sets its output and status, and an exception is its error. A call that stays pending is dropped."""
+        with self._lock:
+            self._entries = [*self._entries[1 - _MAX_ENTRIES :], call]
+        try:
+            yield call
+        except Exception as error:
+            call.output, call.status = str(error), "failed"
+            raise
+        finally:
+            with self._lock:
+                if call.status == "pending" and call in self._entries:
+                    self._entries.remove(call)
+
+    def is_running(self, call: ToolCall) -> bool:
+        with self._lock:
+            return any(entry.status == "pending" and _matches(entry, call) for entry in self._entries)
+
+    def take(self, call: ToolCall) -> Optional[ToolCall]:
+        """Remove and return the true result of a call, if a wrapped tool has completed it."""
+        with self._lock:
+            entry = next((entry for entry in self._entries if entry.status != "pending" and _matches(entry, call)), None)
+            if entry is None:
+                return None
+            self._entries.remove(entry)
+        return replace(call, output=entry.output, status=entry.status, remedy=None)
+
+
+def parse_input(text: Optional[str]) -> Any:
+    """Parse a call's arguments. Invalid JSON is returned as text."""
+    try:
+        return json.loads(text or "{}")
+    except ValueError:
+        return text
+
+
+def _matches(entry: ToolCall, call: ToolCall) -> bool:
+    if entry.id is not None and entry.id != call.id:
+        return False
+    # A framework can prefix the name of an MCP tool, and replace its punctuation.
+    called, executed = (re.sub(r"[\W_]", "", name) for name in (call.name, entry.name))
+    return entry.has_unique_id or (called.endswith(executed) and entry.input == call.input)

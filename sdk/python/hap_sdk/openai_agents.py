@@ -1,0 +1,222 @@
+"""OpenAI Agents middleware. It requires the optional dependency: pip install "hap-sdk[openai-agents]"."""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+import threading
+import weakref
+from concurrent.futures import wait
+from dataclasses import replace
+from typing import Any, AsyncIterator, Coroutine, Sequence
+
+from agents import FunctionTool, ItemHelpers, Model, ModelProvider, ModelResponse, ModelSettings, ModelTracing, Tool
+from agents.mcp import MCPServer
+
+from ._calls import ToolCall, parse_input
+from ._middleware import Middleware, for_reflection
+from ._runs import ModelCall, Reply, RunInfo, RunTracker, Turn, estimate_tokens
+
+__all__ = ["HyperspaceMiddleware", "RunInfo"]
+
+_ERROR_PREFIX = "An error occurred while running the tool. Please try again. Error: "
+_DENIAL = "Tool execution was not approved."
+_LOOP_POLL_INTERVAL = 0.2
+
+# A result has no field for the run, and a further field of an output item would be sent to the model. The key is the identity of that item.
+_runs_by_item: dict[int, RunInfo] = {}
+
+
+class HyperspaceMiddleware(Middleware):
+    """Records an agent's runs, adds its lessons to its instructions, and enforces a budget.
+
+    A run names its end user and its conversation with RunConfig(model_settings=ModelSettings(extra_args={"hyperspace": {"user": ...,
+    "conversation": ...}})). Reflection uses the agent's event loop, so await aflush() before that loop ends. The only error that the
+    middleware adds to a model call is a HAPError with the code BUDGET_EXCEEDED.
+    """
+
+    _loop: asyncio.AbstractEventLoop | None = None
+
+    def wrap_provider(self, provider: ModelProvider) -> ModelProvider:
+        """Return a provider whose models have this middleware, for a RunConfig. It serves every agent that names its model."""
+        return _LearningProvider(provider, self)
+
+    def wrap(self, model: Model) -> Model:
+        """Return a model with this middleware, for an agent that has a model object."""
+        if isinstance(model, str):
+            raise TypeError("Expected a model, but got its name. If the agent only names its model, use wrap_provider().")
+        return _LearningModel(model, self, self._runs)
+
+    def wrap_tools(self, tools: Sequence[Tool]) -> list[Tool]:
+        """Return the same tools, whose true results the middleware observes. A model does not receive the results that end a run."""
+        self._runs.log.is_used = True
+        return [self._wrap_tool(tool) if isinstance(tool, FunctionTool) else tool for tool in tools]
+
+    def wrap_server(self, server: MCPServer) -> MCPServer:
+        """Observe the true results of an MCP server's tools, and return the server. The framework drops their isError."""
+        self._runs.log.is_used = True
+        call_tool = server.call_tool
+
+        async def observe(tool_name: str, arguments: Any, *args: Any, **kwargs: Any) -> Any:
+            with self._runs.log.observe(ToolCall(None, tool_name, arguments)) as call:
+                result = await call_tool(tool_name, arguments, *args, **kwargs)
+                call.output = "\n".join(block.text for block in result.content if block.type == "text")
+                call.status = "failed" if result.isError else "ok"
+                return result
+
+        server.call_tool = observe
+        return server
+
+    def flush(self) -> None:
+        """Flush after Runner.run_sync. In a coroutine, await aflush() instead."""
+        if self._loop is None or self._loop.is_closed():
+            super().flush()
+        elif self._loop.is_running():
+            raise RuntimeError("Reflection needs the agent's event loop, which flush() could block. Await aflush() instead.")
+        else:
+            self._loop.run_until_complete(self.aflush())
+
+    def _read_run(self, result: Any) -> RunInfo | None:
+        items = [item for response in getattr(result, "raw_responses", ()) for item in response.output]
+        return _runs_by_item.get(id(items[-1])) if items else None
+
+    def _wrap_tool(self, tool: FunctionTool) -> FunctionTool:
+        async def invoke(context: Any, arguments: str) -> Any:
+            with self._runs.log.observe(ToolCall(context.tool_call_id, tool.name, parse_input(arguments))) as call:
+                result = await tool.on_invoke_tool(context, arguments)
+                call.output, call.status = _read_output(result)
+                return result
+
+        wrapped = copy.copy(tool)
+        wrapped.on_invoke_tool = invoke
+        return wrapped
+
+
+class _LearningProvider(ModelProvider):
+    def __init__(self, provider: ModelProvider, middleware: HyperspaceMiddleware) -> None:
+        self._provider = provider
+        self._middleware = middleware
+
+    def get_model(self, model_name: str | None) -> Model:
+        return self._middleware.wrap(self._provider.get_model(model_name))
+
+    async def aclose(self) -> None:
+        await self._provider.aclose()
+
+
+class _LearningModel(Model):
+    def __init__(self, model: Model, middleware: HyperspaceMiddleware, runs: RunTracker) -> None:
+        self._model = model
+        self._middleware = middleware
+        self._runs = runs
+
+    async def close(self) -> None:
+        await self._model.close()
+
+    async def get_response(
+        self, system_instructions: str | None, input: Any, model_settings: ModelSettings, tools: Any, *args: Any, **kwargs: Any
+    ) -> ModelResponse:
+        call, instructions, settings = await self._begin(system_instructions, input, model_settings, tools, kwargs.get("conversation_id"))
+        try:
+            response = await self._model.get_response(instructions, input, settings, tools, *args, **kwargs)
+        except BaseException as error:
+            self._runs.fail(call, error)
+            raise
+        self._finish(call, response)
+        return response
+
+    async def stream_response(
+        self, system_instructions: str | None, input: Any, model_settings: ModelSettings, tools: Any, *args: Any, **kwargs: Any
+    ) -> AsyncIterator[Any]:
+        call, instructions, settings = await self._begin(system_instructions, input, model_settings, tools, kwargs.get("conversation_id"))
+        failure: BaseException | None = asyncio.CancelledError()
+        try:
+            async for event in self._model.stream_response(instructions, input, settings, tools, *args, **kwargs):
+                if failure and event.type in ("response.completed", "response.incomplete"):
+                    failure = None
+                    self._finish(call, event.response)
+                yield event
+        except Exception as error:
+            failure = failure and error
+            raise
+        finally:
+            if failure:
+                self._runs.fail(call, failure)
+
+    async def _begin(
+        self, system: str | None, input: Any, settings: ModelSettings, tools: Any, conversation: str | None
+    ) -> tuple[ModelCall, Any, ModelSettings]:
+        loop = self._middleware._loop = asyncio.get_running_loop()
+        extra_args = dict(settings.extra_args or {})
+        options = extra_args.pop("hyperspace", {})
+        settings = replace(settings, extra_args=extra_args or None)
+        items = ItemHelpers.input_to_new_input_list(input)
+        functions = [tool for tool in tools if isinstance(tool, FunctionTool)]
+        turn = Turn(
+            model=str(getattr(self._model, "model", None) or type(self._model).__name__),
+            messages=[_read_text(item["content"]) for item in items if item.get("role") == "user"],
+            tools={tool.name: list(tool.params_json_schema.get("properties", ())) for tool in functions},
+            calls=_read_calls(items),
+            complete=lambda prompt, max_tokens: _run_on(loop, self._complete(settings, prompt, max_tokens)),
+            user=options.get("user"),
+            conversation=options.get("conversation") or conversation,
+        )
+        input_tokens = estimate_tokens([system, items, [(tool.description, tool.params_json_schema) for tool in functions]])
+        call = await self._runs.abegin_call(turn, input_tokens, settings.max_tokens)
+        instructions = "\n\n".join(filter(None, [system, call.run.instructions])) or system
+        return call, instructions, replace(settings, max_tokens=call.reservation.max_output or settings.max_tokens)
+
+    def _finish(self, call: ModelCall, response: Any) -> None:
+        info = self._runs.finish(call, _read_reply(response))
+        for item in response.output[-1:]:
+            _runs_by_item[id(item)] = info
+            weakref.finalize(item, _runs_by_item.pop, id(item), None)
+
+    async def _complete(self, settings: ModelSettings, prompt: str, max_tokens: int) -> Reply:
+        settings = ModelSettings(**{**for_reflection(vars(settings)), "max_tokens": max_tokens})
+        unset = {"previous_response_id": None, "conversation_id": None, "prompt": None}
+        return _read_reply(await self._model.get_response(None, prompt, settings, [], None, [], ModelTracing.DISABLED, **unset))
+
+
+def _run_on(loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, Reply]) -> Reply:
+    """Run a model call on the loop that owns the model's connections."""
+    future = asyncio.run_coroutine_threadsafe(work, loop)
+    while not wait([future], _LOOP_POLL_INTERVAL).done and not future.cancelled():
+        if loop.is_closed() or not threading.main_thread().is_alive():
+            future.cancel()
+    if future.cancelled():
+        raise RuntimeError("The agent's event loop ended during a reflection. Await hyperspace.aflush() before it ends.")
+    return future.result()
+
+
+def _read_text(content: Any) -> str:
+    return content if isinstance(content, str) else "".join(part.get("text", "") for part in content)
+
+
+def _read_output(output: Any) -> tuple[Any, Any]:
+    if isinstance(output, str) and output.startswith(_ERROR_PREFIX):
+        return output.removeprefix(_ERROR_PREFIX), "failed"
+    return output, "denied" if isinstance(output, str) and output == _DENIAL else "ok"
+
+
+def _read_calls(items: list[Any]) -> list[ToolCall]:
+    requested: dict[str, Any] = {}
+    calls: list[ToolCall] = []
+    for item in items:
+        if item.get("role") == "user":
+            calls.clear()
+        elif item.get("type") == "function_call":
+            requested[item["call_id"]] = item
+        elif item.get("type") == "function_call_output":
+            call = requested.get(item["call_id"], {})
+            # A function's result is one text, and an MCP result is a list of blocks.
+            remedy = None if isinstance(item["output"], str) else "Pass its MCP server through hyperspace.wrap_server()."
+            output, status = _read_output(_read_text(item["output"]))
+            calls.append(ToolCall(item["call_id"], call.get("name", ""), parse_input(call.get("arguments")), output, status, remedy))
+    return calls
+
+
+def _read_reply(response: Any) -> Reply:
+    text = "".join(part.text for item in response.output if item.type == "message" for part in item.content if part.type == "output_text")
+    requested = [ToolCall(item.call_id, item.name, parse_input(item.arguments)) for item in response.output if item.type == "function_call"]
+    return Reply(text, requested, response.usage and response.usage.input_tokens, response.usage and response.usage.output_tokens)

@@ -1,0 +1,112 @@
+/** A tool call that a model requested. */
+export interface RequestedCall {
+  id: string
+  name: string
+  input: unknown
+}
+
+/** A completed tool call. */
+export interface ToolCall extends RequestedCall {
+  /** The result, the error of a failed call, or a person's reason for a denial. */
+  output: unknown
+  status: 'ok' | 'failed' | 'denied'
+  /** How to reveal the true result, if the framework may have hidden it. */
+  remedy?: string | undefined
+}
+
+/** The execution of a wrapped tool. An MCP server does not receive the call's ID. */
+export interface Execution {
+  id: string | undefined
+  name: string
+  input: unknown
+}
+
+interface Entry extends Execution {
+  outcome?: Pick<ToolCall, 'output' | 'status'>
+}
+
+const maxEntries = 1000
+const minUniqueIdLength = 16
+
+/** Holds the true results of wrapped tools until their runs read them. */
+export class CallLog {
+  /** Whether the agent has wrapped tools. */
+  isUsed = false
+  readonly #entries = new Set<Entry>()
+
+  /** Runs a tool, and returns or throws what it does. The result of a tool that streams is its last value. */
+  observe<T>(execution: Execution, execute: () => T): T {
+    const entry: Entry = { ...execution }
+    if (this.#entries.size >= maxEntries) this.#entries.delete(this.#entries.values().next().value!)
+    this.#entries.add(entry)
+    const succeed = (output: unknown) => {
+      entry.outcome = { output, status: (output as { isError?: unknown } | undefined)?.isError === true ? 'failed' : 'ok' }
+      return output
+    }
+    const fail = (error: unknown): never => {
+      entry.outcome = { output: error instanceof Error ? error.message : error, status: 'failed' }
+      throw error
+    }
+    async function* follow(values: AsyncIterable<unknown>) {
+      let last
+      try {
+        for await (last of values) yield last
+      } catch (error) {
+        fail(error)
+      } finally {
+        if (!entry.outcome) succeed(last)
+      }
+    }
+    try {
+      const result = execute()
+      const isStream = Symbol.asyncIterator in Object(result)
+      return (isStream ? follow(result as AsyncIterable<unknown>) : Promise.resolve(result).then(succeed, fail)) as T
+    } catch (error) {
+      return fail(error)
+    }
+  }
+
+  isRunning(call: RequestedCall): boolean {
+    return [...this.#entries].some(entry => !entry.outcome && matches(entry, call))
+  }
+
+  /** Removes and returns the true result of a call, if a wrapped tool has completed it. */
+  take(call: RequestedCall): ToolCall | undefined {
+    const entry = [...this.#entries].find(entry => entry.outcome && matches(entry, call))
+    if (!entry) return undefined
+    this.#entries.delete(entry)
+    return { id: call.id, name: call.name, input: call.input, ...entry.outcome! }
+  }
+}
+
+/** Returns whether a call's ID is random. Some servers number the calls of every conversation from 0. */
+export function isUniqueId(id: string): boolean {
+  return id.length >= minUniqueIdLength
+}
+
+/** Parses a call's arguments. Invalid JSON is returned as text. */
+export function parseInput(input: string): unknown {
+  try {
+    return JSON.parse(input || '{}')
+  } catch {
+    return input
+  }
+}
+
+/** Returns any value as JSON text. */
+export function toJson(value: unknown): string {
+  try {
+    return JSON.stringify(value, (_, member) => (typeof member === 'bigint' ? String(member) : member)) ?? 'null'
+  } catch (error) {
+    return `[not JSON: ${String(error).split('\n')[0]}]`
+  }
+}
+
+function matches({ id, name, input }: Execution, call: RequestedCall): boolean {
+  if (id !== undefined && id !== call.id) return false
+  if (id !== undefined && isUniqueId(id)) return true
+  // A framework can prefix the name of an MCP tool, and replace its punctuation. A schema can add defaults to the arguments.
+  const simplify = (text: string) => text.replace(/[^a-z0-9]/gi, '')
+  const received = Object(input) as Record<string, unknown>
+  return simplify(call.name).endsWith(simplify(name)) && Object.entries(Object(call.input)).every(([key, value]) => toJson(value) === toJson(received[key]))
+}

@@ -1,0 +1,261 @@
+// The types of OpenAI Agents are declared by their shapes, so that the package needs no copy of it.
+import { type ToolCall, parseInput } from './calls.js'
+import { Middleware, forReflection } from './middleware.js'
+import { type MiddlewareOptions, type ModelCall, type Reply, type RunInfo, type RunOptions, RunTracker, type Turn } from './runs.js'
+
+export type { MiddlewareOptions, RunFeedback, RunInfo, RunOptions } from './middleware.js'
+
+/** The result of `run`. Read a stream to its end first. */
+export interface AgentResult {
+  readonly rawResponses: readonly { readonly providerData?: Record<string, unknown> | undefined; readonly requestId?: string | undefined }[]
+}
+
+type Content = string | { type: string; text?: string } | { type: string; text?: string }[]
+
+interface Item {
+  type?: string
+  role?: string
+  content?: Content
+  callId?: string
+  name?: string
+  arguments?: string
+  output?: Content
+}
+
+interface Request {
+  systemInstructions?: string | undefined
+  input: string | Item[]
+  conversationId?: string
+  modelSettings: Record<string, unknown> & { maxTokens?: number; providerData?: { hyperspace?: RunOptions } }
+  tools: { name: string; parameters?: unknown }[]
+  signal?: AbortSignal
+}
+
+interface Response {
+  output: Item[]
+  usage: { inputTokens: number; outputTokens: number }
+  providerData?: object
+  requestId?: string
+}
+
+interface Model {
+  getResponse(request: Request): Promise<Response>
+  getStreamedResponse(request: Request): AsyncIterable<{ type: string; delta?: string; response?: Response }>
+}
+
+type ModelLike = Record<keyof Model, unknown>
+
+interface NamedModel {
+  model: Model
+  name: string
+}
+
+interface ToolOptions {
+  name?: string
+  needsApproval?: unknown
+  isEnabled?: boolean | ((args: { runContext: { toJSON(): { approvals: Record<string, { messages?: Record<string, string> }> } } }) => unknown)
+  execute(input: unknown, context?: unknown, details?: { toolCall?: { callId: string; name: string } }): unknown
+}
+
+interface Server {
+  callTool(name: string, input: unknown, ...more: unknown[]): Promise<object[] & { isError?: boolean }>
+  callToolResult?(name: string, input: unknown, ...more: unknown[]): Promise<unknown>
+}
+
+const hiddenError = 'An error occurred while running the tool.'
+const defaultDenial = 'Tool execution was not approved.'
+const maxDenials = 1000
+const maxStreamedResponses = 10_000
+
+/**
+ * Middleware for OpenAI Agents that records an agent's runs, adds its lessons to its instructions, and enforces a budget. A run passes its `RunOptions` in
+ * `modelSettings.providerData.hyperspace`. The only error that it adds to a model call is BUDGET_EXCEEDED.
+ */
+export class HyperspaceMiddleware extends Middleware<AgentResult> {
+  // The reasons for which people denied calls. A model receives a reason in place of the result, without a flag.
+  readonly #denials = new Set<string>()
+  // The runs by request ID, because the result of a stream has no provider data.
+  readonly #streamed = new Map<string, RunInfo>()
+
+  constructor(options: MiddlewareOptions = {}) {
+    super(new RunTracker(options))
+  }
+
+  /** Returns a provider whose models have this middleware, for a `Runner`. It serves every agent that names its model. */
+  wrapProvider<M extends ModelLike>(provider: { getModel(name?: string): M | Promise<M> }): { getModel(name?: string): Promise<M> } {
+    return { getModel: async name => this.wrap(await provider.getModel(name), name || 'default') }
+  }
+
+  /**
+   * Returns a model with this middleware, for an agent that has a model object.
+   * @param name The model's name, which the object hides. Only the model that served a run reflects on it.
+   */
+  wrap<M extends ModelLike>(model: M, name: string): M {
+    if (typeof model === 'string' || !name) throw new TypeError('Expected a model and its name. If the agent only names its model, use wrapProvider().')
+    const inner = { model: model as unknown as Model, name }
+    const overrides: Model = { getResponse: request => this.#respond(inner, request), getStreamedResponse: request => this.#stream(inner, request) }
+    return new Proxy(model, {
+      get(target, name) {
+        const member = Reflect.get(Object.hasOwn(overrides, name) ? overrides : target, name)
+        return typeof member === 'function' && name !== 'constructor' ? member.bind(target) : member
+      },
+    })
+  }
+
+  /** Returns the options for `tool`, with an `execute` whose true results the middleware observes. The framework hides a tool's error from everything else. */
+  wrapTool<Options extends { execute: (...args: never[]) => unknown }>(options: Options): Options {
+    this.runs.log.isUsed = true
+    const { execute, needsApproval, isEnabled = true, name = execute.name } = options as unknown as ToolOptions
+    const wrapped: ToolOptions = {
+      name,
+      execute: (input, context, details) => this.runs.log.observe({ id: details?.toolCall?.callId, name, input }, () => execute(input, context, details)),
+    }
+    // This is the only hook of a tool that receives the decisions before the next model call.
+    if (needsApproval) {
+      wrapped.isEnabled = args => {
+        for (const { messages = {} } of Object.values(args.runContext.toJSON().approvals)) Object.values(messages).forEach(text => this.#addDenial(text))
+        return typeof isEnabled === 'function' ? isEnabled(args) : isEnabled
+      }
+    }
+    return { ...options, ...wrapped }
+  }
+
+  /** Observes the true results of an MCP server's tools, and returns the server. The framework drops their `isError`. */
+  wrapServer<S extends { callTool: unknown }>(server: S): S {
+    this.runs.log.isUsed = true
+    const target = server as unknown as Server
+    const { callTool, callToolResult } = target
+    const observe = <T>(name: string, input: unknown, call: () => T) => this.runs.log.observe({ id: undefined, name, input }, call)
+    // The built-in servers implement callTool with callToolResult, or delegate both to another object.
+    let isNested = false
+    target.callTool = async (name, input, ...more) => {
+      const { content } = await observe(name, input, async () => {
+        isNested = true
+        const pending = callTool.call(target, name, input, ...more)
+        isNested = false
+        const content = await pending
+        return { content, isError: content.isError }
+      })
+      return content
+    }
+    if (callToolResult) {
+      target.callToolResult = (name, input, ...more) => {
+        const call = () => callToolResult.call(target, name, input, ...more)
+        return isNested ? call() : observe(name, input, call)
+      }
+    }
+    return server
+  }
+
+  protected readRun(result: AgentResult): unknown {
+    const response = result?.rawResponses?.at(-1)
+    return response?.providerData?.hyperspace ?? this.#streamed.get(response?.requestId ?? '')
+  }
+
+  #addDenial(reason: string): void {
+    if (this.#denials.size >= maxDenials) this.#denials.delete(this.#denials.values().next().value!)
+    this.#denials.add(reason)
+  }
+
+  async #respond(named: NamedModel, original: Request): Promise<Response> {
+    const { call, request } = await this.#begin(named, original)
+    try {
+      return finish(call, await named.model.getResponse(request))
+    } catch (error) {
+      call.fail()
+      throw error
+    }
+  }
+
+  async *#stream(named: NamedModel, original: Request): ReturnType<Model['getStreamedResponse']> {
+    const { call, request } = await this.#begin(named, original)
+    let isFinished = false
+    let text: string | undefined
+    try {
+      for await (const event of named.model.getStreamedResponse(request)) {
+        text = (text ?? '') + (event.type === 'output_text_delta' ? event.delta : '')
+        isFinished ||= event.type === 'response_done'
+        yield event.type === 'response_done' ? { ...event, response: this.#finishStream(call, event.response!) } : event
+      }
+    } finally {
+      if (!isFinished) call.fail(text)
+    }
+  }
+
+  #finishStream(call: ModelCall, response: Response): Response {
+    const requestId = response.requestId ?? crypto.randomUUID()
+    if (this.#streamed.size >= maxStreamedResponses) this.#streamed.delete(this.#streamed.keys().next().value!)
+    this.#streamed.set(requestId, call.info)
+    return finish(call, { ...response, requestId })
+  }
+
+  async #begin({ model, name }: NamedModel, request: Request): Promise<{ call: ModelCall; request: Request }> {
+    const { systemInstructions, input, tools, modelSettings: settings, signal } = request
+    const { hyperspace, ...providerData } = settings.providerData ?? {}
+    const items = typeof input === 'string' ? [{ role: 'user', content: input }] : input
+    const turn: Turn = {
+      model: name,
+      messages: items.filter(item => item.role === 'user').map(item => textOf(item.content)),
+      tools: tools.map(({ name, parameters }) => ({ name, schema: parameters })),
+      calls: this.#readCalls(items),
+      user: hyperspace?.user,
+      conversation: hyperspace?.conversation ?? request.conversationId,
+      complete: (prompt, maxTokens) => complete(model, prompt, { ...forReflection({ ...settings }), maxTokens }),
+    }
+    const call = await this.runs.beginCall(turn, [systemInstructions, input, tools], settings.maxTokens, signal)
+    const modelSettings = { ...settings, ...(hyperspace && { providerData }), ...(call.maxOutput && { maxTokens: call.maxOutput }) }
+    const instructions = call.instructions ? [systemInstructions, call.instructions].filter(Boolean).join('\n\n') : systemInstructions
+    return { call, request: { ...request, modelSettings, systemInstructions: instructions } }
+  }
+
+  #readCalls(items: Item[]): ToolCall[] {
+    const inputs = new Map<string, unknown>()
+    const calls: ToolCall[] = []
+    for (const { type, callId: id = '', name = '', ...item } of items.slice(items.map(item => item.role).lastIndexOf('user') + 1)) {
+      if (type === 'function_call') inputs.set(id, parseInput(item.arguments ?? ''))
+      if (!id || !/_(result|output)$/.test(type ?? '')) continue
+      const output = textOf(item.output)
+      const call = { id, name, input: inputs.get(id), output }
+      if (output === defaultDenial || this.#denials.has(output)) calls.push({ ...call, status: 'denied' })
+      else if (output.startsWith(hiddenError)) calls.push({ ...call, status: 'failed', ...this.#remedy('Pass its options through hyperspace.wrapTool().') })
+      else calls.push({ ...call, status: 'ok', ...(isMcpContent(item.output) && { remedy: 'Pass its MCP server through hyperspace.wrapServer().' }) })
+    }
+    return calls
+  }
+
+  // Invalid arguments fail in the same words, before a wrapped tool runs.
+  #remedy(remedy: string): { remedy?: string } {
+    return this.runs.log.isUsed ? {} : { remedy }
+  }
+}
+
+// Outside a run's trace, getResponse fails even without tracing.
+async function complete(model: Model, input: string, modelSettings: Request['modelSettings']): Promise<Reply> {
+  const request = { input, modelSettings, tools: [], handoffs: [], outputType: 'text', tracing: false }
+  for await (const { type, response } of model.getStreamedResponse(request)) if (type === 'response_done') return readReply(response!)
+  throw new Error("The model's stream ended without a response.")
+}
+
+function finish(call: ModelCall, response: Response): Response {
+  call.finish(readReply(response))
+  return { ...response, providerData: { ...response.providerData, hyperspace: call.info } }
+}
+
+function readReply({ output, usage }: Response): Reply {
+  return {
+    text: output.map(item => (item.role === 'assistant' ? textOf(item.content) : '')).join(''),
+    requested: output
+      .filter(item => item.type?.endsWith('_call') && item.callId)
+      .map(item => ({ id: item.callId!, name: item.name ?? item.type!, input: parseInput(item.arguments ?? '') })),
+    usage: { input: usage.inputTokens, output: usage.outputTokens },
+  }
+}
+
+// A function's result is one text, and an MCP result is a list of blocks.
+function isMcpContent(output: Content | undefined): boolean {
+  return Array.isArray(output)
+}
+
+function textOf(content: Content = ''): string {
+  return typeof content === 'string' ? content : [content].flat().map(part => part.text ?? '').join('')
+}
