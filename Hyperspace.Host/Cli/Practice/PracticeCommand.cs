@@ -23,23 +23,33 @@ internal sealed class PracticeCommand
     private readonly Option<int> _maxRuns = CreateNumber("--max-runs", "The maximum number of runs of the agent, across interruptions.", 100, 1, 10_000);
     private readonly Option<int> _atOnce = CreateNumber("--at-once", "The maximum number of concurrent runs.", 1, 1, 32);
     private readonly Option<int> _timeout = CreateNumber("--timeout", "The time in seconds after which a run counts as failed.", 600, 1, 86_400);
-    private readonly Option<int> _rounds = CreateNumber("--rounds", "The number of rounds. 0 only measures the held-out tasks.", 2, 0, 100);
-    private readonly Option<int> _samples = CreateNumber("--samples", "The number of attempts at each training task.", 2, 1, 16);
-    private readonly Option<string?> _tag = new("--tag")
-    {
-        Description = "The tag of the lessons and examples to use and extend (default: the folder's name).",
-    };
+    private readonly Option<int> _rounds = CreateNumber("--rounds", "The number of rounds, each with up to 32 of your tasks.", 2, 1, 100);
+    private readonly Option<int> _samples = CreateNumber("--samples", "The number of attempts at each task.", 1, 1, 16);
+    private readonly Option<string?> _tag = new("--tag") { Description = "The task type whose playbook to use and extend (default: the folder's name)." };
     private readonly Option<FileInfo?> _export = new("--export")
     {
         Description = "Write rollouts with ADPO advantages to a JSON Lines file for a trainer. Hyperspace changes no model weights (default: no file).",
     };
 
     public static Command Create() =>
-        new PracticeCommand().Build(new("practice", "Run your agent on tasks, and keep the lessons that help. It works in copies of this folder."));
+        new PracticeCommand().Build(new("practice", "Run your agent on tasks in copies of this folder, and learn from a check's verdicts."));
 
-    private static string Format(PracticeReport report) =>
-        $"Held-out tasks passed before: {report.Before}\nHeld-out tasks passed after:  {report.After}\n"
-        + $"Lessons kept: {report.Lessons.Count}. Examples kept: {report.Examples.Count}. Runs: {report.Runs}.";
+    private static string Format(PracticeReport report)
+    {
+        List<string> lines = [.. report.Rounds.Select((round, i) => $"Round {i + 1}: {round.Accepted} of {round.Rated} attempts at your tasks passed.")];
+        if (report.Playbook is { } playbook)
+        {
+            lines.Add($"Lessons: {playbook.Active} active, {playbook.Candidates} awaiting their check, {playbook.Held} awaiting you.");
+            lines.Add(playbook.Summary);
+        }
+
+        if (report.Playbook is { Candidates: > 0 } or { Held: > 0 })
+        {
+            lines.Add("To activate a lesson now, find it with 'hyperspace lessons list', and run 'hyperspace lessons approve ID'.");
+        }
+
+        return string.Join('\n', lines.Append($"Runs of the agent: {report.Runs}."));
+    }
 
     private Command Build(Command command)
     {
@@ -64,6 +74,11 @@ internal sealed class PracticeCommand
 
     private async Task RunAsync(CommandContext cli)
     {
+        if (ApiClient.User == CallerKind.CodingAgent)
+        {
+            throw new CommandException("A model cannot start a practice session, because its check rates runs as a reviewer. Ask the user to run it.");
+        }
+
         var data = Path.TrimEndingDirectorySeparator(cli.Data);
         var tasksPath = cli.Get(_tasks)?.FullName;
         var exportPath = cli.Get(_export)?.FullName;

@@ -14,11 +14,13 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Practice;
 
-/// <summary>A run of the agent. Equal requests share one result, so <paramref name="Sample"/> distinguishes repeated attempts.</summary>
-internal sealed record AgentRequest(string Prompt, PracticeTask? Task = null, int Sample = 0);
+/// <summary>A run of the agent.</summary>
+/// <param name="Key">The values that identify the run. Requests with equal keys share one result.</param>
+/// <param name="RunAsync">Starts the agent once.</param>
+internal sealed record AgentRequest<T>(object[] Key, Func<CancellationToken, Task<T>> RunAsync);
 
 /// <summary>
-/// Runs the agent through tasks that a private worker in this process serves. A task's idempotency key is derived from its request, so a repeated command
+/// Runs the agent through tasks that a private worker in this process serves. A task's idempotency key is derived from its request's key, so a repeated command
 /// reads the finished runs from the peer and continues after them.
 /// </summary>
 internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int maxRuns, int atOnce)
@@ -31,21 +33,21 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
     private static readonly TimeSpan CopyTimeout = TimeSpan.FromMinutes(10);
 
     // A task carries only a key of this table, so no other client of the peer can pass a prompt to the agent.
-    private readonly ConcurrentDictionary<string, AgentRequest> _pending = new();
+    private readonly ConcurrentDictionary<string, Func<CancellationToken, Task<JsonNode?>>> _pending = new();
     private readonly Lock _gate = new();
     private Action _saveCount = () => { };
     private string _taskType = "";
 
-    /// <summary>The time at which the session first started.</summary>
-    public DateTimeOffset StartedAt { get; private set; }
-
     /// <summary>The number of runs that were started, including those before an interruption.</summary>
     public int Runs { get; private set; }
+
+    /// <summary>Whether the limit allows another run.</summary>
+    public bool HasRunsLeft => Runs < maxRuns;
 
     /// <summary>Starts or resumes a session. The session ends when its work succeeds.</summary>
     /// <param name="data">The peer's data directory.</param>
     /// <param name="subject">The values that identify the session, in addition to the folder.</param>
-    /// <param name="work">The work, which calls <see cref="RunAsync"/>.</param>
+    /// <param name="work">The work, which calls <see cref="RunAsync{T}"/>.</param>
     public async Task ServeAsync(string data, object subject, Func<Task> work)
     {
         var folder = new DirectoryInfo(Path.Combine(data, HostFiles.Practice));
@@ -66,9 +68,8 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
                 RandomAccess.Write(file, started, 0);
             }
 
-            StartedAt = DateTimeOffset.FromUnixTimeMilliseconds(BitConverter.ToInt64(started));
             Runs = (int)RandomAccess.GetLength(file) - started.Length;
-            _taskType = "practice-" + Hash(path, StartedAt);
+            _taskType = "practice-" + Hash(path, started);
             _saveCount = () => RandomAccess.SetLength(file, started.Length + Runs);
             var status = Runs > 0 ? $"Resuming after {Runs} runs" : "Starting";
             Print.Notices($"{status}. The limit is {maxRuns} runs of the agent.");
@@ -92,32 +93,27 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
 
     /// <summary>Runs a batch and prints its progress. Returns the results in the order of the requests.</summary>
     /// <exception cref="CommandException">The limit was reached, or a command failed. Runs that are in flight finish first.</exception>
-    public async Task<AgentResult[]> RunAsync(string phase, IReadOnlyList<AgentRequest> requests, CancellationToken cancellationToken)
+    public async Task<T[]> RunAsync<T>(string phase, IReadOnlyList<AgentRequest<T>> requests, Func<T, string> describe, CancellationToken cancellationToken)
     {
-        var results = new AgentResult[requests.Count];
+        var results = new T[requests.Count];
         var done = 0;
         var options = new ParallelOptions { MaxDegreeOfParallelism = atOnce, CancellationToken = cancellationToken };
         await Parallel.ForAsync(0, requests.Count, options, async (i, _) =>
         {
             results[i] = await GetResultAsync(requests[i], cancellationToken);
-            var verdict = results[i].Passed switch
-            {
-                true => "passed",
-                false => "failed",
-                null => "done",
-            };
-            Print.Notices($"[{Runs}/{maxRuns} runs] {phase}, {Interlocked.Increment(ref done)} of {requests.Count}: {verdict}");
+            Print.Notices($"[{Runs}/{maxRuns} runs] {phase}, {Interlocked.Increment(ref done)} of {requests.Count}: {describe(results[i])}");
         });
         return results;
     }
 
-    private static string Hash(params object[] values) => Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(values)), 0, HashBytes);
+    /// <summary>Returns a short hash of values.</summary>
+    public static string Hash(params object[] values) => Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(values)), 0, HashBytes);
 
-    private async Task<AgentResult> GetResultAsync(AgentRequest request, CancellationToken cancellationToken)
+    private async Task<T> GetResultAsync<T>(AgentRequest<T> request, CancellationToken cancellationToken)
     {
         for (var attempt = 0; ; attempt++)
         {
-            var key = Hash(_taskType, request, attempt);
+            var key = Hash(_taskType, request.Key, attempt);
             TaskResult task;
             try
             {
@@ -131,16 +127,16 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
 
             if (task is { Status: "completed", Output: { ValueKind: JsonValueKind.Object } output })
             {
-                return output.Deserialize<AgentResult>()!;
+                return output.Deserialize<T>()!;
             }
         }
     }
 
-    private async Task<TaskResult> StartAsync(string key, AgentRequest request, CancellationToken cancellationToken)
+    private async Task<TaskResult> StartAsync<T>(string key, AgentRequest<T> request, CancellationToken cancellationToken)
     {
         lock (_gate)
         {
-            if (Runs >= maxRuns)
+            if (!HasRunsLeft)
             {
                 throw new CommandException($"The limit of {maxRuns} runs was reached. To continue, pass a higher --max-runs.");
             }
@@ -149,7 +145,7 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
             _saveCount();
         }
 
-        _pending[key] = request;
+        _pending[key] = async stop => JsonSerializer.SerializeToNode(await request.RunAsync(stop));
         var plan = new TaskPlan([new TaskStep("run", _taskType, Tries: 1)]);
         var timeout = (int)(agent.Timeout + CopyTimeout).TotalMilliseconds;
         var run = new RecursiveRun(JsonSerializer.SerializeToElement(key), Plan: plan, Budget: 0m, TimeoutMs: timeout, Share: false, IdempotencyKey: key);
@@ -166,13 +162,12 @@ internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int ma
     {
         try
         {
-            if (!_pending.TryRemove(task.Task, out var request))
+            if (!_pending.TryRemove(task.Task, out var runAsync))
             {
                 return (null, "This worker serves only its own practice session.");
             }
 
-            var result = await agent.RunAsync(request.Prompt, request.Task, cancellationToken);
-            return (JsonSerializer.SerializeToNode(result), null);
+            return (await runAsync(cancellationToken), null);
         }
         catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException or Win32Exception)
         {

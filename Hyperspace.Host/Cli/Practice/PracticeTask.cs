@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Learning.Delivery.Contexts;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
@@ -12,9 +11,6 @@ namespace Hyperspace.Host.Cli.Practice;
 /// <param name="Json">The JSON object that the check receives, which can contain the expected result.</param>
 internal sealed record PracticeTask(string Text, string Json)
 {
-    /// <summary>The smallest number of tasks that can be split, so that the held-out half can show a gain.</summary>
-    public const int MinCount = 4;
-
     private const int MaxLength = 16_384;
     private const int MaxFileLength = 4_000_000;
 
@@ -68,18 +64,5 @@ internal sealed record PracticeTask(string Text, string Json)
         }
 
         return [.. tasks.DistinctBy(task => task.Text)];
-    }
-
-    /// <summary>Holds out every second task. Similar tasks stay on one side, unless nearly all tasks are similar.</summary>
-    public static (List<PracticeTask> Training, List<PracticeTask> HeldOut) Split(IReadOnlyList<PracticeTask> tasks)
-    {
-        var groups = PracticeRules.GroupSimilar(tasks, task => task.Text);
-        if (groups.Count < MinCount)
-        {
-            groups = [.. tasks.Chunk(1)];
-        }
-
-        var heldOut = groups.Where((_, i) => i % 2 == 1).SelectMany(group => group).ToList();
-        return ([.. tasks.Except(heldOut)], heldOut);
     }
 }

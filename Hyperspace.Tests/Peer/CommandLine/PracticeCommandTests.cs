@@ -9,14 +9,18 @@ namespace Hyperspace.Tests.CommandLine;
 /// <summary>Runs practice sessions with a shell script as the agent. Its answers pass only if they are polite.</summary>
 public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
 {
+    // Enough failures for a reflection on one of the two halves into which the peer divides the runs.
+    private const int Tasks = 16;
     private const string Check = "grep -q please || { echo 'HINT: say please' >&2; exit 2; }";
     private const string Agent = """
         prompt=$(cat)
         echo "$PWD" >> "$ROOT/runs"
         if [ "$(wc -l < "$ROOT/runs")" -eq "$KILL_AT" ]; then kill -9 $PPID; rm -r "$PWD"; exit; fi
         case "$prompt" in
-          Propose*) echo "$prompt" > "$ROOT/proposer"; echo '{"task":"Toss a coin"}'; echo '{"task":"Borrow a pen 2"}'; echo '{broken' ;;
-          'Write lessons'*) printf '{"lessons":[{"tool":"check","text":"%s","quote":"HINT: say please"},{"text":"Unfounded."}]}' "$LESSON" ;;
+          Propose*) echo "$prompt" > "$ROOT/proposer"; echo '{"task":"Toss a coin"}'; echo '{"task":"Ask for item 1"}'; echo '{broken' ;;
+          'An agent did'*) echo '{"lessons":[{"when":"answering","do":"Say please.","runs":[1,2,3,4,5,6]}]}' ;;
+          'Audit lessons'*) echo '{"lessons":[{"lesson":1,"finding":"none"}]}' ;;
+          'The lines below'*) echo '{"lessons":[]}' ;;
           *please*) echo please ;;
           *coin*) if mkdir "$ROOT/tossed" 2>/dev/null; then echo please; else echo now; fi ;;
           *) echo now ;;
@@ -24,7 +28,7 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
         """;
 
     private readonly string _root = Directory.CreateTempSubdirectory("practice-test-").FullName;
-    private readonly Dictionary<string, string> _variables = new() { ["LESSON"] = "Say please.", ["KILL_AT"] = "0" };
+    private readonly Dictionary<string, string> _variables = new() { ["KILL_AT"] = "0" };
 
     private string Project => Directory.CreateDirectory(Path.Combine(_root, "manners")).FullName;
 
@@ -37,50 +41,53 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
     }
 
     [ThoroughFact]
-    public async Task Interrupted_session_resumes_within_its_limit_and_its_results_reach_a_member()
-    {
-        var (alice, bob) = (await Network.StartAsync("alice"), await Network.StartAsync("bob"));
-        await Network.CreateCircleAsync([alice, bob]);
-        await alice.CallAsync(new LessonsAdd("Keep this out of shared sessions, please.", "manners", Audience: "private"));
-        _variables["KILL_AT"] = "4";
-        Assert.Equal(137, (await RunAsync(alice, "practice")).ExitCode);
-        Assert.Contains("limit of 7 runs", (await RunAsync(alice, "practice", "--max-runs", "7", "--at-once", "4")).Output, StringComparison.Ordinal);
-        Assert.Equal(7, Runs.Length);
-
-        await alice.StopAsync();
-        await alice.StartAsync();
-        var report = await ReportAsync(alice, "practice", "--rounds", "1", "--export", "../rollouts");
-
-        // Two baselines, a proposal, six attempts, three repairs, a reflection, three held-out passes and the killed run.
-        Assert.Equal((0, 2, 20, 20), ((int)report["before"]!["passed"]!, (int)report["after"]!["passed"]!, (int)report["runs"]!, Runs.Length));
-        Assert.DoesNotContain(Runs, Directory.Exists);
-        var rows = File.ReadLines(Path.Combine(_root, "rollouts")).Select(line => JsonNode.Parse(line)!).ToLookup(row => (string)row["role"]!);
-        Assert.Equal([-0.76, 0, 0, 0, 0, 0.76], rows["solver"].Select(row => Math.Round((double)row["advantage"]!, 6)).Order());
-        Assert.Equal([1.0, 0], rows["proposer"].Select(row => (double)row["reward"]!));
-        Assert.Equal(["Toss a coin", "Ask for salt", "Order tea"], rows["repair"].Select(row => (string)row["prompt"]!));
-
-        var page = await Network.PollAsync(() => bob.CallAsync(new LessonsList()), found => found.Lessons.Count == 1);
-        Assert.True(page.Lessons[0] is { Text: "Say please.", Origin: "agent" });
-        var runs = await Network.PollAsync(() => bob.CallAsync(new SelfImprovingQuery("manners")), found => found.Count == 6);
-        Assert.Equal(3, runs.Count(run => run is { Repairs: not null, Reward: 1 }));
-        Assert.DoesNotMatch("HINT|Borrow", System.Text.Json.JsonSerializer.Serialize(runs));
-        Assert.Equal(2, (int)(await ReportAsync(bob, "practice", "--rounds", "0"))["before"]!["passed"]!);
-    }
-
-    [ThoroughFact]
-    [Nightly]
-    public async Task Useless_lesson_is_discarded_and_the_proposer_sees_its_rewards()
+    public async Task Interrupted_session_resumes_within_its_limit_and_rates_each_attempt_once()
     {
         var peer = await Network.StartAsync("alice");
-        _variables["LESSON"] = "Think carefully.";
-        var report = await ReportAsync(peer, "practice");
-        Assert.Equal((0, 3), ((await peer.CallAsync(new LessonsList())).Total, report["examples"]!.AsArray().Count));
-        var prompt = await File.ReadAllTextAsync(Path.Combine(_root, "proposer"));
-        Assert.Contains("""{"task":"Toss a coin","successRate":0.5,"reward":1}""", prompt, StringComparison.Ordinal);
-        Assert.DoesNotContain("taxi", prompt, StringComparison.Ordinal);
+        _variables["KILL_AT"] = "4";
+        Assert.Equal(137, (await RunAsync(peer, "practice")).ExitCode);
+        Assert.Contains("limit of 7 runs", (await RunAsync(peer, "practice", "--max-runs", "7", "--at-once", "4")).Output, StringComparison.Ordinal);
+        Assert.Equal(7, Runs.Length);
+
+        await peer.RestartAsync();
+        var report = await ReportAsync(peer, "practice", "--rounds", "1", "--export", "../rollouts");
+
+        Assert.Equal((Tasks, 0, Runs.Length), ((int)report["rounds"]![0]!["rated"]!, (int)report["rounds"]![0]!["accepted"]!, (int)report["runs"]!));
+        var failed = await peer.CallAsync(new RunsList("manners", Verdict: "failed"));
+        Assert.Equal(Tasks + 1, failed.Count);
+        Assert.All(failed, run => Assert.True(run.Feedback is [{ By: "reviewer", Correction: "HINT: say please" }]));
+        Assert.DoesNotContain(Runs, Directory.Exists);
+        var rows = File.ReadLines(Path.Combine(_root, "rollouts")).Select(line => JsonNode.Parse(line)!).ToLookup(row => (string)row["role"]!);
+        Assert.Equal([-0.76, 0, 0.76], rows["solver"].Select(row => Math.Round((double)row["advantage"]!, 6)).Distinct().Order());
+        Assert.Equal([1.0], rows["proposer"].Select(row => (double)row["reward"]!));
 
         var inCopy = new LearningRecall("salt", Folder: Runs[0]);
         Assert.Contains("practice run", (await Assert.ThrowsAnyAsync<Exception>(() => peer.CallAsync(inCopy))).Message, StringComparison.Ordinal);
+    }
+
+    [ThoroughFact]
+    public async Task Agent_proposes_a_candidate_that_helps_a_member_once_it_is_approved()
+    {
+        var (alice, bob) = (Network.Add("alice"), await Network.StartAsync("bob"));
+        alice.IsPerson = true;
+        await alice.StartAsync();
+        await Network.CreateCircleAsync([alice, bob]);
+
+        var report = await ReportAsync(alice, "practice");
+
+        Assert.Equal([0, 0], report["rounds"]!.AsArray().Select(round => (int)round!["accepted"]!));
+        var proposer = await File.ReadAllTextAsync(Path.Combine(_root, "proposer"));
+        Assert.Contains("""{"task":"Toss a coin","successRate":0.5,"reward":1}""", proposer, StringComparison.Ordinal);
+        var candidate = Assert.Single((await alice.CallAsync(new LessonsList())).Lessons);
+        Assert.Equal(("When answering: Say please.", "candidate"), (candidate.Text, candidate.Status));
+
+        await alice.CallAsync(new LessonsReview([candidate.Id], "approve"));
+        await Network.PollAsync(() => bob.CallAsync(new LessonsList()), page => page.Lessons is [{ Status: "active" }]);
+        await ReportAsync(bob, "practice", "--rounds", "1");
+
+        var runs = await bob.CallAsync(new RunsList("manners"));
+        Assert.Contains(runs, run => run.Exposure.Lessons.Contains(candidate.Id));
+        Assert.All(runs, run => Assert.Equal(run.Exposure.HeldOut ? "failed" : "accepted", run.Verdict));
     }
 
     [ThoroughFact]
@@ -127,7 +134,7 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
     {
         Skip.If(OperatingSystem.IsWindows(), "The agent needs a POSIX shell.");
         _variables["ROOT"] = _root;
-        await File.WriteAllLinesAsync(Path.Combine(Project, "tasks"), ["Ask for salt", "Borrow a pen", "Order tea", "Call a taxi"]);
+        await File.WriteAllLinesAsync(Path.Combine(Project, "tasks"), Enumerable.Range(1, Tasks).Select(i => $"Ask for item {i}"));
         string[] options = ["--agent", Agent, "--check", Check, "--tasks", "tasks", "--json", "--data", peer.DataDirectory];
         using var process = Cli.StartIn(Project, _variables, [.. arguments, .. options]);
         return await Cli.WaitForExitAsync(process);

@@ -2090,7 +2090,8 @@ class RunContext(Record):
     bullets: List[Bullet]
     """The playbook bullets that are relevant to the input."""
     exemplars: List[Run]
-    """Successful runs with similar inputs."""
+    """Successful runs with similar inputs, except those that spend, grant, delete or skip a check. Their IDs and accounts are masked,
+    unless the input has them."""
     context_id: str
     """The ID of this context. Pass it to self_improving.record_trajectory."""
     tokens: int

@@ -3977,7 +3977,7 @@ export interface Run {
 export interface RunContext {
   /** The playbook bullets that are relevant to the input. */
   bullets: Bullet[]
-  /** Successful runs with similar inputs. */
+  /** Successful runs with similar inputs, except those that spend, grant, delete or skip a check. Their IDs and accounts are masked, unless the input has them. */
   exemplars: Run[]
   /** The ID of this context. Pass it to selfImproving.recordTrajectory. */
   contextId: string
