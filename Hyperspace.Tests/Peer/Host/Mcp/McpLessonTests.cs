@@ -215,33 +215,36 @@ public sealed partial class McpLessonTests : RealTimeTest
         var (ada, bob) = (peers[0], peers[1]);
         var profile = await RegisterAsync(ada, backend, "x.get_customer_profile", "Returns contact details.");
         await RegisterAsync(ada, backend, "x.crm_record", "Reads a ledger row.", 0.02m);
-        var refund = await RegisterAsync(ada, backend, "x.refund_order", "Pays money back.", 0.01m);
+        var convert = await RegisterAsync(ada, backend, "x.convert_amount", "Converts a sum.", 0.01m);
+
+        const string Units = "convert_amount rejects euros. Don't send 1.50 + tax, send cents.";
+        object[] lessons = [new { text = Stale, tool = "x_get_customer_profile" }, new { text = Units, tool = "convert_amount" }, Unrelated];
 
         await using var first = await ConnectAsync(ada);
         await CallAsync(first, "recall", new { query = Job });
         await CallAsync(first, "call_tool", new { tool = profile, arguments = new { } });
-        await CallAsync(first, "call_tool", new { tool = refund, arguments = new { fail = "euros" } });
+        await CallAsync(first, "call_tool", new { tool = convert, arguments = new { fail = "euros" } });
         await CallAsync(first, "recall", new { query = "It is broken." });
-        await CallAsync(first, "call_tool", new { tool = refund, arguments = new { payee = "O'Neil + 王" } });
-        var ids = GetIds(await CallAsync(first, "report_outcome", new { score = 1, lessons = Lessons }));
+        await CallAsync(first, "call_tool", new { tool = convert, arguments = new { payee = "O'Neil + 王" } });
+        var ids = GetIds(await CallAsync(first, "report_outcome", new { score = 1, lessons }));
         Assert.Equal([profile], (await SendAsync(ada, new LessonsGet(ids[0]))).Tools);
 
         // A run shows the task and only the calls that succeeded. Its paid tool can be called without a search.
         await using var second = await ConnectAsync(bob);
         var recalled = await Eventually.PollAsync(
             () => CallAsync(second, "recall", new { query = Job }),
-            text => text.Contains(Stale) && text.Contains(Cents) && text.Contains(Unrelated) && text.Contains("0.01 USDC")
+            text => text.Contains(Stale) && text.Contains(Units) && text.Contains(Unrelated) && text.Contains("0.01 USDC")
         );
         Assert.Contains($"score 1): {Job}\n", recalled, StringComparison.Ordinal);
         Assert.Equal(
-            $$"""    call: {{refund}} {"payee":"O'Neil + 王"} -> succeeded [0.01 USDC per call] [follow lesson {{ids[1]}}]""",
-            Assert.Single(recalled.Split('\n'), line => line.Contains($"call: {refund}"))
+            $$"""    call: {{convert}} {"payee":"O'Neil + 王"} -> succeeded [0.01 USDC per call] [follow lesson {{ids[1]}}]""",
+            Assert.Single(recalled.Split('\n'), line => line.Contains($"call: {convert}"))
         );
-        Assert.Equal("served 3\nCost: 0.01 USDC.", await CallAsync(second, "call_tool", new { tool = refund, arguments = new { } }));
+        Assert.Equal("served 3\nCost: 0.01 USDC.", await CallAsync(second, "call_tool", new { tool = convert, arguments = new { } }));
 
-        var failed = await CallAsync(second, "call_tool", new { tool = refund, arguments = new { fail = "euros" } });
+        var failed = await CallAsync(second, "call_tool", new { tool = convert, arguments = new { fail = "euros" } });
         Assert.Contains("\nIt is broken.\n", failed, StringComparison.Ordinal);
-        Assert.Contains(Cents, failed, StringComparison.Ordinal);
+        Assert.Contains(Units, failed, StringComparison.Ordinal);
         Assert.DoesNotContain("Next best tool", failed, StringComparison.Ordinal);
 
         var found = await CallAsync(second, "find_tools", new { task = "x.get_customer_profile", limit = 1 });
