@@ -81,6 +81,9 @@ public static class RpcMethods
     /// <summary>Returns the card of an announced A2A agent. Unary: <c>AgentCardRequest</c> → <c>AgentCardReply</c>.</summary>
     public const string CapabilitiesCard = "capabilities.card";
 
+    /// <summary>Returns a tool that a record lists abridged. Unary: <c>AgentCardRequest</c> → <c>ToolDescriptor</c>, or empty.</summary>
+    public const string CapabilitiesTool = "capabilities.tool";
+
     /// <summary>
     /// Delivers the caller's settlement statement to the callee, which is its counterparty. Unary: <c>Envelope</c> that contains a <c>Settlement</c> →
     /// empty.

@@ -242,6 +242,7 @@ public static class ToolsExtensions
         peer.Rpc.Handle(RpcMethods.CapabilitiesGet, new CapabilityServer(peer, catalog, localRecord, followers).ServeAsync);
         peer.Rpc.Handle(RpcMethods.CapabilitiesChanged, (call, _) => follower.ServeChangedAsync(call));
         peer.Rpc.Handle(RpcMethods.CapabilitiesCard, cards.ServeAsync);
+        peer.Rpc.Handle(RpcMethods.CapabilitiesTool, new AbridgedTools(peer, catalog).ServeAsync);
         resolver.GetService<ToolsRuntime>().Set(new ToolComponents(system, services, seller, search, fetcher, follower));
         var shop = peer.Options.Pay is { } pay ? resolver.GetService<ToolSales>().Shop = HttpShop.Create(seller, pay, resolver, log) : null;
         if (cluster is not null)

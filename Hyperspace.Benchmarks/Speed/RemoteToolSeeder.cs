@@ -69,7 +69,7 @@ internal static class RemoteToolSeeder
         var author = new PeerIdentity(keys, wallet, IdentityBindings.Create(keys, wallet, DateTimeOffset.UtcNow));
         var tag = "seed-" + RandomNumberGenerator.GetHexString(8, lowercase: true);
         tools[0] = tools[0] with { Capabilities = [tag] };
-        var content = CapabilityRecords.Build(author, new PeerOptions { DataDirectory = "" }, [], tools, [], 1);
+        var content = CapabilityRecords.Abridge(CapabilityRecords.Build(author, new PeerOptions { DataDirectory = "" }, [], tools, [], 1));
         var record = CapabilityRecords.Seal(author, content, new HybridClock(TimeProvider.System).Next());
 
         // The search index retains only a small quota of strangers' tools.

@@ -31,8 +31,8 @@ internal static class ToolLimits
     public const int MaxParametersLength = 1024 * 1024;
 
     /// <summary>
-    /// The maximum number of tools that this peer offers. More tools would not fit in the record that advertises them to other peers. Advertised skills and
-    /// agents have a separate limit of the same size.
+    /// The maximum number of tools that this peer offers. Circle members receive all of them whole. Advertised skills and agents have a separate limit of the
+    /// same size.
     /// </summary>
     public const int MaxTools = 512;
 

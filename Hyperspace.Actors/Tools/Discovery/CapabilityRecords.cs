@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Tools.Common;
@@ -44,6 +45,12 @@ internal sealed record PeerCapabilities(
     /// <summary>The peer's models, excluding invalid entries.</summary>
     public IReadOnlyList<ModelOffer> Models { get; init; } = [];
 
+    /// <summary>The number of circle records that continue <see cref="Tools"/>.</summary>
+    public uint FurtherPages { get; init; }
+
+    /// <summary>The record's number among such continuations, or 0 if it is none.</summary>
+    public uint Page { get; init; }
+
     /// <summary>Returns the tool with the given name, or null if the peer does not offer it.</summary>
     public ToolDefinition? Find(string name) => Tools.FirstOrDefault(t => t.Name == name);
 }
@@ -56,6 +63,7 @@ internal static class CapabilityRecords
 
     private const int EnvelopeOverhead = 512;
     private const int MaxAddresses = 32;
+    private const int MinDescriptionLength = 32;
 
     // The start of the year 9999. A circle record can have any timestamp, and a later one could overflow.
     private const long MaxSignedAtMs = 253_370_764_800_000;
@@ -64,12 +72,7 @@ internal static class CapabilityRecords
     public static DateTimeOffset GetLiveUntil(SignedEnvelope envelope) =>
         DateTimeOffset.FromUnixTimeMilliseconds(Math.Min((long)envelope.Time.WallMs, MaxSignedAtMs)) + DiscoveryLimits.DigestLifetime;
 
-    /// <summary>
-    /// Builds this peer's capability record. If the record would exceed <see cref="MaxBytes"/>, content is dropped until the record fits. Agent cards are
-    /// dropped first, starting with the longest. The card hashes remain in the record, and this peer serves the cards on request. Tool schemas are dropped
-    /// next, also starting with the longest. Callers do not need the schemas, because this peer validates parameters anyway. Then skills and agents are
-    /// dropped. Finally, whole tools are dropped in reverse alphabetical order.
-    /// </summary>
+    /// <summary>Builds this peer's complete capability record. Pass it to <see cref="Abridge"/> or <see cref="Paginate"/> before signing it.</summary>
     public static CapabilityRecord Build(
         PeerIdentity identity,
         PeerOptions options,
@@ -81,7 +84,7 @@ internal static class CapabilityRecords
     )
     {
         var others = described.ToList();
-        var record = new CapabilityRecord
+        return new CapabilityRecord
         {
             Sequence = sequence,
             Addresses = { addresses.Take(MaxAddresses).Select(a => a.ToString()) },
@@ -102,35 +105,78 @@ internal static class CapabilityRecords
             Payment = GetPaymentTerms(identity, options),
             AgentVersion = options.AgentVersion,
         };
+    }
 
-        TrimToFit(record);
+    /// <summary>
+    /// Shrinks a public record to <see cref="MaxBytes"/>, and returns it. It drops agent cards and then schemas, the longest first, then shortens descriptions,
+    /// then drops skills and agents. The provider serves the rest of a tool on request. Only very long names and tags make it drop tools.
+    /// </summary>
+    public static CapabilityRecord Abridge(CapabilityRecord record)
+    {
+        DropCards(record);
+        Shrink(record, record.Tools.OrderByDescending(tool => tool.InputSchema.Length), tool =>
+        {
+            tool.InputSchema = "";
+            tool.Abridged = true;
+        });
+        for (var length = ToolDefinitionValidation.MaxDescriptionBytes / 2; length >= MinDescriptionLength; length /= 2)
+        {
+            var longer = record.Tools.Where(tool => tool.Description.Length > length);
+            Shrink(record, longer, tool => tool.Description = $"{Truncation.GetPrefix(tool.Description, length - 1)}…");
+        }
+
+        DropOthers(record);
+        while (!Fits(record))
+        {
+            record.Tools.RemoveAt(record.Tools.Count - 1);
+        }
+
         return record;
+    }
+
+    /// <summary>Splits a circle's record into the record itself and further pages with the tools that do not fit. No tool is abridged.</summary>
+    public static List<CapabilityRecord> Paginate(CapabilityRecord record)
+    {
+        DropCards(record);
+        var tools = record.Tools.ToList();
+        record.Tools.Clear();
+        DropOthers(record);
+        List<CapabilityRecord> pages = [record];
+        foreach (var tool in tools)
+        {
+            pages[^1].Tools.Add(tool);
+            if (!Fits(pages[^1]))
+            {
+                pages[^1].Tools.RemoveAt(pages[^1].Tools.Count - 1);
+                pages.Add(new CapabilityRecord { Page = (uint)pages.Count, Tools = { tool } });
+            }
+        }
+
+        record.FurtherPages = (uint)pages.Count - 1;
+        return pages;
     }
 
     private static bool Fits(CapabilityRecord record) => record.CalculateSize() <= MaxBytes - EnvelopeOverhead;
 
-    private static void TrimToFit(CapabilityRecord record)
+    private static void Shrink(CapabilityRecord record, IEnumerable<ToolDescriptor> tools, Action<ToolDescriptor> shrink)
     {
-        foreach (var longest in record.Tools.Where(t => t.AgentCard is not null).OrderByDescending(t => t.AgentCard.Json.Length).ToList())
+        var excess = record.CalculateSize() - (MaxBytes - EnvelopeOverhead);
+        foreach (var tool in tools.TakeWhile(_ => excess > 0))
         {
-            if (Fits(record))
-            {
-                break;
-            }
-
-            longest.AgentCard.Json = "";
+            excess -= tool.CalculateSize();
+            shrink(tool);
+            excess += tool.CalculateSize();
         }
+    }
 
-        foreach (var longest in record.Tools.OrderByDescending(t => t.InputSchema.Length).ToList())
-        {
-            if (Fits(record))
-            {
-                break;
-            }
+    // The hashes remain, and this peer serves the cards on request.
+    private static void DropCards(CapabilityRecord record) =>
+        Shrink(record, record.Tools.Where(tool => tool.AgentCard is not null).OrderByDescending(tool => tool.AgentCard.Json.Length), tool =>
+            tool.AgentCard.Json = ""
+        );
 
-            longest.InputSchema = "";
-        }
-
+    private static void DropOthers(CapabilityRecord record)
+    {
         while (!Fits(record) && record.Others.Count > 0)
         {
             record.Others.RemoveAt(record.Others.Count - 1);
@@ -139,11 +185,6 @@ internal static class CapabilityRecords
         while (!Fits(record) && record.Skills.Count > 0)
         {
             record.Skills.RemoveAt(record.Skills.Count - 1);
-        }
-
-        while (!Fits(record))
-        {
-            record.Tools.RemoveAt(record.Tools.Count - 1);
         }
     }
 
@@ -234,6 +275,8 @@ internal static class CapabilityRecords
         {
             Models = [.. models],
             Described = [.. described],
+            FurtherPages = record.FurtherPages,
+            Page = record.Page,
         };
     }
 

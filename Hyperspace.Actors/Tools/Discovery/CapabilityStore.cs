@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
 
@@ -75,7 +76,12 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
     }
 
     /// <summary>Stores the verified list of tools that a peer offers to a circle, replacing the previous list.</summary>
-    public void AddCircleRecord(PeerCapabilities record, Audience circle) => UpdateCircle(record.Peer, circle, entry => entry with { Record = record });
+    public void AddCircleRecord(PeerCapabilities record, Audience circle) => UpdateCircle(record.Peer, circle, entry => record.Page switch
+            {
+                0 => entry with { Record = record },
+                <= ToolLimits.MaxTools => entry with { Pages = entry.Pages.SetItem(record.Page, record) },
+                _ => entry,
+            });
 
     /// <summary>Stores a verified digest of a circle record. The digest may arrive before its record.</summary>
     public void AddCircleDigest(ProviderDigest digest, Audience circle) => UpdateCircle(digest.Peer, circle, entry => entry with { Digest = digest });
@@ -87,12 +93,17 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
         {
             foreach (var entry in _circles.Values.SelectMany(entries => entries))
             {
-                if (entry.Record is not { } record || !ids.Contains(record.Id))
+                var removed = entry.Pages.Values.Prepend(entry.Record).OfType<PeerCapabilities>().Where(page => ids.Contains(page.Id)).ToList();
+                if (removed is not [var record, ..])
                 {
                     continue;
                 }
 
-                var remaining = _circles[record.Peer].Remove(entry);
+                var kept = entry with { Pages = entry.Pages.RemoveRange(removed.Select(page => page.Page)) };
+                kept = record.Page == 0 ? kept with { Record = null, Digest = null } : kept;
+                var remaining = kept is { Record: null, Pages.IsEmpty: true }
+                    ? _circles[record.Peer].Remove(entry)
+                    : _circles[record.Peer].Replace(entry, kept);
                 _circles = remaining.IsEmpty ? _circles.Remove(record.Peer) : _circles.SetItem(record.Peer, remaining);
                 ReportChange(record);
             }
@@ -174,7 +185,7 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
         _circles
             .GetValueOrDefault(peer, [])
             .Where(entry => entry.Record?.LiveUntil > time.GetUtcNow() && directory.IsInAudience(entry.Record.Peer.ToString(), entry.Circle))
-            .Select(entry => entry.Record!);
+            .SelectMany(entry => entry.GetPages());
 
     private void UpdateCircle(PeerId peer, Audience circle, Func<CircleEntry, CircleEntry> change)
     {
@@ -212,5 +223,27 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
         _nextChange = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
-    private sealed record CircleEntry(Audience Circle, PeerCapabilities? Record, ProviderDigest? Digest);
+    private sealed record CircleEntry(Audience Circle, PeerCapabilities? Record, ProviderDigest? Digest)
+    {
+        public ImmutableSortedDictionary<uint, PeerCapabilities> Pages { get; init; } = ImmutableSortedDictionary<uint, PeerCapabilities>.Empty;
+
+        // A further page has only tools. Its terms and lifetime are the record's, which also ends the pages that a shorter list left behind.
+        public IEnumerable<PeerCapabilities> GetPages()
+        {
+            var record = Record!;
+            yield return record;
+            var count = record.Tools.Count;
+            foreach (var page in Pages.Values.TakeWhile(page => page.Page <= record.FurtherPages && count < ToolLimits.MaxTools))
+            {
+                count += page.Tools.Count;
+                yield return record with
+                {
+                    Id = page.Id,
+                    Tools = page.Tools,
+                    Described = [],
+                    Models = [],
+                };
+            }
+        }
+    }
 }

@@ -24,7 +24,13 @@ namespace Hyperspace.Actors.Tools.Discovery;
 internal sealed record SignedCapabilities(CapabilityRecord Content, ulong Sequence, SignedEnvelope Envelope, DateTimeOffset SignedAt)
 {
     /// <summary>Whether the record lists no capabilities.</summary>
-    public bool IsEmpty => Content.Tools.Count + Content.Others.Count + Content.Models.Count == 0;
+    public bool IsEmpty => Content.Tools.Count + Content.Others.Count + Content.Models.Count + Content.FurtherPages == 0;
+
+    /// <summary>The records that continue a circle record's tools.</summary>
+    public IReadOnlyList<SignedCapabilities> Pages { get; init; } = [];
+
+    /// <summary>Whether a public record lacks a tool, or part of one.</summary>
+    public bool IsAbridged => Content.Tools.Any(tool => tool.Abridged);
 }
 
 /// <summary>
@@ -43,6 +49,7 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
     private readonly Lock _gate = new();
     private readonly Dictionary<Audience, Entry> _records = [];
     private readonly Dictionary<Audience, Publication> _published = [];
+    private readonly Dictionary<Audience, IReadOnlyList<SignedCapabilities>> _publishedPages = [];
     private TermList? _terms;
     private ulong _sequence;
     private ulong _abandonedSequence;
@@ -110,9 +117,10 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
             {
                 _records.Remove(left);
                 _published.Remove(left);
+                _publishedPages.Remove(left);
             }
 
-            return [.. circles.Select(TakeUpdate).OfType<SignedEnvelope>()];
+            return [.. circles.SelectMany(circle => TakePages(circle).Append(TakeUpdate(circle))).OfType<SignedEnvelope>()];
         }
     }
 
@@ -122,13 +130,22 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
         lock (_gate)
         {
             _published[circle] = default;
+            _publishedPages.Remove(circle);
         }
     }
 
     // Members ignore the public record of a peer under review, so an admin must be able to approve its content.
-    private bool ListsPublicInCircles => !IsBroadcast || peer.Directory.NeedsReview(peer.Identity.PeerId.ToString());
+    private bool ListsPublicInCircles => !IsBroadcast || peer.Directory.NeedsReview(peer.Identity.PeerId.ToString()) || GetRecord(Audience.Public).IsAbridged;
 
     private ToolRegistryState State => peer.Options.Profile == PeerProfile.Full ? getTools() : ToolRegistryState.Empty;
+
+    private List<SignedEnvelope?> TakePages(Audience circle)
+    {
+        var pages = GetRecord(circle).Pages;
+        var published = _publishedPages.GetValueOrDefault(circle, []);
+        _publishedPages[circle] = pages;
+        return [.. pages.Except(published).Select(page => page.Envelope)];
+    }
 
     private SignedEnvelope? TakeUpdate(Audience audience)
     {
@@ -158,7 +175,7 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
         var addresses = getAddresses().ToList();
         FollowClock(now);
         var listed = string.Join(' ', addresses);
-        var listsPublic = ListsPublicInCircles;
+        var listsPublic = !audience.IsPublic && ListsPublicInCircles;
         var last = FindFreshEntry(audience, now);
         if (last is not null && ReferenceEquals(last.Tools, tools) && last.Addresses == listed && last.ListsPublic == listsPublic)
         {
@@ -175,7 +192,11 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
             sequence: 0,
             GetModels(audience)
         );
-        var record = last is not null && last.Record.Content.Equals(content) ? last.Record : Seal(content, audience, now);
+        var pages = audience.IsPublic ? [CapabilityRecords.Abridge(content)] : CapabilityRecords.Paginate(content);
+        var signed = pages.ConvertAll(page =>
+            last?.Record.Pages.Prepend(last.Record).FirstOrDefault(old => old.Content.Equals(page)) ?? Seal(page, audience, now)
+        );
+        var record = signed[0].Pages.SequenceEqual(signed.Skip(1)) ? signed[0] : signed[0] with { Pages = signed[1..] };
         _records[audience] = new Entry(record, tools, listed, listsPublic);
         return record;
     }
@@ -187,7 +208,7 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
             return null;
         }
 
-        var age = now - entry.Record.SignedAt;
+        var age = now - entry.Record.Pages.Append(entry.Record).Min(page => page.SignedAt);
         return age < DiscoveryLimits.RecordLifetime / 2 ? entry : null;
     }
 
@@ -229,9 +250,10 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
         var record = content.Clone();
         _sequence = Math.Max(_sequence + 1, time.WallMs);
         record.Sequence = _sequence;
+        var slot = content.Page == 0 ? CircleSlot : $"{CircleSlot}/{content.Page}";
         var envelope = audience.IsPublic
             ? CapabilityRecords.Seal(peer.Identity, record, time)
-            : records.Sign(EnvelopeTypes.Capabilities, record.ToByteArray(), audience, CircleSlot, DiscoveryLimits.RecordLifetime);
+            : records.Sign(EnvelopeTypes.Capabilities, record.ToByteArray(), audience, slot, DiscoveryLimits.RecordLifetime);
         return new(content, record.Sequence, envelope, now);
     }
 

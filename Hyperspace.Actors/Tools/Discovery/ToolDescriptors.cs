@@ -80,6 +80,7 @@ internal static class ToolDescriptors
                 Hints = wire.Hints?.ToHints(),
                 IsUnavailable = wire.Unavailable,
                 HasNoRefunds = wire.NoRefunds,
+                IsAbridged = wire.Abridged,
             };
         }
 

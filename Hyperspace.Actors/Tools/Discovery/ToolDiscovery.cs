@@ -31,6 +31,7 @@ internal sealed class ToolDiscovery(
     private static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(10);
 
     private readonly long _createdAt = peer.Time.GetTimestamp();
+    private readonly AbridgedTools _abridged = new(peer, catalog);
 
     /// <summary>Runs a discovery. Returns the result, or a refusal if the command is invalid.</summary>
     public async Task<Reply<DiscoveryResult>> RunAsync(ToolCommands.Discover command, CancellationToken cancellationToken)
@@ -83,7 +84,7 @@ internal sealed class ToolDiscovery(
 
         if (best.Count > 0)
         {
-            return new DiscoveryResult(best, tiers, null);
+            return new DiscoveryResult(await _abridged.CompleteAsync(best, command.Query, cancellationToken).ConfigureAwait(false), tiers, null);
         }
 
         var hasNoPeers = peer.Switch.ConnectedPeers.Count + peer.Switch.LimitedPeers.Count == 0;

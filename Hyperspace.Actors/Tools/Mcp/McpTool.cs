@@ -67,14 +67,22 @@ internal sealed record McpTool(string Name, string Description, string InputSche
         var name = tool.GetStringOrNull("name")!;
         var schema = tool.TryGetProperty("inputSchema", out var schemaElement) ? schemaElement.GetRawText() : """{"type":"object"}""";
         var description = tool.GetStringOrNull("description") ?? tool.GetStringOrNull("title") ?? name;
-        var requiresTasks = tool.GetPropertyOrDefault("execution").GetStringOrNull("taskSupport") == "required";
-        return new McpTool(name, description, schema)
+        return new McpTool(name, description, schema) { Hints = ParseHints(tool), UnusableReason = FindUnusableReason(tool) };
+    }
+
+    private static string? FindUnusableReason(JsonElement tool)
+    {
+        if (tool.GetPropertyOrDefault("execution").GetStringOrNull("taskSupport") == "required")
         {
-            Hints = ParseHints(tool),
-            UnusableReason = requiresTasks
-                ? "it requires task-based execution (execution.taskSupport is \"required\"), which the bridge does not support"
-                : null,
-        };
+            return "it requires task-based execution (execution.taskSupport is \"required\"), which the bridge does not support";
+        }
+
+        // MCP Apps: a host must not offer a tool to a model if its visibility omits "model".
+        var visibility = tool.GetPropertyOrDefault("_meta").GetPropertyOrDefault("ui").GetPropertyOrDefault("visibility");
+        var isForAppOnly =
+            visibility.ValueKind == JsonValueKind.Array
+            && !visibility.EnumerateArray().Any(caller => caller.ValueKind == JsonValueKind.String && caller.ValueEquals("model"));
+        return isForAppOnly ? "it is meant only for the server's own app (_meta.ui.visibility omits \"model\")" : null;
     }
 
     private static ToolHints? ParseHints(JsonElement tool)

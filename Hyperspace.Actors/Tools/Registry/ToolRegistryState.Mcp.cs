@@ -126,7 +126,7 @@ internal sealed partial record ToolRegistryState
 
     private (List<IToolRegistryEvent> Events, List<ToolAdded> Restored, List<Refusal> Blocked) ReconcileKnownTools(McpToolsListed command)
     {
-        var listed = command.ListedTools.ToDictionary(t => t.Name);
+        var listed = command.ListedTools.Where(t => t.UnusableReason is null).ToDictionary(t => t.Name);
         var events = new List<IToolRegistryEvent>();
         var restored = new List<ToolAdded>();
         var blocked = new List<Refusal>();

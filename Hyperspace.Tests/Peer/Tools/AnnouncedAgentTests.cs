@@ -155,7 +155,7 @@ public class AnnouncedAgentTests
         try
         {
             var identity = IdentityStore.LoadOrCreate(directory, TimeProvider.System);
-            var record = CapabilityRecords.Build(identity, new PeerOptions { DataDirectory = directory }, [], tools, [], 1);
+            var record = CapabilityRecords.Abridge(CapabilityRecords.Build(identity, new PeerOptions { DataDirectory = directory }, [], tools, [], 1));
             var envelope = SignedEnvelope.Seal(
                 keys,
                 EnvelopeTypes.Capabilities,

@@ -102,6 +102,21 @@ public class ToolRegistryStateTests
     }
 
     [Fact]
+    public void Server_tool_that_is_meant_only_for_its_app_is_skipped()
+    {
+        const string Listed = """
+            {"tools":[{"name":"read"},{"name":"show","_meta":{"ui":{"visibility":["app","model"]}}},{"name":"poll","_meta":{"ui":{"visibility":["app"]}}}]}
+            """;
+        var decision = ToolRegistryState.Empty.Decide(
+            Attach("x", "server") with
+            {
+                ListedTools = [.. McpTool.ParseList(System.Text.Json.JsonElement.Parse(Listed))],
+            }
+        );
+        Assert.Equal(["server.read", "server.show"], decision.Names);
+    }
+
+    [Fact]
     public void Server_tool_that_requires_task_execution_is_skipped_with_the_reason()
     {
         var attach = Attach("x", "server", "read");
