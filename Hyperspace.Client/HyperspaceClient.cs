@@ -19,6 +19,15 @@ public sealed record HyperspaceClientOptions
     /// <summary>The peer's data directory. Defaults to the HYPERSPACE_DATA environment variable, or to .hyperspace in the home directory.</summary>
     public string? DataDirectory { get; init; }
 
+    /// <summary>
+    /// The https URL of a remote peer, or the http URL of a local API. Defaults to the HYPERSPACE_URL environment variable, unless <see cref="DataDirectory"/>
+    /// is set.
+    /// </summary>
+    public Uri? Url { get; init; }
+
+    /// <summary>The token for <see cref="Url"/>. Defaults to the HYPERSPACE_TOKEN environment variable.</summary>
+    public string? Token { internal get; init; }
+
     /// <summary>Whether to start a peer if none is running.</summary>
     public bool Autostart { get; init; }
 
@@ -47,7 +56,7 @@ public sealed record HyperspaceClientOptions
 }
 
 /// <summary>
-/// A client for the peer that runs on this machine. The client reconnects after the peer restarts. An interrupted call is retried only if the retry cannot
+/// A client for the peer on this machine, or at a URL. The client reconnects after the peer restarts. An interrupted call is retried only if the retry cannot
 /// cause duplicate work or a duplicate payment. This type is thread-safe.
 /// </summary>
 public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDisposable
@@ -57,26 +66,36 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     private const string ToolFailedPrefix = "TOOL_FAILED: ";
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan DnsRefreshInterval = TimeSpan.FromMinutes(2);
 
     private readonly string _id = Guid.NewGuid().ToString("N");
     private readonly HyperspaceClientOptions _options;
     private readonly string _dataDirectory;
+    private readonly PeerLocation? _configured;
     private readonly HttpClient _http;
     private readonly string _sessionKey = Guid.CreateVersion7().ToString("N");
     private string? _sessionId;
 
     /// <summary>Creates a client. The client does not look for the running peer until the first call.</summary>
+    /// <exception cref="HyperspaceException">The URL is invalid, or has no token.</exception>
     public HyperspaceClient(HyperspaceClientOptions? options = null)
     {
         _options = options ?? new HyperspaceClientOptions();
         _dataDirectory = Path.GetFullPath(_options.DataDirectory ?? PeerLocation.DefaultDataDirectory);
-        _http = LocalConnection.CreateHttpClient(_dataDirectory, _options.Timeout);
+        _configured = PeerLocation.FromOptions(_options);
+
+        // A remote peer's certificate replaces the listener's proof, which cannot pass a proxy.
+        _http = IsRemote
+            ? new(new SocketsHttpHandler { AllowAutoRedirect = false, PooledConnectionLifetime = DnsRefreshInterval }) { Timeout = _options.Timeout }
+            : LocalConnection.CreateHttpClient(_configured is null ? _dataDirectory : null, _options.Timeout);
     }
+
+    private bool IsRemote => _configured?.Url.Scheme == Uri.UriSchemeHttps;
 
     /// <inheritdoc/>
     public async Task<TResult> CallAsync<TResult>(IRequest<TResult> request, CancellationToken cancellationToken = default)
     {
-        var call = new PreparedCall(request is ToolInvoke { Folder: null } invoke ? invoke with { Folder = _options.Folder } : request);
+        var call = new PreparedCall(request is ToolInvoke { Folder: null } invoke && !IsRemote ? invoke with { Folder = _options.Folder } : request);
         for (var attempt = 1; ; attempt++)
         {
             var peer = await FindPeerAsync(cancellationToken).ConfigureAwait(false);
@@ -99,11 +118,11 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
             }
             catch (HttpRequestException e)
             {
-                throw new HyperspaceException(
-                    $"The {call.Method} request to the peer at {peer.Url} failed ({e.Message}). Run 'hyperspace status' to check that the peer is running.",
-                    null,
-                    e
-                );
+                var reason = e.HttpRequestError == HttpRequestError.SecureConnectionError ? e.GetBaseException().Message : e.Message;
+                var remedy = _configured is null
+                    ? "Run 'hyperspace status' to check that the peer is running."
+                    : "Check the URL and the token. A remote peer's URL starts with https.";
+                throw new HyperspaceException($"The {call.Method} request to the peer at {peer.Url} failed ({reason}). {remedy}", null, e);
             }
         }
     }
@@ -229,19 +248,33 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     {
         using var message = new HttpRequestMessage(HttpMethod.Post, new Uri(peer.Url, "rpc"));
         message.Headers.Authorization = new AuthenticationHeaderValue("Bearer", peer.Token);
-        message.Headers.Add(HyperspaceClientOptions.ClientHeader, _id);
-        message.Headers.Add(HyperspaceClientOptions.ProjectHeader, Uri.EscapeDataString(Path.GetFullPath(_options.Folder ?? ".")));
+        if (!IsRemote)
+        {
+            message.Headers.Add(HyperspaceClientOptions.ClientHeader, _id);
+            message.Headers.Add(HyperspaceClientOptions.ProjectHeader, Uri.EscapeDataString(Path.GetFullPath(_options.Folder ?? ".")));
+        }
 
         // JsonContent sets no content length, so the request would be chunked and the final chunk would need an extra packet.
         message.Content = new ByteArrayContent(call.Json) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } };
         using var response = await _http.SendAsync(message, cancellationToken).ConfigureAwait(false);
+        if (IsRemote && response.Headers.WwwAuthenticate.Count > 0)
+        {
+            const string Remedy = "Set HYPERSPACE_TOKEN to a remote token from 'hyperspace token create'.";
+            throw new HyperspaceException($"The peer at {peer.Url} rejected the token. {Remedy}", "UNAUTHORIZED");
+        }
+
+        if (response.StatusCode == System.Net.HttpStatusCode.TooManyRequests)
+        {
+            throw new HyperspaceException($"The token has sent too many requests to {peer.Url}. Retry in one second.", "RATE_LIMITED");
+        }
+
         response.EnsureSuccessStatusCode();
         return (await response.Content.ReadFromJsonAsync<JsonObject>(cancellationToken).ConfigureAwait(false))!;
     }
 
     private async Task<PeerLocation> FindPeerAsync(CancellationToken cancellationToken)
     {
-        if (PeerLocation.Read(_dataDirectory) is { } peer)
+        if ((_configured ?? PeerLocation.Read(_dataDirectory)) is { } peer)
         {
             return peer;
         }

@@ -39,4 +39,26 @@ public sealed record PeerLocation(Uri Url, string Token)
 
         return new PeerLocation(new Uri(File.ReadAllText(url).Trim()), File.ReadAllText(token).Trim());
     }
+
+    /// <summary>Returns the location that the options or the environment name, or null if the data directory names it.</summary>
+    /// <exception cref="HyperspaceException">The URL is invalid, or has no token.</exception>
+    internal static PeerLocation? FromOptions(HyperspaceClientOptions options)
+    {
+        var text = options.Url?.OriginalString ?? (options.DataDirectory is null ? Environment.GetEnvironmentVariable("HYPERSPACE_URL") : null);
+        if (string.IsNullOrEmpty(text))
+        {
+            return null;
+        }
+
+        var root = text.Trim().TrimEnd('/');
+        root = root.EndsWith("/rpc", StringComparison.Ordinal) ? root[..^"/rpc".Length] : root;
+        if (!Uri.TryCreate($"{root}/", UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
+        {
+            throw new HyperspaceException($"Invalid peer URL '{text}'. Specify a URL such as https://peer.example.");
+        }
+
+        return (options.Token ?? Environment.GetEnvironmentVariable("HYPERSPACE_TOKEN"))?.Trim() is { Length: > 0 } token
+            ? new PeerLocation(url, token)
+            : throw new HyperspaceException($"The peer at {url} needs a token. Set HYPERSPACE_TOKEN to one from 'hyperspace token create'.", "UNAUTHORIZED");
+    }
 }

@@ -6,6 +6,7 @@
 #   TICKET=$(docker compose -f docker/compose.yml exec -T peer-1 hyperspace circle invite team --reusable)
 #   docker compose -f docker/compose.yml exec peer-2 hyperspace circle join "$TICKET"
 #   docker compose -f docker/compose.yml exec peer-3 hyperspace circle join "$TICKET"
+# To serve agents on other machines, use compose.production.yml.
 x-peer: &peer
   image: hyperspace
   build:

@@ -124,6 +124,12 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private void OnCommand(ISessionMessage command)
     {
         _lastUsedAt = Uptime;
+        if (command is ScopedCommand { Scope.Tenant: { } tenant } && _state is not null && _state.Begun.Tenant != tenant)
+        {
+            Reply(SessionState.NotFound(command.SessionId));
+            return;
+        }
+
         if (command is ScopedCommand scoped && _state?.IsUsableIn(scoped.Scope) == false)
         {
             Reply(ProjectScope.Outside(ErrorCodes.SessionNotFound, "The session"));

@@ -19,10 +19,13 @@ internal static class SessionEvents
 
         /// <inheritdoc cref="SessionCommands.Begin.TokenId"/>
         public string? TokenId { get; init; }
+
+        /// <inheritdoc cref="ProjectScope.Tenant"/>
+        public string? Tenant { get; init; }
     }
 
     /// <summary>A meter of outside usage reached new totals.</summary>
-    public sealed record UsageReported(string MeterId, Amount Cost, long Tokens) : ISessionEvent;
+    public sealed record UsageReported(string MeterId, Amount Cost, long Tokens, DateTimeOffset? At = null) : ISessionEvent;
 
     /// <summary>Part of the budget was reserved for an operation.</summary>
     public sealed record AmountReserved(string ReservationId, Amount Amount, string Operation, string? ChannelKey, string? InputHash, DateTimeOffset At)

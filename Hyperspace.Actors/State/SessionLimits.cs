@@ -14,7 +14,7 @@ internal static class SessionLimits
     /// <summary>The maximum number of steps in a session's trace, which is the list of its completed operations.</summary>
     public const int MaxSteps = 10_000;
 
-    /// <summary>The maximum number of adapters and recorded runs that can report outside costs to one session.</summary>
+    /// <summary>The number of adapters and recorded runs whose totals a session remembers. If a forgotten one reports again, its total counts twice.</summary>
     public const int MaxMeters = 10_000;
 
     /// <summary>The maximum number of budget reservations that a session can have open at the same time.</summary>

@@ -77,18 +77,25 @@ internal sealed partial record SessionState
     public bool IsUsableIn(ProjectScope scope) =>
         Begun.Owner is null || scope.Includes(Begun.Owner) || (!scope.IsTokenBound && TaskCommands.FindOwner(Begun.Id) is not null);
 
+    /// <summary>Creates the refusal for a session that does not exist, or that belongs to another tenant.</summary>
+    public static Refusal NotFound(SessionId id) =>
+        new(
+            ErrorCodes.SessionNotFound,
+            $"Session '{id}' was not found on this peer. Begin a session first. A session from another peer or another tenant's token is not valid here."
+        );
+
     /// <summary>Validates a command and returns the resulting event or refusal. <paramref name="state"/> is null before the session begins.</summary>
     public static SessionDecision Decide(SessionState? state, ISessionMessage command, GuardPolicy policy, DateTimeOffset now) =>
         (state, command) switch
         {
             (null, SessionCommands.Begin begin) => DecideFirstBegin(begin, now),
-            (null, _) => new Refusal(ErrorCodes.SessionNotFound, $"Session '{command.SessionId}' was not found on this peer. Begin a session first."),
+            (null, _) => NotFound(command.SessionId),
             (_, SessionCommands.Begin begin) => state.DecideRepeatedBegin(begin),
             (_, SessionCommands.Reserve reserve) => state.DecideReserve(reserve with { Amount = state.NormalizeCurrency(reserve.Amount) }, policy, now),
             (_, SessionCommands.Commit commit) => state.DecideCommit(commit with { Cost = state.NormalizeCurrency(commit.Cost) }),
             (_, SessionCommands.Release release) => state.DecideRelease(release),
             (_, SessionCommands.RestoreResult restore) => state.DecideRestore(restore),
-            (_, SessionCommands.ReportUsage usage) => state.DecideUsage(usage with { Cost = state.NormalizeCurrency(usage.Cost) }),
+            (_, SessionCommands.ReportUsage usage) => state.DecideUsage(usage with { Cost = state.NormalizeCurrency(usage.Cost) }, now),
             (_, SessionCommands.End end) => state.DecideEnd(end, now),
             _ => SessionDecision.NoChange,
         };
@@ -231,6 +238,7 @@ internal sealed partial record SessionState
             {
                 MaxTokens = begin.MaxTokens,
                 TokenId = begin.TokenId,
+                Tenant = begin.Scope.Tenant,
             }
         );
     }
@@ -327,7 +335,7 @@ internal sealed partial record SessionState
         );
     }
 
-    private SessionDecision DecideUsage(SessionCommands.ReportUsage usage)
+    private SessionDecision DecideUsage(SessionCommands.ReportUsage usage, DateTimeOffset now)
     {
         if (Ended is not null)
             return HasEnded();
@@ -337,11 +345,9 @@ internal sealed partial record SessionState
         var highest = known with { Cost = usage.Cost > known.Cost ? usage.Cost : known.Cost, Tokens = Math.Max(usage.Tokens, known.Tokens) };
         if (highest == known)
             return SessionDecision.NoChange;
-        if (Meters.Count >= SessionLimits.MaxMeters && !Meters.ContainsKey(usage.MeterId))
-            return new Refusal(ErrorCodes.TooLarge, $"The session has reached the maximum of {SessionLimits.MaxMeters} outside costs. Begin a new session.");
         if ((highest.Cost - known.Cost).MicroUnits > Amount.MaxMicroUnits - (Spent + Reserved).MicroUnits)
             return new Refusal(ErrorCodes.InvalidAmount, $"The session's total cost would exceed {Amount.MaxMicroUnits} micro-units. Check the cost's unit.");
-        return SessionDecision.FromEvent(highest);
+        return SessionDecision.FromEvent(highest with { At = now });
     }
 
     private SessionDecision DecideRelease(SessionCommands.Release release)
@@ -396,11 +402,15 @@ internal sealed partial record SessionState
     private SessionState AddUsage(SessionEvents.UsageReported usage)
     {
         var known = GetMeter(usage.MeterId);
+
+        // Each cold start of a function is a new meter, so the longest-idle one makes way. Its usage stays in the totals.
+        var isFull = Meters.Count >= SessionLimits.MaxMeters && !Meters.ContainsKey(usage.MeterId);
+        var meters = isFull ? Meters.Remove(Meters.Values.MinBy(meter => meter.At ?? DateTimeOffset.MinValue)!.MeterId) : Meters;
         return this with
         {
             Spent = Spent - known.Cost + usage.Cost,
             Tokens = Tokens - known.Tokens + usage.Tokens,
-            Meters = Meters.SetItem(usage.MeterId, usage),
+            Meters = meters.SetItem(usage.MeterId, usage),
         };
     }
 

@@ -15,7 +15,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="User">The end user's ID in the application, by which runs.erase finds the run. Only its hash is stored.</param>
 /// <param name="Conversation">An ID that is equal for all runs of one conversation, such as a hash of its first message. The default is the task.</param>
 /// <param name="Parameters">The comma-separated parameter names of each own tool. A derived lesson skips an unrelated tool of the same name.</param>
-[Method("agent.step", Allow.Agent, ResultText.Trusted)]
+[Method("agent.step", Allow.Agent | Allow.Remote, ResultText.Trusted)]
 public sealed record AgentStep(
     string TaskType = "general",
     [MaxLength(256)] string Model = "",
@@ -31,7 +31,7 @@ public sealed record AgentStep(
 /// <summary>Returns the tools of the project's circle for an agent to offer to its model. Each name is unique, and valid as a model's function name.</summary>
 /// <param name="Include">The IDs of further tools, in the form PEER/NAME. A stranger's tool is returned only if it is listed here.</param>
 /// <param name="HasBudget">Whether the agent has a budget. Without one, the circle's paid tools are omitted, and including a paid tool is an error.</param>
-[Method("agent.tools", Allow.Agent, ResultText.HasOrigin), Repeatable]
+[Method("agent.tools", Allow.Agent | Allow.Remote, ResultText.HasOrigin), Repeatable]
 public sealed record AgentTools([MaxLength(32), MaxItemLength(256)] IReadOnlyList<string>? Include = null, bool HasBudget = false)
     : IRequest<IReadOnlyList<Tool>>;
 

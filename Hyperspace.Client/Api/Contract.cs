@@ -34,6 +34,9 @@ public enum Allow
 
     /// <summary>Another peer's search token.</summary>
     Search = 4,
+
+    /// <summary>A remote token. Use it only for a method that the middleware needs, and confine its request to the token's task types and tools.</summary>
+    Remote = 8,
 }
 
 /// <summary>The source of the text in a method's result and notifications. It determines the origin of the text that the caller writes afterwards.</summary>

@@ -8,14 +8,14 @@ namespace Hyperspace.Client.Api;
 /// </summary>
 /// <param name="TaskType">The task type of the runs.</param>
 /// <param name="Model">The model name with which the adapter recorded its runs. The prompt contains no other model's runs.</param>
-[Method("learning.beginReflection", Allow.Agent, ResultText.Trusted)]
+[Method("learning.beginReflection", Allow.Agent | Allow.Remote, ResultText.Trusted)]
 public sealed record LearningBeginReflection(string TaskType = "general", [MaxLength(256)] string Model = "") : IRequest<ReflectionRequest>;
 
 /// <summary>Verifies the lessons in a model's answer, and shares, holds or rejects each one. Fails with NOT_FOUND if the reflection has ended.</summary>
 /// <param name="Id">The ID that learning.beginReflection returned.</param>
 /// <param name="Answer">The model's answer. Omit it if the request failed: the runs are offered again after five minutes.</param>
 /// <param name="Tokens">The sum of the request's input and output tokens. If omitted, it is estimated.</param>
-[Method("learning.endReflection", Allow.Agent, ResultText.Trusted)]
+[Method("learning.endReflection", Allow.Agent | Allow.Remote, ResultText.Trusted)]
 public sealed record LearningEndReflection([MaxLength(64)] string Id, [MaxLength(200_000)] string? Answer = null, [Range(0, int.MaxValue)] int? Tokens = null)
     : IRequest<ReflectionResult>;
 

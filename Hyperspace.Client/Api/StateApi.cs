@@ -10,7 +10,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Context">Arbitrary JSON to store and return with the session.</param>
 /// <param name="IdempotencyKey">The idempotency key. A retry with the same key and parameters returns the existing session.</param>
 /// <param name="MaxTokens">The number of input and output tokens after which model requests are rejected. The default is no limit.</param>
-[Method("state.begin", Allow.Agent, ResultText.HasOrigin)]
+[Method("state.begin", Allow.Agent | Allow.Remote, ResultText.HasOrigin)]
 public sealed record StateBegin(
     BudgetTerms Budget,
     [MaxLength(256)] string? AgentId = null,
@@ -34,7 +34,7 @@ public sealed record BudgetTerms(decimal Max, [CurrencyCode] string? Currency = 
 
 /// <summary>Returns a session, including its trace.</summary>
 /// <param name="SessionId">The session ID.</param>
-[Method("state.get", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
+[Method("state.get", Allow.Agent | Allow.Remote | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record StateGet([MaxLength(128)] string SessionId) : IRequest<Session>;
 
 /// <summary>Lists sessions, newest first.</summary>
@@ -45,7 +45,7 @@ public sealed record StateList([Range(1, 100)] int Limit = 20) : IRequest<IReadO
 /// <summary>Ends a session. Ending a session that has already ended has no effect.</summary>
 /// <param name="SessionId">The session ID.</param>
 /// <param name="Result">The result to store with the session, as arbitrary JSON.</param>
-[Method("state.end", Allow.Agent, ResultText.HasOrigin), Repeatable]
+[Method("state.end", Allow.Agent | Allow.Remote, ResultText.HasOrigin), Repeatable]
 public sealed record StateEnd([MaxLength(128)] string SessionId, JsonElement? Result = null) : IRequest<Session>;
 
 /// <summary>Checks whether a session currently allows an operation with the given cost. No budget is reserved.</summary>

@@ -4,17 +4,24 @@ namespace Hyperspace.Client.Api;
 
 /// <summary>Creates a token that allows part of this API. No token can register programs, read keys or create tokens.</summary>
 /// <param name="Name">The token's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens.</param>
-/// <param name="Scope">The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "models" (/v1), "metrics" or "search".</param>
+/// <param name="Scope">
+/// The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "remote" (middleware on another machine), "models" (/v1), "metrics"
+/// or "search".
+/// </param>
 /// <param name="ExpiresInSeconds">The token's lifetime, in seconds. The default is 90 days.</param>
 /// <param name="Audience">The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project.</param>
-/// <param name="Limit">The maximum amount, in USDC, that an "agent" or "models" token can spend in total. Defaults to 1. With 0, it cannot pay.</param>
+/// <param name="Limit">The total, in USDC, that an "agent", "remote" or "models" token can spend. Defaults to 1. With 0, it cannot pay.</param>
+/// <param name="TaskTypes">A task type whose lessons, runs and budgets a "remote" token may use. The first is the middleware's default.</param>
+/// <param name="Tools">A tool that a "remote" token may call: an ID, or the name of a tool of this peer or its circle. A name can end in *.</param>
 [Method("token.create", Allow.Owner, ResultText.Trusted)]
 public sealed record TokenCreate(
     [MaxLength(64)] string Name,
-    [AllowedValues("agent", "models", "metrics", "search")] string Scope = "agent",
+    [AllowedValues("agent", "remote", "models", "metrics", "search")] string Scope = "agent",
     [Range(1, 366 * 86_400)] int ExpiresInSeconds = 90 * 86_400,
     [MaxLength(64)] string? Audience = null,
-    decimal? Limit = null
+    decimal? Limit = null,
+    [MaxLength(32), MaxItemLength(64)] IReadOnlyList<string>? TaskTypes = null,
+    [MaxLength(512), MaxItemLength(256)] IReadOnlyList<string>? Tools = null
 ) : IRequest<CreatedToken>;
 
 /// <summary>Lists the valid tokens and dashboard sessions, without their secrets.</summary>
@@ -28,13 +35,25 @@ public sealed record TokenRevoke([MaxLength(64)] string Name) : IRequest<TokenIn
 
 /// <summary>A scoped token.</summary>
 /// <param name="Name">The token's name.</param>
-/// <param name="Scope">The token's purpose: "agent", "models", "metrics", "search", "dashboard", or "link" for an unused sign-in link.</param>
+/// <param name="Scope">The token's purpose: "agent", "remote", "models", "metrics", "search", "dashboard", or "link" for an unused sign-in link.</param>
 /// <param name="Audience">The only audience that the token may use, or null if the token is not bound.</param>
-/// <param name="Limit">The maximum amount, in USDC, that an "agent" or "models" token can spend in total. Null for other scopes.</param>
+/// <param name="Limit">The maximum amount, in USDC, that an "agent", "remote" or "models" token can spend in total. Null for other scopes.</param>
 /// <param name="Spent">The amount spent, in USDC. It includes the reservations of requests that a crash interrupted.</param>
 /// <param name="Reserved">The amount, in USDC, that is reserved for requests in flight.</param>
 /// <param name="ExpiresAt">The expiry time, or null for an inference key of an earlier version.</param>
-public sealed record TokenInfo(string Name, string Scope, string? Audience, decimal? Limit, decimal Spent, decimal Reserved, DateTimeOffset? ExpiresAt);
+/// <param name="TaskTypes">The task types of a "remote" token. Null for other scopes.</param>
+/// <param name="Tools">The tools that a "remote" token may call. Null for other scopes.</param>
+public sealed record TokenInfo(
+    string Name,
+    string Scope,
+    string? Audience,
+    decimal? Limit,
+    decimal Spent,
+    decimal Reserved,
+    DateTimeOffset? ExpiresAt,
+    IReadOnlyList<string>? TaskTypes = null,
+    IReadOnlyList<string>? Tools = null
+);
 
 /// <summary>A new token.</summary>
 /// <param name="Token">The token's settings.</param>

@@ -175,7 +175,7 @@ public sealed record ToolDiscover(
 /// A search query. If the tool is unavailable, or is read-only and fails at no cost, up to two next-ranked tools for this query receive the same params.
 /// They are never less trusted, and cost at most maxPrice or else the first tool's price. Requires idempotencyKey. Each failure trains the ranking.
 /// </param>
-[Method("tool.invoke", Allow.Agent, ResultText.FromTool)]
+[Method("tool.invoke", Allow.Agent | Allow.Remote, ResultText.FromTool)]
 public sealed record ToolInvoke(
     [MaxLength(256)] string ToolId,
     [MaxLength(128)] string SessionId,
@@ -194,7 +194,7 @@ public sealed record ToolInvoke(
 /// </summary>
 /// <param name="SessionId">The ID of the call's session.</param>
 /// <param name="IdempotencyKey">The idempotency key of the call.</param>
-[Method("tool.cancel", Allow.Agent, ResultText.Trusted), Repeatable]
+[Method("tool.cancel", Allow.Agent | Allow.Remote, ResultText.Trusted), Repeatable]
 public sealed record ToolCancel([MaxLength(128)] string SessionId, [MaxLength(256)] string IdempotencyKey) : IRequest<ToolCancellation>;
 
 /// <summary>Confirms a cancellation. The session's trace shows the call's final cost.</summary>

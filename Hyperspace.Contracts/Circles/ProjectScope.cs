@@ -86,6 +86,9 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>The only task types whose lessons, runs and sessions the request may use, or null for all. A remote token names them.</summary>
     public IReadOnlyList<string>? TaskTypes { get; init; }
 
+    /// <summary>The owner of the request's sessions, or null for all task types. It names no token, so a replacement token keeps the budgets.</summary>
+    public string? Tenant => TaskTypes is null ? null : string.Join(',', TaskTypes.Order(StringComparer.Ordinal));
+
     /// <summary>Whether the scope includes everything.</summary>
     public bool IsUnrestricted => Kind is ScopeKind.All or ScopeKind.Peer;
 
@@ -93,7 +96,13 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     public bool IsPrivateProject => IsProject(Audience.Owner);
 
     /// <summary>A key that separates the caches and IDs of scopes. Empty for a peer's only circle, so that creating that circle changes no ID.</summary>
-    public string Partition => IsUnrestricted || IsOnlyScope ? "" : Audience.Value;
+    public string Partition =>
+        this switch
+        {
+            { Tenant: { } tenant } => $"{Audience.Value}({tenant})",
+            { IsUnrestricted: true } or { IsOnlyScope: true } => "",
+            _ => Audience.Value,
+        };
 
     /// <summary>The audience of the scope's records that stay on this peer.</summary>
     public Audience Private => Audience.PrivateTo(Audience.Owner);

@@ -94,13 +94,19 @@ internal static class ApiAuthentication
             return;
         }
 
-        RequestScope.Begin(new ApiCaller(token.Scope, token.Audience, token.Id));
+        RequestScope.Begin(ApiCaller.For(token));
         if (!RequestScope.Caller.MayOpen(context.Request.Path))
         {
             await ApiServer.WriteErrorAsync(context, HttpStatusCode.Forbidden, $"The token's scope does not allow this endpoint. {GetRemedy(context)}");
             return;
         }
 
+        await ServeUntilRevokedAsync(context, tokens, token, next);
+    }
+
+    /// <summary>Serves a request, and aborts it if its token is revoked or expires.</summary>
+    public static async Task ServeUntilRevokedAsync(HttpContext context, ScopedTokens tokens, ScopedToken token, RequestDelegate next)
+    {
         using var finished = new CancellationTokenSource();
         var watching = tokens.WatchAsync(token, context.Abort, finished.Token);
         try

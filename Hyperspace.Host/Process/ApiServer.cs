@@ -92,7 +92,8 @@ internal static class ApiServer
     private static IResult CreateStatusResult(object status, bool isHealthy) =>
         Results.Json(status, ApiJson.Options, "application/json", statusCode: (int)(isHealthy ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable));
 
-    private static async Task ServePostAsync(HttpContext context, JsonRpcDispatcher dispatcher, CancellationToken stopping)
+    /// <summary>Serves a JSON-RPC request of the current caller.</summary>
+    public static async Task ServePostAsync(HttpContext context, JsonRpcDispatcher dispatcher, CancellationToken stopping)
     {
         var (body, errorStatus) = await RequestBody.ReadAsync(context.Request, ApiLimits.MaxRequestBytes, context.RequestAborted);
         if (body is null)

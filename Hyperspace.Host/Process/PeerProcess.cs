@@ -90,6 +90,9 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     /// <summary>The address at which other actor systems reach the peer, or null if remoting is disabled.</summary>
     public string? RemoteAddress => _app.Services.GetRequiredService<AkkaRemoteServer>().Listener?.Address;
 
+    /// <summary>The URL of the listener for remote agents, or null if it is disabled.</summary>
+    public Uri? RemoteUrl => _app.Services.GetRequiredService<RemoteListener>().Url;
+
     /// <summary>Whether the peer stopped because another process became the leader.</summary>
     public bool HasLostLeadership => _database is { LeaseLost.IsCompleted: true };
 
@@ -121,6 +124,11 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         if (options.Remote is { } remote)
         {
             AkkaRemoteServer.ValidateHost(remote);
+        }
+
+        if (options.RemoteListener is { } listener)
+        {
+            RemoteListener.Validate(listener);
         }
 
         // A follower has no host to provide a logger.
@@ -354,7 +362,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
     private static void AddApiServices(IServiceCollection services)
     {
-        services.AddSingleton<InterruptedCalls>();
+        services.AddSingleton<InterruptedCalls>().AddSingleton<AgentAudiences>();
         services.AddSingleton<SharingFindings>();
         services.AddSingleton<PeerActors>().AddSingleton<OutsideText>().AddSingleton<LessonResults>().AddSingleton<UnapprovedText>();
         services.AddSingleton<NetworkMonitor>();
@@ -365,6 +373,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         services.AddSingleton<AkkaRemoteServer>();
         services.AddSingleton<Func<Client.Api.AkkaListener?>>(s => () => s.GetRequiredService<AkkaRemoteServer>().Listener);
         services.AddHostedService(s => s.GetRequiredService<AkkaRemoteServer>());
+        services.AddSingleton<RemoteListener>().AddHostedService(s => s.GetRequiredService<RemoteListener>());
         services.AddMcpEndpoint();
         services.AddSingleton<HookResponder>();
         services.AddSingleton<ModelApiEndpoint>();

@@ -1,7 +1,19 @@
 # Runs one peer as three pods on three nodes: a leader, and two followers that sell and take over on failure (docs/cluster.md).
 # First create the secret:
 #   kubectl create secret generic hyperspace --from-literal=database='postgres://hyperspace:PASSWORD@HOST/peer?sslmode=require' --from-file=keys
+#   kubectl create secret tls hyperspace-tls --cert fullchain.pem --key privkey.pem
 # To create the keys file, run 'hyperspace identity' and 'hyperspace cluster export keys' on any machine.
+# Agents use HYPERSPACE_URL=https://hyperspace-agents.NAMESPACE.svc, which the certificate must name, and a remote token (docs/production.md):
+#   kubectl exec -it hyperspace-0 -- hyperspace token create shop --scope remote --task-type support
+apiVersion: v1
+kind: Service
+metadata:
+  name: hyperspace-agents
+spec:
+  selector: { app: hyperspace }
+  ports:
+    - { name: https, port: 443, targetPort: remote }
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -57,11 +69,15 @@ spec:
                 fieldRef: { fieldPath: status.hostIP }
             # Buyers dial a follower at its node. The leader serves the buyers that cannot reach the nodes.
             - { name: HYPERSPACE_CLUSTER_SALES, value: "$(NODE_IP):7431" }
+            - { name: HYPERSPACE_REMOTE_LISTEN, value: "$(POD_IP):7425" }
+            - { name: HYPERSPACE_TLS_CERTIFICATE, value: /tls/tls.crt }
+            - { name: HYPERSPACE_TLS_KEY, value: /tls/tls.key }
             - name: HYPERSPACE_DATABASE
               valueFrom:
                 secretKeyRef: { name: hyperspace, key: database }
           ports:
             - { name: libp2p, containerPort: 7421 }
+            - { name: remote, containerPort: 7425 }
             - { name: sales, containerPort: 7431, hostPort: 7431 }
           # Only the leader is ready, so that other peers connect to it. The API listens only on loopback, so the probe runs inside the pod.
           readinessProbe:
@@ -77,7 +93,10 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /data }
+            - { name: tls, mountPath: /tls, readOnly: true }
       volumes:
+        - name: tls
+          secret: { secretName: hyperspace-tls, defaultMode: 0440 }
         - name: keys
           secret: { secretName: hyperspace, items: [{ key: keys, path: keys }], defaultMode: 0440 }
   volumeClaimTemplates:

@@ -14,4 +14,5 @@ for (const [folder, module] of [['esm', 'esnext'], ['cjs', 'commonjs']]) {
   execFileSync(process.execPath, [tsc, '-p', fileURLToPath(here), '--module', module, '--outDir', `dist/${folder}`], { cwd: here, stdio: 'inherit' })
 }
 // Mark dist/cjs as CommonJS, because the package's own type is "module".
-writeFileSync(new URL('dist/cjs/package.json', here), '{ "type": "commonjs" }\n')
+const commonjs = { type: 'commonjs', imports: { '#node': { node: './node.js', default: './web.js' } } }
+writeFileSync(new URL('dist/cjs/package.json', here), JSON.stringify(commonjs))

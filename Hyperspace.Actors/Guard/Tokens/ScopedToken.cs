@@ -25,7 +25,15 @@ public enum TokenScope
 
     /// <summary>The code in a sign-in link, which can only be exchanged for a dashboard session.</summary>
     Link = 5,
+
+    /// <summary>The middleware's methods, for the task types and tools of a <see cref="RemoteGrant"/>. Only this scope passes the remote listener.</summary>
+    Remote = 6,
 }
+
+/// <summary>The permissions of a remote token.</summary>
+/// <param name="TaskTypes">The task types whose lessons, runs and sessions it may use. The first is its default.</param>
+/// <param name="Tools">The tools that it may call: IDs, names, or prefixes of names that end in <c>*</c>.</param>
+public sealed record RemoteGrant(IReadOnlyList<string> TaskTypes, IReadOnlyList<string> Tools);
 
 /// <summary>A token that allows part of the local API. It does not contain the secret.</summary>
 /// <param name="Name">The name that the user chose.</param>
@@ -39,6 +47,12 @@ public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset Creat
     /// <summary>The only audience that the token may use, or null if the token is not bound.</summary>
     public Audience? Audience { get; init; }
 
+    /// <summary>The permissions of a remote token, or null for another scope.</summary>
+    public RemoteGrant? Grant { get; init; }
+
+    /// <summary>Whether the token's scope allows payments.</summary>
+    public bool CanSpend => Scope is TokenScope.Agent or TokenScope.Models or TokenScope.Remote;
+
     /// <summary>The expiry time, or null for an inference key of an earlier version.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
 
@@ -49,7 +63,7 @@ public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset Creat
     public Amount Reserved => Amount.MicroUsdc(Reservations.Values.Aggregate(0UL, (sum, micro) => sum + micro));
 
     /// <summary>The part of the limit that is neither spent nor reserved. Zero for a scope that cannot spend.</summary>
-    public Amount Remaining => Amount.MicroUsdc(Scope is TokenScope.Agent or TokenScope.Models ? Limit.MicroUnits - UsedMicro : 0);
+    public Amount Remaining => Amount.MicroUsdc(CanSpend ? Limit.MicroUnits - UsedMicro : 0);
 
     /// <summary>The token's ID. Unlike the name, it is never reused.</summary>
     public string Id => GetId(SecretHash.Span);

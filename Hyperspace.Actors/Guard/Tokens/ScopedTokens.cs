@@ -96,7 +96,8 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
         TokenScope scope,
         TimeSpan lifetime,
         Amount? limit = null,
-        Audience? audience = null
+        Audience? audience = null,
+        RemoteGrant? grant = null
     )
     {
         var secret = Prefix + RandomNumberGenerator.GetHexString(SecretHexDigits, lowercase: true);
@@ -106,6 +107,7 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
             SecretHash = ByteString.CopyFrom(Hash(secret)),
             Scope = scope,
             Audience = audience,
+            Grant = grant,
             ExpiresAt = now + lifetime,
         };
         var created = await AskAsync<ScopedToken>(registry, new ScopedTokenCommand.Create(token)).ConfigureAwait(false);

@@ -16,7 +16,7 @@ public abstract record CatalogEntry(string Id, string TaskType, string Text, str
     /// <summary>Returns the entry as a scope may see it, or null if the entry is outside the scope or its author is a stranger there.</summary>
     public CatalogEntry? In(ProjectScope scope, IPeerDirectory directory)
     {
-        var entry = RestrictTo(scope);
+        var entry = scope.Allows(TaskType) ? RestrictTo(scope) : null;
         if (entry is null)
         {
             return null;

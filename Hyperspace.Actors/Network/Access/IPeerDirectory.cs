@@ -16,6 +16,12 @@ public sealed record CircleInfo(string Id, string Name, IReadOnlySet<string> Mem
     /// <inheritdoc cref="CircleView.Predecessor"/>
     public string? Predecessor { get; init; }
 
+    /// <summary>Whether this peer is only a reader, so that its text stays private.</summary>
+    public bool IsReadOnly { get; init; }
+
+    /// <summary>The time at which this peer's stay as a guest ends, or null if it is no guest.</summary>
+    public DateTimeOffset? ExpiresAt { get; init; }
+
     /// <summary>The peer IDs of the members whose text needs an admin's approval.</summary>
     public IReadOnlyList<string> Reviewed { get; init; } = [];
 
@@ -37,6 +43,9 @@ public interface IPeerDirectory
 
     /// <summary>The circles of which this peer is a member.</summary>
     IReadOnlyList<CircleInfo> Circles { get; }
+
+    /// <summary>The names of the circles in which this peer's membership has expired or was ended by an admin.</summary>
+    IReadOnlyList<string> LostCircles => [];
 
     /// <summary>The IDs of the peers that the user trusts individually.</summary>
     IReadOnlyCollection<string> TrustedPeers => [];

@@ -212,6 +212,9 @@ public sealed record PeerOptions
     /// </summary>
     public ulong SettleChannelAtMicro { get; init; } = 1_000_000;
 
+    /// <summary>The options of the listener for agents on other machines, or null to disable it.</summary>
+    public RemoteListenerOptions? RemoteListener { get; init; }
+
     /// <summary>The options for selling priced tools over HTTP 402, or null to disable HTTP sales.</summary>
     public PayOptions? Pay { get; init; }
 

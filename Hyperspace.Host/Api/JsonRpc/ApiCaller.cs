@@ -46,6 +46,9 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
     /// <summary>Whether the caller is <see cref="Unknown"/> or was derived from it.</summary>
     public bool IsUnknown { get; private init; }
 
+    /// <summary>The task types and tools of a remote token, or null for any other caller.</summary>
+    public RemoteGrant? Grant { get; init; }
+
     public CallerKind Kind { get; init; }
 
     /// <summary>The working directory, or null if it is unknown.</summary>
@@ -74,9 +77,18 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
 
     public bool IsDashboard => Scope == TokenScope.Dashboard;
 
+    /// <summary>Returns the holder of a scoped token.</summary>
+    public static ApiCaller For(ScopedToken token) => new(token.Scope, token.Audience, token.Id) { Grant = token.Grant };
+
     /// <summary>Returns this token's holder with the kind, place and identity that an HTTP request states.</summary>
     public ApiCaller Identify(HttpRequest http)
     {
+        // A remote caller's headers describe another machine, and could name another tenant's client.
+        if (Grant is not null)
+        {
+            return this with { Reader = LocalReader.ForToken(TokenId!, isCodingAgent: false) };
+        }
+
         var caller = this with
         {
             Kind = GetKind(http),
@@ -106,6 +118,7 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
             TokenScope.Agent => allowed.HasFlag(Allow.Agent),
             TokenScope.Dashboard => allowed.HasFlag(Allow.Dashboard),
             TokenScope.Search => allowed.HasFlag(Allow.Search),
+            TokenScope.Remote => allowed.HasFlag(Allow.Remote),
             _ => false,
         };
 
@@ -123,7 +136,7 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
                 or
                 (TokenScope.Metrics, "metrics")
                 or
-                (TokenScope.Search, "rpc");
+                (TokenScope.Search or TokenScope.Remote, "rpc");
 
     private static string? Read(HttpRequest http, string header) =>
         http.Headers[header].ToString() is { Length: > 0 } value ? Uri.UnescapeDataString(value) : null;

@@ -80,6 +80,16 @@ internal sealed class ApiMethod
             return _handler(request, client, cancellationToken);
         });
 
+    /// <summary>Returns a method that first replaces its request. The function throws <see cref="JsonRpcException"/> to reject the call.</summary>
+    public ApiMethod ConfinedBy(Func<IRequest, CancellationToken, Task<IRequest>> confine) =>
+        new(_request, Result, async (request, client, cancellationToken) =>
+            await _handler(await confine((IRequest)request, cancellationToken), client, cancellationToken)
+        );
+
+    /// <summary>Returns a method that replaces its result.</summary>
+    public ApiMethod Then<TResult>(Func<TResult, TResult> change) =>
+        new(_request, Result, async (request, client, cancellationToken) => new(change((TResult)(await _handler(request, client, cancellationToken)).Value!)));
+
     /// <summary>Returns a method that reports its request, notifications and result, before the caller receives them.</summary>
     public ApiMethod WatchedBy(OutsideText outside) => new(_request, Result, async (request, client, cancellationToken) =>
         {

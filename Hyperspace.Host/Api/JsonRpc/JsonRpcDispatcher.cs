@@ -68,6 +68,15 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
                 return await CallAsync(root, client, buffer, cancellationToken);
             }
 
+            // The remote listener limits requests, which a batch would multiply.
+            if (RequestScope.Caller.Grant is not null)
+            {
+                return ErrorReply(
+                    null,
+                    new JsonRpcException(JsonRpcException.InvalidRequest, "A remote token cannot send a batch. Send one call per request.")
+                );
+            }
+
             var count = root.GetArrayLength();
             if (count is 0 or > ApiLimits.MaxBatchCalls)
             {

@@ -146,8 +146,8 @@ internal static class RequestScope
             throw Denied("Hyperspace is not available during a practice run. Continue without it.");
         }
 
-        // A search token belongs to another peer, which has no project here.
-        if (caller.Scope == TokenScope.Search)
+        // These tokens belong to another machine, which has no project here.
+        if (caller.Scope is TokenScope.Search or TokenScope.Remote)
         {
             caller = caller with { Folder = null, Circle = null };
         }
@@ -181,7 +181,8 @@ internal static class RequestScope
             IsTokenBound = caller.Audience is not null,
 
             // A model request reserves its token's limit step by step, with or without a session.
-            TokenId = caller.Scope is TokenScope.Agent or TokenScope.Search ? caller.TokenId : null,
+            TokenId = caller.Scope is TokenScope.Agent or TokenScope.Search or TokenScope.Remote ? caller.TokenId : null,
+            TaskTypes = caller.Grant?.TaskTypes,
         };
     }
 

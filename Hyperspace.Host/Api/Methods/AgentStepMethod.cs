@@ -96,7 +96,7 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
     {
         var hasBudget = usage.Budget is not null || usage.SessionId is not null;
         var cost = hasBudget ? usage.Cost : null;
-        var session = new SessionId(usage.SessionId ?? StateMethods.DeriveSessionId($"{actors.Scope.Partition}meter/{usage.MeterId}"));
+        var session = new SessionId(usage.SessionId ?? DeriveSessionId(usage));
         var report = new SessionCommands.ReportUsage(session, usage.MeterId, (cost ?? 0).ToAmount(Currency.Usdc.Code), usage.Tokens ?? 0);
         var allowance = await ReportAsync(report, usage, cancellationToken);
         decimal? maxCost = hasBudget ? allowance.MaxCost.ToDecimal() : null;
@@ -110,6 +110,14 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
             MaxTokens: allowance.MaxTokens,
             SessionId: session.Value
         );
+    }
+
+    // A tenant's replicas share the session of their limits. A budget for each process would renew itself at every cold start.
+    private string DeriveSessionId(Dto.AgentUsage usage)
+    {
+        var isShared = actors.Scope.Tenant is not null && (usage.Budget is not null || usage.MaxTokens is not null);
+        var key = isShared ? $"limits/{usage.Budget?.ToAmount(Currency.Usdc.Code).MicroUnits}/{usage.MaxTokens}" : $"meter/{usage.MeterId}";
+        return StateMethods.DeriveSessionId(actors.Scope.Partition + key);
     }
 
     private async Task<MeterAllowance> ReportAsync(SessionCommands.ReportUsage report, Dto.AgentUsage usage, CancellationToken cancellationToken)

@@ -28,7 +28,7 @@ internal static class ApiMethods
         [
             .. services.GetRequiredService<NodeMethods>().All(),
             .. ActivatorUtilities.CreateInstance<ActivityMethods>(services).All(),
-            .. new CircleMethods(actors, services.GetRequiredService<IPeerDirectory>(), services.GetRequiredService<ISwitch>()).All(),
+            .. ActivatorUtilities.CreateInstance<CircleMethods>(services).All(),
             .. new SharedMethods(services.GetRequiredService<SharedLog>(), services.GetRequiredService<IPeerDirectory>()).All(),
             .. ActivatorUtilities.CreateInstance<TokenMethods>(services).All(),
             .. ActivatorUtilities.CreateInstance<RepositoryMethods>(services).All(),
@@ -59,7 +59,7 @@ internal static class ApiMethods
             ActivatorUtilities.CreateInstance<LessonPollMethod>(services).Create(),
             ActivatorUtilities.CreateInstance<LessonEventsMethod>(services).Create(),
             .. ActivatorUtilities.CreateInstance<RecallMethods>(services).All(),
-            ActivatorUtilities.CreateInstance<AgentStepMethod>(services).Create(),
+            services.GetRequiredService<AgentAudiences>().AddWarnings(ActivatorUtilities.CreateInstance<AgentStepMethod>(services).Create()),
             .. ActivatorUtilities.CreateInstance<ReflectionMethods>(services).All(),
             .. ActivatorUtilities.CreateInstance<FeedbackMethods>(services).All(),
             .. ActivatorUtilities.CreateInstance<PlaybookMethods>(services).All(),
@@ -90,6 +90,8 @@ internal static class ApiMethods
             PeerWide.Contains(method.Name) ? method.After(services.GetRequiredService<IPeerDirectory>().RequireAllCircles) : method
         );
         methods = methods.ConvertAll(method => method.WatchedBy(actors.Outside));
+        var remote = ActivatorUtilities.CreateInstance<RemoteAccess>(services);
+        methods = methods.ConvertAll(method => method.Declaration.Allow.HasFlag(Dto.Allow.Remote) ? method.ConfinedBy(remote.ConfineAsync) : method);
         var description = new Lazy<JsonElement>(() => JsonSerializer.SerializeToElement(OpenRpc.Describe(methods)));
         methods.Add(ApiMethod.Create((Dto.RpcDiscover _, CancellationToken _) => Task.FromResult(description.Value)));
         return methods;

@@ -9,7 +9,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>circle.*</c> and <c>trust.*</c> API methods.</summary>
-internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory, ISwitch network)
+internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory, ISwitch network, AgentAudiences agents)
 {
     // Joining and announcing a change wait for other peers.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
@@ -19,7 +19,7 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
         [
             ApiMethod.Create((Dto.CircleCreate r, CancellationToken ct) => CreateAsync(r, ct)),
             ApiMethod.Create((Dto.CircleInvite r, CancellationToken ct) => InviteAsync(r, ct)),
-            ApiMethod.Create((Dto.CircleJoin r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Join(r.Ticket, r.ReplaceUnused), ct)),
+            ApiMethod.Create((Dto.CircleJoin r, CancellationToken ct) => JoinAsync(r, ct)),
             ApiMethod.Create((Dto.CircleList _, CancellationToken ct) => AskForCirclesAsync(new CircleCommands.List(), ct)),
             ApiMethod.Create((Dto.CircleMembers r, CancellationToken ct) => ListMembersAsync(r, ct)),
             ApiMethod.Create(
@@ -46,8 +46,28 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
 
     private async Task<Dto.Circle> CreateAsync(Dto.CircleCreate request, CancellationToken cancellationToken)
     {
+        var effects = await KeepDefaultForAgentsAsync(cancellationToken);
         var created = await AskAsync<CircleCreated>(new CircleCommands.Create(request.Name), cancellationToken);
-        return WithRecoveryKey(ToApi(created.Circle), created.RecoveryKey);
+        return WithRecoveryKey(ToApi(created.Circle) with { Effects = effects }, created.RecoveryKey);
+    }
+
+    private async Task<Dto.Circle> JoinAsync(Dto.CircleJoin request, CancellationToken cancellationToken)
+    {
+        var effects = await KeepDefaultForAgentsAsync(cancellationToken);
+        var joined = await AskForCircleAsync(new CircleCommands.Join(request.Ticket, request.ReplaceUnused), cancellationToken);
+        return joined.IsDefault ? joined : joined with { Effects = effects };
+    }
+
+    // A second circle makes every unbound project private, which would take the first circle's lessons from a running agent.
+    private async Task<IReadOnlyList<string>?> KeepDefaultForAgentsAsync(CancellationToken cancellationToken)
+    {
+        if (directory.Circles is not [var only] || directory.DefaultAudience != only.Audience || !agents.UsesDefault(only.Audience))
+        {
+            return null;
+        }
+
+        await AskAsync<CircleList>(new CircleCommands.SetDefault(only.Name, null, []), cancellationToken);
+        return [$"'{only.Name}' stays the default of every unbound project, because agents use its lessons through middleware."];
     }
 
     private async Task<Dto.CircleInvitation> InviteAsync(Dto.CircleInvite request, CancellationToken cancellationToken)

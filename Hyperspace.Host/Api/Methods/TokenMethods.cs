@@ -4,6 +4,7 @@ using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Microsoft.AspNetCore.Hosting.Server;
@@ -27,18 +28,36 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
             ApiMethod.Create((Dto.DashboardLink _, CancellationToken _) => CreateLinkAsync()),
         ];
 
-    private static bool CanSpend(TokenScope scope) => scope is TokenScope.Agent or TokenScope.Models;
+    private static RemoteGrant? ReadGrant(TokenScope scope, Dto.TokenCreate request)
+    {
+        var grant = new RemoteGrant([.. (request.TaskTypes ?? []).Distinct()], [.. (request.Tools ?? []).Distinct()]);
+        if (scope != TokenScope.Remote)
+        {
+            return grant is { TaskTypes: [], Tools: [] } ? null : throw JsonRpcException.BadParams("Task types and tools require the scope 'remote'.");
+        }
+
+        if (grant.TaskTypes.Count == 0)
+        {
+            throw JsonRpcException.BadParams("A remote token needs at least one task type. Pass --task-type, such as --task-type support.");
+        }
+
+        return grant.TaskTypes.All(TaskTypes.IsTaskType) ? grant : throw JsonRpcException.FromRefusal(TaskTypes.CreateRefusal());
+    }
 
     private async Task<Dto.CreatedToken> CreateAsync(Dto.TokenCreate request)
     {
         var scope = Enum.Parse<TokenScope>(request.Scope, ignoreCase: true);
-        if (request.Limit is not null && !CanSpend(scope))
+        if (request.Limit is not null && scope is TokenScope.Metrics or TokenScope.Search)
         {
-            throw JsonRpcException.BadParams("A limit requires the scope 'agent' or 'models'. Other tokens cannot spend.");
+            throw JsonRpcException.BadParams("A limit requires the scope 'agent', 'remote' or 'models'. Other tokens cannot spend.");
         }
 
+        var grant = ReadGrant(scope, request);
         var project = directory.GetRequestScope();
-        Audience? bound = project is { Kind: ScopeKind.Bound, Audience.Owner.Length: > 0 } ? project.Audience : null;
+
+        // A remote agent has no project, and must keep its lessons when the peer's default circle changes.
+        var isBound = grant is not null || project is { Kind: ScopeKind.Bound, Audience.Owner.Length: > 0 };
+        Audience? bound = isBound ? project.Audience : null;
         var audience = request.Audience is null ? bound : directory.ResolveAudience(request.Audience);
         if (audience is { IsPublic: true })
         {
@@ -46,7 +65,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
         }
 
         // The repository check applies neither to a circle's token nor to a program, which an agent could become with any token of this scope.
-        if (scope == TokenScope.Agent && (RequestScope.Caller.IsCodingAgent || audience is { IsPrivate: false }))
+        if (scope is TokenScope.Agent or TokenScope.Remote && (RequestScope.Caller.IsCodingAgent || audience is { IsPrivate: false }))
         {
             RequestScope.Caller.RequirePerson();
         }
@@ -58,7 +77,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
         }
 
         var limit = (request.Limit ?? DefaultLimitUsdc).ToAmount(Currency.Usdc);
-        var (token, secret) = await tokens.CreateAsync(request.Name, scope, TimeSpan.FromSeconds(request.ExpiresInSeconds), limit, audience);
+        var (token, secret) = await tokens.CreateAsync(request.Name, scope, TimeSpan.FromSeconds(request.ExpiresInSeconds), limit, audience, grant);
         return new(ToApi(token), secret);
     }
 
@@ -83,10 +102,12 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
             token.Name,
             ApiResults.FormatEnum(token.Scope),
             token.Audience is { } audience ? directory.GetAudienceName(audience) ?? audience.Value : null,
-            CanSpend(token.Scope) ? token.Limit.ToDecimal() : null,
+            token.CanSpend ? token.Limit.ToDecimal() : null,
             token.Spent.ToDecimal(),
             token.Reserved.ToDecimal(),
-            token.ExpiresAt
+            token.ExpiresAt,
+            token.Grant?.TaskTypes,
+            token.Grant?.Tools
         );
     }
 }

@@ -160,6 +160,8 @@ internal static class CircleCommand
             // Only the ticket goes to stdout, so that a script can capture it.
             Print.Notices($"This ticket admits {peers} until {invitation.ExpiresAt.ToLocalTime():yyyy-MM-dd HH:mm}.");
             Print.Notices($"Send it privately. Any member that is online can honor it. {next}");
+            var isReader = request.Role == "reader" || (stay is not null && request.Role is null);
+            Print.Notices(isReader ? "A reader's own lessons stay private. To let it share them, pass --role member." : null);
             Print.Lines(invitation.Ticket);
         });
     }
@@ -274,6 +276,7 @@ internal static class CircleCommand
         {
             { IsDefault: true, Role: "reader" } => "This peer can read its lessons, but cannot write.",
             { IsDefault: true } => "New runs, lessons and shared notes go to its members. Coding agents share only from 'hyperspace circle repos'.",
+            { Effects: [var kept, ..] } => $"{kept} To use '{circle.Name}' in a project, run 'hyperspace circle use {circle.Name} --folder .' there.",
             _ => $"To use it in a project, run 'hyperspace circle use {circle.Name} --folder .' there. Every other project "
                 + "is private until you bind it too, or choose a default with 'hyperspace circle use NAME'.",
         };

@@ -212,6 +212,7 @@ internal static class StartCommand
                 ["tokenFile"] = tokenFile,
                 ["pay"] = leader?.PayUrl?.ToString().TrimEnd('/'),
                 ["akka"] = leader?.RemoteAddress,
+                ["remote"] = leader?.RemoteUrl?.ToString().TrimEnd('/'),
             }.ToJsonString(JsonText.Plain)
         );
         Terminal.Out.Flush();
@@ -231,6 +232,7 @@ internal static class StartCommand
             .. peer.Listen.Select(address => new Field("listen", address)),
             new("pay", peer.PayUrl is { } payUrl ? $"{payUrl}pay/{{toolId}}" : null),
             new("akka", peer.RemoteAddress),
+            new("remote", peer.RemoteUrl?.ToString().TrimEnd('/')),
         ]);
         Terminal.Out.WriteLine(BackgroundPeer.IsCurrentProcess ? "Run 'hyperspace stop' to stop the peer." : "Press Ctrl-C to stop the peer.");
     }

@@ -12,7 +12,7 @@ internal static class TokenCommand
         new("token", "Give other programs limited access to the local API.")
         {
             new ApiCommand<TokenCreate>("create", "Create a token, and print its secret once. In a bound project, it can use only that circle.")
-                .With(r => r.Scope, r => r.Limit)
+                .With(r => r.Scope, r => r.Limit, r => r.TaskTypes, r => r.Tools)
                 .Option(r => r.ExpiresInSeconds, "--expires", "The token's lifetime, such as 30m, 12h or 7d (default: 90d).", Values.Seconds)
                 .Runs(CreateAsync),
             new ApiCommand<TokenList>("list", "List the tokens and dashboard sessions, and their spending in USDC.").ShowsTable(
@@ -20,6 +20,7 @@ internal static class TokenCommand
                     .Label("NAME", token => token.Name)
                     .Label("SCOPE", token => token.Scope)
                     .Label("CIRCLE", token => token.Audience)
+                    .Label("TASK TYPES", token => token.TaskTypes is { } types ? string.Join(',', types) : null)
                     .Number("SPENT", token => token.Spent)
                     .Number("RESERVED", token => token.Reserved > 0 ? token.Reserved : null)
                     .Number("LIMIT", token => token.Limit)
@@ -42,6 +43,7 @@ internal static class TokenCommand
             var expiry = token.ExpiresAt?.ToLocalTime();
             Print.Notices($"Created the {token.Scope} token '{token.Name}', valid until {expiry:yyyy-MM-dd HH:mm}. It is shown only once.");
             Print.Notices(token.Limit is null ? null : $"The token can spend {token.Limit} USDC in total.");
+            Print.Notices(token.TaskTypes is null ? null : $"The audience of its lessons is '{token.Audience}'. To choose another, pass --circle.");
             Print.Verbatim(token.Scope == "models" ? ModelsCommand.FormatEnvironment(cli, created.Secret) : created.Secret);
         });
 }

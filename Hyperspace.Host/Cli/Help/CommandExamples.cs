@@ -65,6 +65,7 @@ internal static class CommandExamples
         "models remove qwen3:8b",
         "token create assistant --circle team --expires 30d",
         "token create editor --scope models --limit 2",
+        "token create shop --scope remote --task-type support --tool 'DBHub*'",
         "token revoke editor",
         "lessons list",
         "lessons list --status demoted",

@@ -376,6 +376,22 @@ internal static class PeerSettings
                 + "'hyperspace akka allow'",
             (o, v) => o with { Remote = v }
         ),
+        Deployment(
+            "remote-listen",
+            IpAndPort,
+            "off",
+            "Serve agents that have a remote token at IP:PORT. Requires --tls-certificate or --behind-proxy",
+            (o, v) => o with { RemoteListener = v is null ? null : new(v) }
+        ),
+        Deployment("tls-certificate", FilePath, "", "The PEM file with the certificate chain for --remote-listen. It is read again when it changes", (o, v) =>
+            v is "" || o.RemoteListener is null ? o : o with { RemoteListener = o.RemoteListener with { CertificateFile = v } }
+        ),
+        Deployment("tls-key", FilePath, "", "The PEM file with the certificate's private key (default: the certificate's file)", (o, v) =>
+            v is "" || o.RemoteListener is null ? o : o with { RemoteListener = o.RemoteListener with { KeyFile = v } }
+        ),
+        Deployment("behind-proxy", AllowFlag, "false", "Accept plain HTTP at --remote-listen, because only a proxy that ends TLS can reach it", (o, v) =>
+            o.RemoteListener is null ? o : o with { RemoteListener = o.RemoteListener with { IsBehindProxy = v } }
+        ),
         Define(
             "retention",
             Days,

@@ -83,7 +83,7 @@ internal sealed class RemoteCall : INotificationSink, IDisposable
 
     private async Task<Frame> RunAsync(Frame request, ScopedTokens tokens, JsonRpcDispatcher api)
     {
-        RequestScope.Begin(new ApiCaller(Token.Scope, Token.Audience, Token.Id) { Reader = LocalReader.ForToken(Token.Id, isCodingAgent: false) });
+        RequestScope.Begin(ApiCaller.For(Token) with { Reader = LocalReader.ForToken(Token.Id, isCodingAgent: false) });
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(Closed);
         var watching = tokens.WatchAsync(Token, ended.Cancel, ended.Token);
         try

@@ -45,7 +45,7 @@ internal static partial class GuideScript
         }
 
         // Bash's errexit ignores a failure on the left of &&.
-        var command = line.Replace(" && ", "; ", StringComparison.Ordinal).Replace("TICKET", "$(last_ticket)", StringComparison.Ordinal);
+        var command = Ticket().Replace(line.Replace(" && ", "; ", StringComparison.Ordinal), "$$(last_ticket)");
         return command.Split("# prints: ") is [var program, var text] ? $"prints '{text}' {program}" : command;
     }
 
@@ -54,6 +54,9 @@ internal static partial class GuideScript
 
     [GeneratedRegex(@"(?<=^(//|#) )[\w/]+\.\w+")]
     private static partial Regex FileName();
+
+    [GeneratedRegex(@"\bTICKET\b")]
+    private static partial Regex Ticket();
 
     [GeneratedRegex("(?<=^# )(First|Second)(?= machine)")]
     private static partial Regex Machine();

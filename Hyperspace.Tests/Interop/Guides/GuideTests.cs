@@ -22,6 +22,16 @@ public sealed class GuideTests : IDisposable
     [ThoroughFact]
     public Task SDK_guide_runs_as_printed() => RunAsync("docs/sdk.md");
 
+    [ThoroughFact]
+    [Partner("nginx and workerd")]
+    public async Task Production_guide_runs_as_printed()
+    {
+        Skip.IfNot(File.Exists("/usr/sbin/nginx"), "nginx is not installed. .ci/run installs it.");
+        var missing = await NpmFolder.InstallAsync("workerd");
+        Skip.If(missing is not null, missing);
+        await RunAsync("docs/production.md");
+    }
+
     [Theory]
     [InlineData("```js\nconsole.log(1)\n```", "Name the file")]
     [InlineData("```js\n// a.mjs\n```", "No command runs a.mjs")]

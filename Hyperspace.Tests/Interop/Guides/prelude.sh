@@ -52,5 +52,41 @@ run_with_own_agent() {
   prints 'Where is order 9' hyperspace runs list general --json
 }
 
+# Serves a file with a server block, and a certificate for peer.example that the clients trust.
+start_nginx() {
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=peer.example -addext subjectAltName=DNS:peer.example \
+    -keyout privkey.pem -out fullchain.pem
+  export SSL_CERT_FILE=$PWD/fullchain.pem NODE_EXTRA_CA_CERTS=$PWD/fullchain.pem CURL_CA_BUNDLE=$PWD/fullchain.pem
+  local paths
+  paths=$(printf "%s_temp_path $TMPDIR/nginx; " client_body proxy fastcgi uwsgi scgi)
+  echo "pid nginx.pid; events {} http { access_log off; $paths include $1; }" >nginx.conf
+  /usr/sbin/nginx -p "$PWD" -c nginx.conf -e nginx.log
+}
+
+# Checks that each SDK receives a lesson with only the environment's URL and token.
+call_with_each_sdk() {
+  local lesson='Greet each customer by name.' programs
+  programs=$(dirname "$(readlink -f "$WORK/bin/hyperspace")")
+  hyperspace lessons add "$lesson" --task-type support
+  [ -e node_modules/@hyperspace/sdk ] || npm install --install-links --no-audit --no-fund --prefix . "$HOME/hyperspace/sdk/typescript"
+  printf '%s\n' "#r \"$programs/Hyperspace.Client.dll\"" 'let step = Hyperspace.Client.Api.AgentStep(Tools = [||])' \
+    'printfn "%s" ((new Hyperspace.Client.HyperspaceClient()).CallAsync(step).Result.Instructions)' >step.fsx
+  local -x HYPERSPACE_DATA=$WORK/no-peer PYTHONPATH=$SOURCE/sdk/python
+  prints "$lesson" node -e 'new (require("@hyperspace/sdk").Hyperspace)().agent.step({ tools: [] }).then(console.log)'
+  prints "$lesson" python3 -Bc 'import hap_sdk; print(hap_sdk.SyncHAPClient().agent.step(tools=[]))'
+  prints "$lesson" python3 -Bc 'import asyncio, hap_sdk; print(asyncio.run(hap_sdk.HAPClient().agent.step(tools=[])))'
+  prints "$lesson" dotnet fsi step.fsx
+}
+
+# Runs a Worker without Node.js APIs, and checks that its run and its usage reach the peer.
+run_in_workerd() {
+  ln -s "$SOURCE/sdk/typescript/node_modules/ai" node_modules/
+  cp "$helpers/own-agent.mjs" .
+  echo "import './own-agent.mjs'; export { default } from './$1'" >entry.mjs
+  node "$SOURCE/Hyperspace.Tests/Support/Interop/js/workerd/serve.mjs" entry.mjs 8787 &
+  eventually prints 'It has shipped.' curl -fs -d 'Where is order 9?' http://127.0.0.1:8787
+  eventually prints 'Where is order 9' hyperspace runs list support --json
+}
+
 export HOME=$WORK/First
 cd "$HOME/project"

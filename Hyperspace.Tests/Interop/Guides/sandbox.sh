@@ -7,6 +7,7 @@ ln -s "$program" "$work/bin/hyperspace"
 git -C "$source" ls-files -z --cached --others --exclude-standard | tar -C "$source" --null -T - --ignore-failed-read -cf - | tar -C "$work/First/hyperspace" -xf -
 echo '<configuration><packageSources><clear /></packageSources></configuration>' >"$work/nuget.config"
 echo "ada:x:1000:1000::$work/First:/bin/bash" >"$work/passwd"
+echo "127.0.0.1 localhost peer.example" >"$work/hosts"
 
 # Debian's wheels work only with its own Python.
 ln -s /usr/bin/python3 "$work/bin/"
@@ -18,7 +19,8 @@ variables=(
   npm_config_offline=true npm_config_cache="$(npm config get cache)" npm_config_registry="$(npm config get registry)"
   PIP_NO_INDEX=1 PIP_FIND_LINKS=/usr/share/python-wheels
 )
-bwrap --dev-bind / / --dev /dev --proc /proc --ro-bind "$work/passwd" /etc/passwd --unshare-all --unshare-user --uid 1000 --gid 1000 --die-with-parent \
+bwrap --dev-bind / / --dev /dev --proc /proc --ro-bind "$work/passwd" /etc/passwd --ro-bind "$work/hosts" /etc/hosts \
+  --unshare-all --unshare-user --uid 1000 --gid 1000 --die-with-parent \
   env -i "${variables[@]}" bash -c '
     answer() { tail -c +1 -f "$WORK/terminal" | while IFS= read -r -d "]" text; do [[ $text != *"[y/N" ]] || echo y; done; }
     touch "$WORK/terminal"

@@ -160,6 +160,18 @@ public class SessionJournalTests
     }
 
     [Fact]
+    public void Usage_is_still_counted_after_the_maximum_number_of_meters()
+    {
+        var session = Begun(100);
+        for (var meter = 0; meter < SessionLimits.MaxMeters + 5; meter++)
+        {
+            Assert.Null(session.Execute(new SessionCommands.ReportUsage(Id, $"{meter}", Micro(0), 1)).Refusal);
+        }
+
+        Assert.Equal((SessionLimits.MaxMeters + 5, SessionLimits.MaxMeters), (session.State!.Tokens, session.State.Meters.Count));
+    }
+
+    [Fact]
     public void Every_event_type_is_registered_in_the_format_and_covered_by_these_tests()
     {
         var events = typeof(SessionEvents).GetNestedTypes().Where(type => type.IsAssignableTo(typeof(ISessionEvent))).ToHashSet();

@@ -6,7 +6,9 @@ import hashlib
 import hmac
 import io
 import secrets
+import ssl
 from dataclasses import dataclass, field
+from functools import lru_cache
 from http.client import HTTPException, HTTPResponse
 from typing import Any, Optional, Tuple
 from urllib.parse import quote, urlsplit
@@ -26,17 +28,33 @@ class Address:
     """The caller's project folder, which selects the circle of every call."""
     client: str = ""
     """The client's random ID, so that a stranger's text affects only the client that read it."""
+    is_remote: bool = False
+    """Whether the URL is https. The certificate then authenticates the peer, instead of a Challenge."""
+    path: str = ""
+    """The path below which a proxy serves the peer."""
 
     @classmethod
     def of(cls, url: str, token: str, socket_path: Optional[str] = None) -> Address:
-        """Parse a URL in the format of the peer's api-url file. Only http is accepted, because the API listens only on loopback."""
+        """Parse the http URL of a local API, or the https URL of a remote peer."""
         parts = urlsplit(url.strip())
-        if parts.scheme != "http" or not parts.hostname:
-            raise HAPError("NO_PEER", f"Invalid API URL '{url}': expected a URL such as http://127.0.0.1:7420.")
-        return cls(parts.hostname, parts.port or 80, token.strip(), socket_path)
+        if parts.scheme not in ("http", "https") or not parts.hostname:
+            raise HAPError("NO_PEER", f"Invalid API URL '{url}': expected a URL such as http://127.0.0.1:7420 or https://peer.example.")
+        is_remote, path = parts.scheme == "https", parts.path.rstrip("/").removesuffix("/rpc")
+        return cls(parts.hostname, parts.port or (443 if is_remote else 80), token.strip(), socket_path, is_remote=is_remote, path=path)
+
+    @property
+    def tls(self) -> Optional[ssl.SSLContext]:
+        """The settings that verify a remote peer's certificate, or None for a local API."""
+        return _default_tls() if self.is_remote else None
 
     def __str__(self) -> str:
-        return f"http://{self.host}:{self.port}"
+        return f"{'https' if self.is_remote else 'http'}://{self.host}:{self.port}{self.path}"
+
+
+# Loading the system's certificates is slower than a call.
+@lru_cache(maxsize=None)
+def _default_tls() -> ssl.SSLContext:
+    return ssl.create_default_context()
 
 
 class NoResponse(Exception):
@@ -75,7 +93,7 @@ class Challenge:
             raise NoResponse(f"The peer at {self._address} is still starting. Check its log.", is_starting=True)
         advice = f"The listener at {self._address} did not prove that it knows the token, so the token was not sent."
         if head and self._address.socket_path is None:
-            raise NoResponse(f"{advice} Check the URL, and run 'hyperspace token list'.", code="UNAUTHORIZED")
+            raise NoResponse(f"{advice} Check the URL, and run 'hyperspace token list'. A remote peer's URL starts with https.", code="UNAUTHORIZED")
         raise NoResponse(f"{advice} Check that the peer is running.", was_running=True)
 
 
@@ -92,7 +110,7 @@ def streamed_call(address: Address, body: bytes) -> bytes:
 def _request(address: Address, body: bytes, version: str, accept: str) -> bytes:
     host = f"[{address.host}]" if ":" in address.host else address.host
     lines = [
-        f"POST /rpc HTTP/{version}",
+        f"POST {address.path}/rpc HTTP/{version}",
         f"Host: {host}:{address.port}",
         f"Authorization: Bearer {address.token}",
         f"Hyperspace-Project: {quote(address.project, errors='replace')}",
@@ -130,12 +148,15 @@ def check(address: Address, response: HTTPResponse, body: bytes) -> None:
     if response.status == 200:
         return
     if response.status == 503:
-        raise NoResponse(f"The peer at {address} is still starting. Check its log.", is_starting=True)
-    if response.status == 401:
-        advice = f"The peer at {address} rejected the token. Pass its data directory, or a token from 'hyperspace token create'."
+        raise NoResponse(f"The peer at {address} is still starting. Check its log.", is_starting=not address.is_remote, was_running=True)
+    if response.status in (502, 504):
+        raise NoResponse(f"The proxy at {address} returned HTTP {response.status}. Check that the peer is running.", was_sent=True)
+    if response.status == 401 or response.getheader("WWW-Authenticate"):
+        remedy = "Set HYPERSPACE_TOKEN to a remote token" if address.is_remote else "Pass its data directory, or a token"
+        advice = f"The peer at {address} rejected the token. {remedy} from 'hyperspace token create'."
         raise NoResponse(advice, code="UNAUTHORIZED")
     text = body.decode("utf-8", "replace").strip()[:500]
     advice = f"{address} returned HTTP {response.status}: {text or response.reason}"
     if response.status == 404:
         raise NoResponse(f"{advice}. This is not a Hyperspace API.", code="REFUSED")
-    raise HAPError("REFUSED", advice)
+    raise HAPError("RATE_LIMITED" if response.status == 429 else "REFUSED", advice)

@@ -566,7 +566,7 @@ class Circle(Record):
     recovery_key: Optional[str]
     """The secret for circle.recover. Only the call that creates or replaces it returns it, and no peer stores it."""
     effects: Optional[List[str]]
-    """For circle.remove and circle.promote, the sentences that describe what has changed."""
+    """For a change of members, or of the default circle, the sentences that describe what has changed."""
 
 
 class CircleInvitation(Record):
@@ -2552,17 +2552,21 @@ class TokenInfo(Record):
     name: str
     """The token's name."""
     scope: str
-    """The token's purpose: "agent", "models", "metrics", "search", "dashboard", or "link" for an unused sign-in link."""
+    """The token's purpose: "agent", "remote", "models", "metrics", "search", "dashboard", or "link" for an unused sign-in link."""
     audience: Optional[str]
     """The only audience that the token may use, or null if the token is not bound."""
     limit: Optional[float]
-    """The maximum amount, in USDC, that an "agent" or "models" token can spend in total. Null for other scopes."""
+    """The maximum amount, in USDC, that an "agent", "remote" or "models" token can spend in total. Null for other scopes."""
     spent: float
     """The amount spent, in USDC. It includes the reservations of requests that a crash interrupted."""
     reserved: float
     """The amount, in USDC, that is reserved for requests in flight."""
     expires_at: Optional[str]
     """The expiry time, or null for an inference key of an earlier version."""
+    task_types: Optional[List[str]]
+    """The task types of a "remote" token. Null for other scopes."""
+    tools: Optional[List[str]]
+    """The tools that a "remote" token may call. Null for other scopes."""
 
 
 class Tool(Record):

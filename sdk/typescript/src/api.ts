@@ -1869,14 +1869,18 @@ export interface StateListParams {
 export interface TokenCreateParams {
   /** The token's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens. */
   name: string
-  /** The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "models" (/v1), "metrics" or "search". Default: "agent". */
-  scope?: "agent" | "models" | "metrics" | "search" | null | undefined
+  /** The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "remote" (middleware on another machine), "models" (/v1), "metrics" or "search". Default: "agent". */
+  scope?: "agent" | "remote" | "models" | "metrics" | "search" | null | undefined
   /** The token's lifetime, in seconds. The default is 90 days. Default: 7776000. */
   expiresInSeconds?: number | null | undefined
   /** The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project. */
   audience?: string | null | undefined
-  /** The maximum amount, in USDC, that an "agent" or "models" token can spend in total. Defaults to 1. With 0, it cannot pay. */
+  /** The total, in USDC, that an "agent", "remote" or "models" token can spend. Defaults to 1. With 0, it cannot pay. */
   limit?: number | string | null | undefined
+  /** A task type whose lessons, runs and budgets a "remote" token may use. The first is the middleware's default. */
+  taskTypes?: string[] | null | undefined
+  /** A tool that a "remote" token may call: an ID, or the name of a tool of this peer or its circle. A name can end in *. */
+  tools?: string[] | null | undefined
 }
 
 /** The parameters of token.revoke. */
@@ -2565,7 +2569,7 @@ export interface Circle {
   problems: string[]
   /** The secret for circle.recover. Only the call that creates or replaces it returns it, and no peer stores it. */
   recoveryKey?: string | null
-  /** For circle.remove and circle.promote, the sentences that describe what has changed. */
+  /** For a change of members, or of the default circle, the sentences that describe what has changed. */
   effects?: string[] | null
 }
 
@@ -4405,11 +4409,11 @@ export interface TaskStepResult {
 export interface TokenInfo {
   /** The token's name. */
   name: string
-  /** The token's purpose: "agent", "models", "metrics", "search", "dashboard", or "link" for an unused sign-in link. */
+  /** The token's purpose: "agent", "remote", "models", "metrics", "search", "dashboard", or "link" for an unused sign-in link. */
   scope: string
   /** The only audience that the token may use, or null if the token is not bound. */
   audience: string | null
-  /** The maximum amount, in USDC, that an "agent" or "models" token can spend in total. Null for other scopes. */
+  /** The maximum amount, in USDC, that an "agent", "remote" or "models" token can spend in total. Null for other scopes. */
   limit: number | null
   /** The amount spent, in USDC. It includes the reservations of requests that a crash interrupted. */
   spent: number
@@ -4417,6 +4421,10 @@ export interface TokenInfo {
   reserved: number
   /** The expiry time, or null for an inference key of an earlier version. */
   expiresAt: string | null
+  /** The task types of a "remote" token. Null for other scopes. */
+  taskTypes?: string[] | null
+  /** The tools that a "remote" token may call. Null for other scopes. */
+  tools?: string[] | null
 }
 
 /** A tool offered by this peer or another peer. */

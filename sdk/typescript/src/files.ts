@@ -1,5 +1,3 @@
-import { unescape } from 'node:querystring'
-
 /** A file or a link in the result of a tool or task. */
 export interface ResultFile {
   /** The file's contents. Undefined for a link. */
@@ -54,4 +52,9 @@ async function blockOf(part: unknown): Promise<object> {
 function nameIn(uri: string | undefined): string | undefined {
   // A URI with the scheme "ni" holds a hash instead of a name.
   return uri === undefined || uri.startsWith('ni:') ? undefined : unescape(uri.split(/[?#]/)[0]!.split(/[/:]/).at(-1)!)
+}
+
+// Unlike decodeURIComponent, this accepts a malformed escape.
+function unescape(text: string): string {
+  return new URLSearchParams(`name=${text.replace(/[+&]/g, encodeURIComponent)}`).get('name')!
 }

@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto'
+import { folderOf, offer } from '#node'
 import {
   type Api,
   type BudgetTerms,
@@ -26,11 +26,11 @@ import {
 } from './api.js'
 import { Connection, newCallKey } from './connection.js'
 import { HyperspaceError, toolFailed } from './errors.js'
-import { type OfferOptions, type OfferedTool, type ToolFunction, offer } from './offers.js'
+import type { OfferOptions, OfferedTool, ToolFunction } from './offers.js'
 import { type ClientOptions, MicropaymentsClient, type PaymentChannel, channelOf } from './payments.js'
-import { type PeerOptions, folderOf } from './peer.js'
 import { type LiveSession, Sessions } from './sessions.js'
 import { type DoTask, type RecursiveApi, type ServeOptions, Worker } from './tasks.js'
+import { type PeerOptions, withEnvironment } from './transport.js'
 
 type Named<Path extends string, Node = Api> = Path extends `${infer Head}.${infer Rest}`
   ? Head extends keyof Node
@@ -111,7 +111,7 @@ export interface MicropaymentsApi extends Omit<Api['micropayments'], 'channel'> 
 // The methods that add a step to the session's trace.
 const traced = new Set<Method>(['tool.invoke', 'micropayments.fetch', 'bridge.settleMPP', 'micropayments.channel.pay', 'recursive.run'])
 
-/** A client for a Hyperspace peer's local API. */
+/** A client for a Hyperspace peer on this machine, or at HYPERSPACE_URL. */
 export class Hyperspace implements AsyncDisposable {
   readonly agent: Api['agent']
   readonly bridge: Api['bridge']
@@ -144,12 +144,13 @@ export class Hyperspace implements AsyncDisposable {
   readonly #serving = new Map<AbortController, Promise<void>>()
   readonly #offers = new Set<OfferedTool>()
   #defaultSession: Promise<Session> | undefined
-  #sessionKey = randomUUID()
+  // Cloudflare Workers generate no random values while a module loads.
+  #sessionKey: string | undefined
 
   /** Creates a client. The connection is opened on the first call. */
   constructor(options: HyperspaceOptions = {}) {
-    this.#options = options
-    this.#connection = new Connection(options)
+    this.#options = withEnvironment(options)
+    this.#connection = new Connection(this.#options)
     this.#sessions = new Sessions(this.#connection)
     const api = this.#methods()
     this.agent = api.agent
@@ -208,7 +209,7 @@ export class Hyperspace implements AsyncDisposable {
     await Promise.allSettled(this.#serving.values())
     const session = this.#defaultSession
     this.#defaultSession = undefined
-    this.#sessionKey = randomUUID()
+    this.#sessionKey = undefined
     try {
       await Promise.all([...[...this.#offers].map(offered => offered.close()), session?.then(({ id }) => this.#endDefaultSession(id))])
     } finally {
@@ -282,7 +283,7 @@ export class Hyperspace implements AsyncDisposable {
 
   async #beginDefaultSession(): Promise<Session> {
     try {
-      return await this.call('state.begin', { budget: this.#options.budget ?? 1, idempotencyKey: this.#sessionKey })
+      return await this.call('state.begin', { budget: this.#options.budget ?? 1, idempotencyKey: (this.#sessionKey ??= crypto.randomUUID()) })
     } catch (error) {
       this.#defaultSession = undefined
       throw error

@@ -6,25 +6,7 @@ import { join, relative, sep } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as delay } from 'node:timers/promises'
 import { HyperspaceError } from './errors.js'
-
-/** Options for locating or starting a peer. */
-export interface PeerOptions {
-  /** The peer's data directory. Default: HYPERSPACE_DATA, or ~/.hyperspace. */
-  data?: string
-  /** The URL of the peer's API. Default: read from the data directory. */
-  url?: string
-  /** A token from `hyperspace token create`. Default: the API token from the data directory. */
-  token?: string
-  /**
-   * The folder that the peer's own tools may read when a call specifies none. Default: the working directory, unless it is the home directory or one
-   * of its ancestors, or `url` is set. This folder, or else the working directory, also selects the circle of every call.
-   */
-  folder?: string
-  /** Whether to start a peer if none is running. Pass an array to add options to `hyperspace start`, such as `['--mdns']`. */
-  autostart?: boolean | readonly string[]
-  /** The command that starts the peer, with any leading arguments. Default: `hyperspace` on the PATH. */
-  command?: string | readonly string[]
-}
+import type { PeerOptions } from './transport.js'
 
 /** The URL and token of a peer's API. */
 export interface Endpoint {

@@ -1,4 +1,4 @@
-import { inspect } from 'node:util'
+import { inspect } from '#node'
 
 type Fields = Record<string, unknown>
 
@@ -11,7 +11,7 @@ const textFields = ['input', 'output', 'observation', 'thought', 'error']
 /** Returns a copy of a run that fits into a request. The peer shortens it further, and returns the warning. */
 export function fitRun(run: Fields): Fields {
   let fitted = mapValues(run, toRecordable)
-  for (let length = maxTextLength; length >= minTextLength && Buffer.byteLength(JSON.stringify(fitted)) > maxBytes; length /= 2) {
+  for (let length = maxTextLength; length >= minTextLength && new Blob([JSON.stringify(fitted)]).size > maxBytes; length /= 2) {
     fitted = mapValues(fitted, value => truncate(value, length))
   }
   return fitted

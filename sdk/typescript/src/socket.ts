@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { Duplex } from 'node:stream'
 import type { Endpoint } from './peer.js'
+import { ProofError } from './transport.js'
 
 const maxSocketPathBytes = 103
 const maxProofBytes = 4096
@@ -16,9 +17,6 @@ const proofTimeoutMs = 90_000
 
 // Node.js does not pass a request's own signal to the agent.
 type ProofOptions = ClientRequestArgs & { endpoint: Endpoint; proofSignal?: AbortSignal }
-
-/** The listener responded without a valid proof, so it did not receive the token. */
-export class ProofError extends Error {}
 
 /** An agent that uses a connection only after the listener has proved that it knows the token. Each request must pass its `endpoint`. */
 export class PeerAgent extends Agent {

@@ -1,6 +1,5 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import type { Api, AssignedTask, CallOptions, CancelledTask, RecursiveServeParams } from './api.js'
-import type { Connection } from './connection.js'
+import { type Connection, delay } from './connection.js'
 import { HyperspaceError, TaskError } from './errors.js'
 import { blocksOf } from './files.js'
 
@@ -74,7 +73,7 @@ export class Worker {
         } catch (error) {
           if (!hasServed || !isUnavailable(error)) throw error
         }
-        await delay(reconnectDelayMs, undefined, { signal })
+        await delay(reconnectDelayMs, signal)
       }
     } catch (error) {
       if (!signal.aborted) throw error
@@ -125,7 +124,7 @@ export class Worker {
     const { taskId, result } = work
     const hasFailed = !result || 'error' in result
     try {
-      if (Buffer.byteLength(JSON.stringify(result ?? {})) > maxResultBytes) throw new RangeError("TOO_LARGE: The worker's result exceeds about 4 MB.")
+      if (new Blob([JSON.stringify(result ?? {})]).size > maxResultBytes) throw new RangeError("TOO_LARGE: The worker's result exceeds about 4 MB.")
       await this.#connection.call(hasFailed ? 'recursive.fail' : 'recursive.complete', { taskId, ...result })
       this.#running.delete(taskId)
     } catch (error) {

@@ -193,6 +193,12 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
         var bindings = _state
             .Defaults.Values.Where(b => b.Folder.Length > 0 || b.Audience.IsPrivate)
             .Select(b => active.Exists(c => c.Id == b.Audience.CircleId) ? b : b with { Audience = Audience.Private });
-        directory.Update(new DirectoryCopy(list with { Circles = active }, [.. bindings]) { Names = State.Active.ToDictionary(circle => circle.Id, GetNames) });
+        directory.Update(
+            new DirectoryCopy(list with { Circles = active }, [.. bindings])
+            {
+                Names = State.Active.ToDictionary(circle => circle.Id, GetNames),
+                LostCircles = [.. list.Circles.Where(circle => circle.Members.Count == 0).Select(circle => circle.Name)],
+            }
+        );
     }
 }

@@ -13,6 +13,9 @@ internal sealed record DirectoryCopy(CircleList Circles, IReadOnlyList<ProjectBi
     /// <summary>The names of current and former members, by circle ID. Only the leader has them.</summary>
     public Dictionary<string, CircleNames> Names { get; init; } = [];
 
+    /// <summary>See <see cref="IPeerDirectory.LostCircles"/>. Only the leader has them.</summary>
+    public IReadOnlyList<string> LostCircles { get; init; } = [];
+
     /// <summary>Rebuilds the content in a cluster member, which does not need the bindings.</summary>
     public static DirectoryCopy From(IReadOnlyList<object> values)
     {
@@ -50,6 +53,9 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
 
     /// <inheritdoc/>
     public IReadOnlyCollection<string> TrustedPeers => _current.Copy.Circles.Trusted;
+
+    /// <inheritdoc/>
+    public IReadOnlyList<string> LostCircles => Copy.LostCircles;
 
     /// <summary>The current content.</summary>
     public DirectoryCopy Copy => _current.Copy;
@@ -130,9 +136,12 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
         {
             var fullMembers = circle.Members.Where(member => IsFullMember(circle, member, self)).Select(member => member.PeerId);
             var guests = circle.Members.Where(member => member.ExpiresAt is not null).Select(member => member.PeerId);
+            var own = circle.Members.FirstOrDefault(member => member.PeerId == self);
             return new CircleInfo(circle.Id, circle.Name, fullMembers.ToFrozenSet(), circle.SharesResults)
             {
                 Predecessor = circle.Predecessor,
+                IsReadOnly = own?.Role == CircleRole.Reader,
+                ExpiresAt = own?.ExpiresAt,
                 Reviewed = [.. circle.Members.Where(member => circle.IsReviewed && member.Role != CircleRole.Admin).Select(member => member.PeerId)],
                 Restricted = [.. circle.TakenDownAuthors, .. guests],
             };

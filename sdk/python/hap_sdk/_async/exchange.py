@@ -92,7 +92,9 @@ class Lines:
 async def _connect(address: Address, timeout: float) -> Connection:
     """Connect to the peer and verify its identity. Raises NoResponse on failure."""
     try:
-        connection = await Connection.open(connect_unix(address.socket_path), address.host, address.port, timeout)
+        connection = await Connection.open(connect_unix(address.socket_path), address.host, address.port, address.tls, timeout)
+        if address.is_remote:
+            return connection
         try:
             challenge = http.Challenge(address, connection.remote())
             await connection.write(challenge.request)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import socket
+import ssl
 from concurrent.futures import wait
 from contextvars import ContextVar, copy_context
 from threading import current_thread
@@ -99,9 +100,9 @@ class Connection:
         self._deadline = asyncio.get_running_loop().call_later(timeout, self._expire)
 
     @classmethod
-    async def open(cls, connected: Optional[socket.socket], host: str, port: int, timeout: float) -> Connection:
+    async def open(cls, connected: Optional[socket.socket], host: str, port: int, tls: Optional[ssl.SSLContext], timeout: float) -> Connection:
         """Use a connected socket, or else connect to the port."""
-        return cls(*await (asyncio.open_connection(sock=connected) if connected else asyncio.open_connection(host, port)), timeout)
+        return cls(*await (asyncio.open_connection(sock=connected) if connected else asyncio.open_connection(host, port, ssl=tls)), timeout)
 
     def remote(self) -> Any:
         return self._writer.get_extra_info("peername")

@@ -18,10 +18,10 @@ _STOP_TIMEOUT = 15.0
 
 
 class SyncHAPClient(Api):
-    """A client for the Hyperspace peer on this machine.
+    """A client for the Hyperspace peer on this machine, or for a remote one.
 
-    By default, the client uses the peer whose data directory is HYPERSPACE_DATA, or ~/.hyperspace. The client reconnects if the peer
-    restarts.
+    By default, the client uses the peer at HYPERSPACE_URL, or else the one whose data directory is HYPERSPACE_DATA or ~/.hyperspace. The
+    client reconnects if the peer restarts.
     """
 
     def __init__(
@@ -40,7 +40,8 @@ class SyncHAPClient(Api):
         """Create a client.
 
         data: The peer's data directory.
-        url, token: The API's URL and token, for use when the data directory is not readable. Pass both or neither.
+        url, token: The https URL of a remote peer or the http URL of a local API, and its token. Pass both or neither. Default:
+            HYPERSPACE_URL and HYPERSPACE_TOKEN, unless data is set.
         autostart: Whether to start a peer if none is running. Pass a list to add options to ``hyperspace start``, such as ["--mdns"].
             The peer outlives this process unless the client is closed.
         command: The command that starts the peer, with any leading arguments.
@@ -51,17 +52,23 @@ class SyncHAPClient(Api):
             the home directory or one of its ancestors, or url is set.
         budget: The budget of the default session, which ``tool.call`` charges.
         """
+        if url is None and data is None:
+            url = os.environ.get("HYPERSPACE_URL") or None
+        if url is not None:
+            token = token or os.environ.get("HYPERSPACE_TOKEN") or None
         if (url is None) != (token is None):
-            raise TypeError("Pass both url and token, or neither.")
+            raise TypeError("Pass both url and token (HYPERSPACE_URL and HYPERSPACE_TOKEN), or neither.")
         directory = DataDirectory(data)
         address = None if url is None or token is None else Address.of(url, token)
         options = () if isinstance(autostart, bool) else autostart
         command = [command] if isinstance(command, str) else command
-        self._program = None if autostart is False else PeerProcess(directory, command, options)
+        self._program = None if autostart is False or (address and address.is_remote) else PeerProcess(directory, command, options)
         default_folder = (lambda: os.fspath(folder)) if folder is not None else working_folder if address is None else lambda: None
         client = secrets.token_hex(16)
 
         def find() -> Address:
+            if address and address.is_remote:
+                return address
             return replace(address or directory.address(), project=os.path.abspath(folder or "."), client=client)
 
         super().__init__(Caller(find, self._program, retries, timeout, default_folder, budget))

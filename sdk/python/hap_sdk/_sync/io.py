@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 import socket
+import ssl
 import threading
 import time
 from threading import Thread
@@ -71,11 +72,12 @@ class Connection:
         self._socket, self._deadline = connected, deadline
 
     @classmethod
-    def open(cls, connected: Optional[socket.socket], host: str, port: int, timeout: float) -> Connection:
+    def open(cls, connected: Optional[socket.socket], host: str, port: int, tls: Optional[ssl.SSLContext], timeout: float) -> Connection:
         """Use a connected socket, or else connect to the port."""
         deadline = time.monotonic() + timeout
         try:
-            return cls(connected or socket.create_connection((host, port), timeout), deadline)
+            connected = connected or socket.create_connection((host, port), timeout)
+            return cls(tls.wrap_socket(connected, server_hostname=host) if tls else connected, deadline)
         except socket.timeout:
             # socket.timeout is an alias of TimeoutError only from Python 3.10.
             raise TimeoutError from None

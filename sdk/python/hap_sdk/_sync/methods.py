@@ -2141,21 +2141,33 @@ class TokenMethods(Methods):
         self,
         name: str,
         *,
-        scope: Optional[Literal["agent", "models", "metrics", "search"]] = None,
+        scope: Optional[Literal["agent", "remote", "models", "metrics", "search"]] = None,
         expires_in_seconds: Optional[int] = None,
         audience: Optional[str] = None,
         limit: Optional[api.Amount] = None,
+        task_types: Optional[Sequence[str]] = None,
+        tools: Optional[Sequence[str]] = None,
     ) -> api.CreatedToken:
         """Creates a token that allows part of this API. No token can register programs, read keys or create tokens.
 
         name: The token's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens.
-        scope: The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "models" (/v1), "metrics" or
-            "search". Default: agent.
+        scope: The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "remote" (middleware on another
+            machine), "models" (/v1), "metrics" or "search". Default: agent.
         expires_in_seconds: The token's lifetime, in seconds. The default is 90 days. Default: 7776000.
         audience: The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project.
-        limit: The maximum amount, in USDC, that an "agent" or "models" token can spend in total. Defaults to 1. With 0, it cannot pay.
+        limit: The total, in USDC, that an "agent", "remote" or "models" token can spend. Defaults to 1. With 0, it cannot pay.
+        task_types: A task type whose lessons, runs and budgets a "remote" token may use. The first is the middleware's default.
+        tools: A tool that a "remote" token may call: an ID, or the name of a tool of this peer or its circle. A name can end in *.
         """
-        params = {"name": name, "scope": scope, "expiresInSeconds": expires_in_seconds, "audience": audience, "limit": limit}
+        params = {
+            "name": name,
+            "scope": scope,
+            "expiresInSeconds": expires_in_seconds,
+            "audience": audience,
+            "limit": limit,
+            "taskTypes": task_types,
+            "tools": tools,
+        }
         return self._caller.call("token.create", params, api.CreatedToken)
 
     def list(self) -> List[api.TokenInfo]:

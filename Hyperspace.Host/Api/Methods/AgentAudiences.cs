@@ -1,0 +1,109 @@
+using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Host.Api.JsonRpc;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>
+/// Remembers the circle that each running middleware uses, and warns an agent that has lost its lessons, will lose them or cannot share its own.
+/// This type is thread-safe.
+/// </summary>
+internal sealed class AgentAudiences(IPeerDirectory directory, ScopedTokens tokens, TimeProvider time)
+{
+    private const int MaxAgents = 1024;
+    private static readonly TimeSpan ExpiryNotice = TimeSpan.FromDays(14);
+
+    private readonly Lock _gate = new();
+    private readonly OrderedDictionary<(LocalReader Reader, string? Folder), Use> _agents = [];
+
+    /// <summary>Returns <c>agent.step</c> with the warnings about its caller's audience.</summary>
+    public ApiMethod AddWarnings(ApiMethod step) =>
+        step.Then<Dto.AgentGuidance>(guidance =>
+        {
+            string?[] warnings = [Observe(directory.GetRequestScope()), DescribeTokenExpiry()];
+            return guidance with { Warnings = [.. guidance.Warnings, .. warnings.OfType<string>()] };
+        });
+
+    /// <summary>Returns whether an agent has used a circle, since the peer started, only because that circle is the default.</summary>
+    public bool UsesDefault(Audience circle)
+    {
+        lock (_gate)
+        {
+            return _agents.Values.Any(use => use.IsDefault && use.Circle == circle);
+        }
+    }
+
+    private static string? DescribeRole(CircleInfo circle) =>
+        circle switch
+        {
+            { ExpiresAt: { } end } => $"The peer is a guest of '{circle.Name}' until {end:u}, when the agent loses that circle's lessons."
+                + (circle.IsReadOnly ? " Its own lessons stay private." : "")
+                + $" For a long-running agent, join with a ticket from 'hyperspace circle invite {circle.Name}'.",
+            { IsReadOnly: true } =>
+                $"The peer is a reader of '{circle.Name}', so the agent's own lessons stay private. An admin can run 'hyperspace circle promote'.",
+            _ => null,
+        };
+
+    private string? Observe(ProjectScope scope)
+    {
+        var circle = directory.FindCircle(scope.Audience);
+        var earlier = Remember(circle is null ? null : new Use(circle.Audience, circle.Name, scope.Kind == ScopeKind.Default));
+        if (circle is not null)
+        {
+            var hasMoved = earlier is not null && earlier.Circle != circle.Audience;
+            return hasMoved ? $"The agent now uses the lessons of '{circle.Name}' instead of '{earlier!.Name}'." : DescribeRole(circle);
+        }
+
+        if (directory.LostCircles is [var lost, ..] && (earlier is null || earlier.Name == lost))
+        {
+            return $"The peer's membership of '{lost}' has expired or was ended, so the agent receives none of its lessons. Join again with a new ticket.";
+        }
+
+        if (scope.Kind == ScopeKind.Unbound)
+        {
+            return RequestScope.UnboundNotice;
+        }
+
+        if (!scope.Audience.IsPrivate)
+        {
+            return "The peer has left the token's circle, so the agent receives none of its lessons. Create another token.";
+        }
+
+        return earlier is null ? null : $"The agent no longer receives the lessons of '{earlier.Name}'. Check 'hyperspace circle list'.";
+    }
+
+    // Returns the caller's previous circle. Callers without a circle are not stored, so a warning about a loss repeats.
+    private Use? Remember(Use? current)
+    {
+        var key = (RequestScope.Caller.Reader, RequestScope.Caller.Folder);
+        lock (_gate)
+        {
+            _agents.TryGetValue(key, out var earlier);
+            if (current is not null)
+            {
+                _agents[key] = current;
+            }
+
+            if (_agents.Count > MaxAgents)
+            {
+                _agents.RemoveAt(0);
+            }
+
+            return earlier;
+        }
+    }
+
+    // A token that was created for a short time is meant to expire.
+    private string? DescribeTokenExpiry() =>
+        RequestScope.Caller.TokenId is { } id
+        && tokens.Find(id) is { ExpiresAt: { } end } token
+        && end - time.GetUtcNow() < ExpiryNotice
+        && end - time.GetUtcNow() < (end - token.CreatedAt) / 4
+            ? $"The token '{token.Name}' expires at {end:u}, and the agent then loses its lessons. Replace the token before that."
+            : null;
+
+    private sealed record Use(Audience Circle, string Name, bool IsDefault);
+}

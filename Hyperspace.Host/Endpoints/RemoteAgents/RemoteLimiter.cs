@@ -1,0 +1,110 @@
+using System.Threading.RateLimiting;
+using Microsoft.AspNetCore.Connections;
+
+namespace Hyperspace.Host.Endpoints.RemoteAgents;
+
+/// <summary>
+/// Enforces the <see cref="RemoteLimits"/>. Nothing is counted by address, because a proxy or a serverless platform gives attackers and tenants the same one.
+/// This type is thread-safe.
+/// </summary>
+internal sealed class RemoteLimiter : IAsyncDisposable
+{
+    private const string NoToken = "";
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, LinkedList<ConnectionContext>> _connections = [];
+    private readonly FixedWindowRateLimiter _failures = new(new() { PermitLimit = RemoteLimits.FailedAttemptsPerMinute, Window = TimeSpan.FromMinutes(1) });
+
+    private readonly PartitionedRateLimiter<string> _rates = PartitionedRateLimiter.Create<string, string>(token =>
+        RateLimitPartition.GetTokenBucketLimiter(token, _ => new()
+            {
+                TokenLimit = RemoteLimits.MaxBurst,
+                TokensPerPeriod = RemoteLimits.RequestsPerSecond,
+                ReplenishmentPeriod = TimeSpan.FromSeconds(1),
+            })
+    );
+
+    private readonly PartitionedRateLimiter<string> _inFlight = PartitionedRateLimiter.Create<string, string>(token =>
+        RateLimitPartition.GetConcurrencyLimiter(token, _ => new() { PermitLimit = RemoteLimits.MaxConcurrentRequests })
+    );
+
+    /// <summary>Counts a request without a valid token, and returns whether it is within the limit.</summary>
+    public bool AdmitFailure() => _failures.AttemptAcquire().IsAcquired;
+
+    /// <summary>Tries to admit a token's request, which counts as in flight until the lease is disposed.</summary>
+    public RateLimitLease Admit(string tokenId, TrackedConnection connection)
+    {
+        Move(connection, tokenId);
+        var rate = _rates.AttemptAcquire(tokenId);
+        return rate.IsAcquired ? _inFlight.AttemptAcquire(tokenId) : rate;
+    }
+
+    /// <summary>Serves a connection, and adds its <see cref="TrackedConnection"/> to its features.</summary>
+    public async Task TrackAsync(ConnectionContext context, ConnectionDelegate next)
+    {
+        var connection = new TrackedConnection(context);
+        context.Features.Set(connection);
+        Move(connection, NoToken);
+        try
+        {
+            await next(context);
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                Remove(connection);
+            }
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _failures.DisposeAsync();
+        await _rates.DisposeAsync();
+        await _inFlight.DisposeAsync();
+    }
+
+    // Refusing new connections instead would let idle ones lock out valid tokens.
+    private void Move(TrackedConnection connection, string tokenId)
+    {
+        ConnectionContext? evicted = null;
+        lock (_gate)
+        {
+            Remove(connection);
+            var group = _connections.GetValueOrDefault(tokenId) ?? [];
+            _connections[tokenId] = group;
+            connection.TokenId = tokenId;
+            group.AddLast(connection.Node);
+            if (group.Count > RemoteLimits.MaxConnections)
+            {
+                evicted = group.First!.Value;
+                group.RemoveFirst();
+            }
+        }
+
+        evicted?.Abort();
+    }
+
+    private void Remove(TrackedConnection connection)
+    {
+        if (connection.Node.List is not { } group)
+        {
+            return;
+        }
+
+        group.Remove(connection.Node);
+        if (group.Count == 0)
+        {
+            _connections.Remove(connection.TokenId);
+        }
+    }
+
+    /// <summary>A connection, which counts for the token of its latest request.</summary>
+    public sealed class TrackedConnection(ConnectionContext context)
+    {
+        public LinkedListNode<ConnectionContext> Node { get; } = new(context);
+
+        public string TokenId { get; set; } = NoToken;
+    }
+}

@@ -1,0 +1,26 @@
+namespace Hyperspace.Host.Endpoints.RemoteAgents;
+
+/// <summary>The limits of the listener for remote agents. Each token has its own, so neither a stranger nor another tenant can use them up.</summary>
+internal static class RemoteLimits
+{
+    /// <summary>The sustained number of requests per second for one token.</summary>
+    public const int RequestsPerSecond = 200;
+
+    /// <summary>The number of requests that one token can send in a burst.</summary>
+    public const int MaxBurst = 1000;
+
+    /// <summary>The maximum number of requests in flight for one token, including tool calls.</summary>
+    public const int MaxConcurrentRequests = 128;
+
+    /// <summary>The number of requests without a valid token per minute, from all addresses, after which such requests receive HTTP 429.</summary>
+    public const int FailedAttemptsPerMinute = 60;
+
+    /// <summary>The maximum number of connections for one token, and again for all callers without one. The least recently used one is closed first.</summary>
+    public const int MaxConnections = 512;
+
+    /// <summary>The maximum total size of a request's headers, in bytes.</summary>
+    public const int MaxHeaderBytes = 16 * 1024;
+
+    /// <summary>The maximum duration of the TLS handshake, and of receiving a request's headers.</summary>
+    public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
+}

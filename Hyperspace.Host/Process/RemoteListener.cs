@@ -1,0 +1,192 @@
+using System.Net;
+using System.Net.Security;
+using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Host.Api.Health;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Telemetry;
+using Hyperspace.Host.Endpoints.RemoteAgents;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Host.Process;
+
+/// <summary>
+/// Serves POST <c>/rpc</c> to remote tokens, and GET <c>/readyz</c> to load balancers. It is a web server of its own, so no endpoint of the local API can be
+/// reached through it, and it never learns the API token.
+/// </summary>
+internal sealed partial class RemoteListener(PeerOptions options, IServiceProvider services, ILogger<RemoteListener> logger) : IHostedService, IAsyncDisposable
+{
+    private const string Bearer = "Bearer ";
+
+    // The limiter runs timers, which a peer without this listener must not pay for.
+    private readonly Lazy<RemoteLimiter> _limiter = new();
+    private WebApplication? _app;
+    private volatile bool _isLimitingFailures;
+
+    /// <summary>The URL that the listener is bound to, or null if it is disabled.</summary>
+    public Uri? Url => _app is null ? null : new(_app.Urls.First());
+
+    /// <summary>Checks the options before the peer starts, so that a follower does not fail only when it is elected.</summary>
+    /// <exception cref="CommandException">Tokens would be sent unencrypted, or the certificate is invalid.</exception>
+    public static void Validate(RemoteListenerOptions listener) => _ = LoadCertificate(listener);
+
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        if (options.RemoteListener is not { } listener)
+        {
+            return;
+        }
+
+        var builder = WebServer.CreateBuilder();
+
+        // The environment's settings for ASP.NET Core could add a plain HTTP endpoint.
+        builder.Configuration.Sources.Clear();
+        builder.Configuration.AddInMemoryCollection();
+        builder.Logging.ClearProviders();
+        builder.Services.AddSingleton(services.GetRequiredService<ILoggerFactory>());
+        builder.WebHost.ConfigureKestrel(kestrel => Configure(kestrel, listener));
+        _app = builder.Build();
+        _app.Use(RequestTraces.TracePublicRequestAsync);
+        _app.Run(ServeAsync);
+        try
+        {
+            await _app.StartAsync(cancellationToken);
+        }
+        catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException)
+        {
+            throw new CommandException($"Cannot listen on {listener.Listen} for remote agents ({e.Message}). Pass another address with --remote-listen.");
+        }
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) => _app?.StopAsync(cancellationToken) ?? Task.CompletedTask;
+
+    public async ValueTask DisposeAsync()
+    {
+        await (_app?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await (_limiter.IsValueCreated ? _limiter.Value.DisposeAsync() : ValueTask.CompletedTask);
+    }
+
+    private static CertificateFiles? LoadCertificate(RemoteListenerOptions listener) =>
+        listener switch
+        {
+            { CertificateFile: { } file } => new CertificateFiles(file, listener.KeyFile),
+            { IsBehindProxy: true } => null,
+            _ => throw CommandException.Usage(
+                "--remote-listen would receive tokens unencrypted. Pass --tls-certificate FILE, or --behind-proxy if a proxy ends TLS."
+            ),
+        };
+
+    private static Task RejectAsync(HttpContext context, HttpStatusCode status, string message)
+    {
+        context.Response.StatusCode = (int)status;
+        return context.Response.WriteAsJsonAsync(new System.Text.Json.Nodes.JsonObject { ["error"] = message });
+    }
+
+    private void Configure(KestrelServerOptions kestrel, RemoteListenerOptions listener)
+    {
+        kestrel.AddServerHeader = false;
+        kestrel.Limits.DrainOversizedBodies();
+        kestrel.Limits.MaxRequestHeadersTotalSize = RemoteLimits.MaxHeaderBytes;
+        kestrel.Limits.RequestHeadersTimeout = RemoteLimits.HandshakeTimeout;
+        kestrel.Listen(listener.Listen, endpoint =>
+        {
+            endpoint.Protocols = HttpProtocols.Http1;
+            endpoint.Use(next => connection => _limiter.Value.TrackAsync(connection, next));
+            if (LoadCertificate(listener) is { } certificate)
+            {
+                endpoint.UseHttps(
+                    new TlsHandshakeCallbackOptions
+                    {
+                        HandshakeTimeout = RemoteLimits.HandshakeTimeout,
+                        OnConnection = _ => new(new SslServerAuthenticationOptions { ServerCertificateContext = certificate.GetCurrent(LogWarning) }),
+                    }
+                );
+            }
+        });
+    }
+
+    private async Task ServeAsync(HttpContext context)
+    {
+        var request = context.Request;
+        context.Response.Headers.CacheControl = "no-store";
+        if (!services.GetRequiredService<PeerHealth>().HasStarted)
+        {
+            await RejectAsync(context, HttpStatusCode.ServiceUnavailable, "The peer is still starting. Retry in a few seconds.");
+        }
+        else if (request.Path == "/readyz")
+        {
+            context.Response.StatusCode = (int)HttpStatusCode.OK;
+        }
+        else if (request.Path != "/rpc" || !HttpMethods.IsPost(request.Method))
+        {
+            await RejectAsync(context, HttpStatusCode.NotFound, "Not found. This listener serves only POST /rpc.");
+        }
+        else if (request.Headers["X-Forwarded-Proto"].ToString().Split(',')[0].Trim().Equals("http", StringComparison.OrdinalIgnoreCase))
+        {
+            await RejectAsync(context, HttpStatusCode.Forbidden, "The proxy received the token over plain HTTP. Revoke the token, and use an https URL.");
+        }
+        else
+        {
+            await ServeCallAsync(context);
+        }
+    }
+
+    // The token is checked before any limit, so that failed attempts cannot lock out a valid one.
+    private async Task ServeCallAsync(HttpContext context)
+    {
+        var tokens = services.GetRequiredService<ScopedTokens>();
+        var header = context.Request.Headers.Authorization.ToString();
+        var secret = header.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase) ? header[Bearer.Length..].Trim() : "";
+        if (await tokens.AuthenticateAsync(secret) is not { Scope: TokenScope.Remote } token)
+        {
+            await RejectTokenAsync(context);
+            return;
+        }
+
+        using var lease = _limiter.Value.Admit(token.Id, context.Features.GetRequiredFeature<RemoteLimiter.TrackedConnection>());
+        if (!lease.IsAcquired)
+        {
+            context.Response.Headers.RetryAfter = "1";
+            var limits = $"{RemoteLimits.RequestsPerSecond} requests per second or {RemoteLimits.MaxConcurrentRequests} in flight";
+            await RejectAsync(context, HttpStatusCode.TooManyRequests, $"The token exceeds {limits}. Retry in one second, or use more tokens.");
+            return;
+        }
+
+        RequestScope.Begin(ApiCaller.For(token).Identify(context.Request));
+        var dispatcher = services.GetRequiredService<JsonRpcDispatcher>();
+        await ApiAuthentication.ServeUntilRevokedAsync(context, tokens, token, _ =>
+            ApiServer.ServePostAsync(context, dispatcher, _app!.Lifetime.ApplicationStopping)
+        );
+    }
+
+    private Task RejectTokenAsync(HttpContext context)
+    {
+        var wasLimiting = _isLimitingFailures;
+        _isLimitingFailures = !_limiter.Value.AdmitFailure();
+        if (_isLimitingFailures && !wasLimiting)
+        {
+            LogWarning($"More than {RemoteLimits.FailedAttemptsPerMinute} remote requests in a minute had no valid token. Check 'hyperspace token list'.");
+        }
+
+        context.Response.Headers.Connection = "close";
+        context.Response.Headers.WWWAuthenticate = "Bearer";
+        return RejectAsync(
+            context,
+            _isLimitingFailures ? HttpStatusCode.TooManyRequests : HttpStatusCode.Unauthorized,
+            "The token is missing, expired, revoked or not a remote token. Create one with 'hyperspace token create NAME --scope remote --task-type TYPE'."
+        );
+    }
+
+    [LoggerMessage(EventId = 4060, Level = LogLevel.Warning, Message = "{Warning}")]
+    private partial void LogWarning(string warning);
+}

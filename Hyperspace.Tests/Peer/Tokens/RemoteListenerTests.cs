@@ -1,0 +1,253 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.RemoteAgents;
+using Hyperspace.Host.Process;
+using Hyperspace.Tests.Host;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Hyperspace.Tests.Tokens;
+
+/// <summary>Attacks the remote listener of a real peer, with only its URL and with one tenant's token.</summary>
+public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) : IClassFixture<RemoteListenerTests.Listener>
+{
+    private static readonly RemoteListenerOptions Loopback = new(new IPEndPoint(IPAddress.Loopback, 0));
+
+    private HyperspaceClient Owner => listener.Owner;
+
+    [Fact]
+    public void Listener_without_a_certificate_or_a_proxy_is_rejected() =>
+        Assert.Contains("unencrypted", Assert.Throws<CommandException>(() => RemoteListener.Validate(Loopback)).Message);
+
+    [Theory]
+    [InlineData("/")]
+    [InlineData("/ws")]
+    [InlineData("/mcp")]
+    [InlineData("/metrics")]
+    [InlineData("/healthz")]
+    [InlineData("/proof?id=0&nonce=0")]
+    [InlineData("/v1/models")]
+    [InlineData("/hook")]
+    public async Task Endpoint_of_the_local_api_is_not_served(string path)
+    {
+        using var http = listener.Connect(listener.Peer.Token);
+        Assert.Equal(HttpStatusCode.NotFound, (await http.GetAsync(path)).StatusCode);
+        Assert.Equal(HttpStatusCode.NotFound, (await http.PostAsync(path, null)).StatusCode);
+    }
+
+    [Fact]
+    public async Task Other_tokens_and_idle_connections_are_refused_without_locking_out_a_tenant()
+    {
+        var tenant = await CreateTenantAsync("patient");
+        string[] others = [listener.Peer.Token, (await Owner.CallAsync(new TokenCreate("local"))).Secret, "sk-hs-guess"];
+        var statuses = new List<HttpStatusCode>();
+        for (var i = 0; i <= 2 * RemoteLimits.FailedAttemptsPerMinute; i++)
+        {
+            using var http = listener.Connect(others[i % others.Length]);
+            statuses.Add((await http.PostAsync("rpc", null)).StatusCode);
+        }
+
+        List<TcpClient> idle = [.. Enumerable.Range(0, RemoteLimits.MaxConnections + 50).Select(_ => new TcpClient("127.0.0.1", listener.Url.Port))];
+        var reply = await tenant.SendAsync("agent.step", new { });
+        idle.ForEach(connection => connection.Dispose());
+
+        Assert.Equal([HttpStatusCode.Unauthorized, HttpStatusCode.TooManyRequests], statuses.Distinct());
+        Assert.NotNull(reply["result"]);
+    }
+
+    [Fact]
+    public async Task Token_reaches_only_the_methods_of_the_middleware()
+    {
+        var tenant = await CreateTenantAsync("prober");
+        var reached = new List<string>();
+        foreach (var method in listener.Peer.Methods.Select(method => method.Name))
+        {
+            // The unknown parameter keeps an allowed method from running.
+            var code = await tenant.FailAsync(method, new { unknown = 1 });
+            reached.AddRange(code == ErrorCodes.OperationDenied ? [] : [method]);
+        }
+
+        Assert.Equal(
+            "agent.step agent.tools learning.beginReflection learning.endReflection state.begin state.end state.get tool.cancel tool.invoke",
+            string.Join(' ', reached.Order(StringComparer.Ordinal))
+        );
+        Assert.Contains(
+            "cannot send a batch",
+            await (await tenant.Http.PostAsJsonAsync("rpc", new[] { new { method = "agent.step" } })).Content.ReadAsStringAsync()
+        );
+        tenant.Http.DefaultRequestHeaders.Add("X-Forwarded-Proto", "http");
+        Assert.Equal(HttpStatusCode.Forbidden, (await tenant.Http.PostAsync("rpc", null)).StatusCode);
+    }
+
+    [Fact]
+    public async Task Tenant_receives_only_the_lessons_of_its_task_type()
+    {
+        var tenant = await CreateTenantAsync("acme");
+        await Owner.CallAsync(new LessonsAdd("Acme refunds in cents.", "acme", Tools: ["refund"]));
+        await Owner.CallAsync(new LessonsAdd("Globex refunds in euros.", "globex", Tools: ["refund"]));
+        await Owner.CallAsync(new LessonsAdd("Our own refunds need a ticket.", Tools: ["refund"]));
+        tenant.Http.DefaultRequestHeaders.Add("Hyperspace-Circle", "all");
+
+        var guidance = await tenant.CallAsync(new AgentStep(Tools: ["refund"]));
+
+        Assert.Equal(["- Acme refunds in cents."], guidance.Instructions.Split('\n').Skip(1));
+        Assert.Equal(ErrorCodes.OperationDenied, await tenant.FailAsync("agent.step", new { taskType = " Globex " }));
+        Assert.Equal(ErrorCodes.OperationDenied, await tenant.FailAsync("learning.beginReflection", new { taskType = "globex" }));
+    }
+
+    [Fact]
+    public async Task Replicas_share_a_budget_that_another_tenant_can_neither_see_nor_spend()
+    {
+        var first = await CreateTenantAsync("shop");
+        var rotated = await CreateTenantAsync("shop", name: "shop-2");
+        var other = await CreateTenantAsync("rival");
+        var sessionId = (await first.CallAsync(new AgentStep(Usage: new("a", 600, MaxTokens: 1000)))).SessionId!;
+
+        Assert.Equal(1000, (await other.CallAsync(new AgentStep(Usage: new("a", 900, MaxTokens: 1000)))).MaxTokens);
+        var intruded = await other.CallAsync(new AgentStep(Usage: new("b", 900, SessionId: sessionId)));
+        Assert.Contains("another peer or another tenant", intruded.Warnings[0]);
+        Assert.Equal(ErrorCodes.SessionNotFound, await other.FailAsync("state.get", new { sessionId }));
+        Assert.Equal(ErrorCodes.SessionNotFound, await other.FailAsync("state.end", new { sessionId }));
+        Assert.Equal(ErrorCodes.SessionNotFound, await other.FailAsync("tool.cancel", new { sessionId, idempotencyKey = "k" }));
+        Assert.Equal(ErrorCodes.SessionNotFound, await other.FailAsync("state.get", new { sessionId = (await Owner.CallAsync(new StateBegin(1))).Id }));
+
+        Assert.Equal(400, (await rotated.CallAsync(new AgentStep(Usage: new("b", 0, MaxTokens: 1000)))).MaxTokens);
+    }
+
+    [Fact]
+    public async Task Tenant_lists_and_calls_only_its_granted_tools()
+    {
+        await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/", () => "Done."));
+        foreach (var name in new[] { "track", "erase" })
+        {
+            await Owner.CallAsync(new ToolRegister(name, "Acts.", JsonElement.Parse("{}"), new("http", site.Urls.First())));
+        }
+
+        var tenant = await CreateTenantAsync("courier", tools: ["track", "e*"]);
+        var track = Assert.Single(await tenant.CallAsync(new AgentTools()));
+        var erase = $"{listener.Peer.PeerId}/erase";
+        var sessionId = (await tenant.CallAsync(new StateBegin(0))).Id;
+
+        Assert.Equal("Done.", (await tenant.CallAsync(new ToolInvoke(track.Id, sessionId))).Content);
+        Assert.Equal(ErrorCodes.OperationDenied, await tenant.FailAsync("agent.tools", new { include = new[] { erase } }));
+        Assert.Equal(ErrorCodes.OperationDenied, await tenant.FailAsync("tool.invoke", new { toolId = erase, sessionId }));
+        Assert.Equal(
+            ErrorCodes.OperationDenied,
+            await tenant.FailAsync(
+                "tool.invoke",
+                new
+                {
+                    toolId = track.Id,
+                    sessionId,
+                    fallback = "erase",
+                }
+            )
+        );
+    }
+
+    [Fact]
+    public async Task Renewed_certificate_is_served_without_a_restart()
+    {
+        var file = Path.Combine(listener.Peer.DataDirectory, "tls.pem");
+        Renew("CN=first", age: 1);
+        var peer = new PeerProcessFixture { Configure = options => options with { RemoteListener = Loopback with { CertificateFile = file } } };
+        await peer.InitializeAsync();
+        try
+        {
+            var port = peer.Services.GetRequiredService<RemoteListener>().Url!.Port;
+            Assert.Equal("CN=first", await GetSubjectAsync(port));
+            await File.WriteAllTextAsync(file, "half written");
+            Assert.Equal("CN=first", await GetSubjectAsync(port));
+            Renew("CN=second", age: 2);
+            Assert.Equal("CN=second", await GetSubjectAsync(port));
+            await Assert.ThrowsAsync<HttpRequestException>(() => peer.Http.GetAsync($"http://127.0.0.1:{port}/readyz"));
+        }
+        finally
+        {
+            await peer.DisposeAsync();
+        }
+
+        void Renew(string subject, int age)
+        {
+            using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+            var start = DateTimeOffset.UnixEpoch.AddYears(50);
+            using var certificate = new CertificateRequest(subject, key, HashAlgorithmName.SHA256).CreateSelfSigned(start, start.AddYears(50));
+            File.WriteAllText(file, $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}");
+            File.SetLastWriteTimeUtc(file, DateTime.UnixEpoch.AddDays(age));
+        }
+    }
+
+    private static async Task<string> GetSubjectAsync(int port)
+    {
+        using var tcp = new TcpClient("127.0.0.1", port);
+        await using var tls = new SslStream(tcp.GetStream(), false, (_, certificate, _, _) => certificate is not null);
+        await tls.AuthenticateAsClientAsync("localhost");
+        return tls.RemoteCertificate!.Subject;
+    }
+
+    private async Task<Tenant> CreateTenantAsync(string taskType, string? name = null, string[]? tools = null) =>
+        new(listener.Connect((await Owner.CallAsync(new TokenCreate(name ?? taskType, "remote", TaskTypes: [taskType], Tools: tools))).Secret));
+
+    /// <summary>A peer whose remote listener accepts plain HTTP.</summary>
+    public sealed class Listener : IAsyncLifetime
+    {
+        public PeerProcessFixture Peer { get; } = new() { Configure = options => options with { RemoteListener = Loopback with { IsBehindProxy = true } } };
+
+        public HyperspaceClient Owner { get; private set; } = null!;
+
+        public Uri Url => Peer.Services.GetRequiredService<RemoteListener>().Url!;
+
+        public async Task InitializeAsync()
+        {
+            await Peer.InitializeAsync();
+            Owner = new(new() { Url = Peer.Api, Token = Peer.Token });
+        }
+
+        public async Task DisposeAsync()
+        {
+            await Owner.DisposeAsync();
+            await Peer.DisposeAsync();
+        }
+
+        public HttpClient Connect(string token) => new() { BaseAddress = Url, DefaultRequestHeaders = { Authorization = new("Bearer", token) } };
+    }
+
+    private sealed record Tenant(HttpClient Http)
+    {
+        public async Task<JsonNode> SendAsync(string method, object parameters)
+        {
+            using var response = await Http.PostAsJsonAsync(
+                "rpc",
+                new
+                {
+                    jsonrpc = "2.0",
+                    id = 1,
+                    method,
+                    @params = parameters,
+                },
+                ApiJson.Options
+            );
+            return (await response.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<JsonNode>())!;
+        }
+
+        public async Task<T> CallAsync<T>(IRequest<T> request)
+        {
+            var reply = await SendAsync(request.GetType().GetCustomAttributes(false).OfType<MethodAttribute>().Single().Name, request);
+            Assert.True(reply["result"] is not null, reply.ToJsonString());
+            return reply["result"].Deserialize<T>(ApiJson.Options)!;
+        }
+
+        public async Task<string?> FailAsync(string method, object parameters) => (string?)(await SendAsync(method, parameters))["error"]?["data"]?["code"];
+    }
+}

@@ -1,0 +1,5 @@
+// The parts of the SDK that need Node.js. Other runtimes resolve '#node' to web.ts.
+export { inspect } from 'node:util'
+export { LocalTransport } from './local.js'
+export { offer } from './offers.js'
+export { folderOf } from './peer.js'

@@ -1,0 +1,94 @@
+import { HyperspaceError } from './errors.js'
+
+/** Options for locating or starting a peer. */
+export interface PeerOptions {
+  /** The peer's data directory. Default: HYPERSPACE_DATA, or ~/.hyperspace. */
+  data?: string
+  /** The peer's URL: https for a remote peer, or http for a local API. Default: HYPERSPACE_URL unless `data` is set, or else the data directory's. */
+  url?: string
+  /** A token from `hyperspace token create`. Default: HYPERSPACE_TOKEN if there is a URL, or else the data directory's API token. */
+  token?: string
+  /**
+   * The folder that the peer's own tools may read when a call specifies none. Default: the working directory, unless it is the home directory or one
+   * of its ancestors, or `url` is set. This folder, or else the working directory, also selects the circle of every call.
+   */
+  folder?: string
+  /** Whether to start a peer if none is running. Pass an array to add options to `hyperspace start`, such as `['--mdns']`. */
+  autostart?: boolean | readonly string[]
+  /** The command that starts the peer, with any leading arguments. Default: `hyperspace` on the PATH. */
+  command?: string | readonly string[]
+}
+
+/** An HTTP response. Reading its body throws if the connection ends early, and leaving the loop closes the connection. */
+export interface Reply {
+  status: number
+  /** Whether the peer asked for another token. */
+  isUnauthorized: boolean
+  body: AsyncIterable<Uint8Array>
+}
+
+/** Sends requests to a peer. */
+export interface Transport {
+  /** The remedy for a peer that cannot be reached. */
+  readonly remedy: string
+  /** Posts a JSON-RPC request. Throws `NoResponseError` if a retry may succeed. */
+  post(body: string, accept: string, signal: AbortSignal | undefined): Promise<Reply>
+  /** Clears the peer's cached address before a retry. */
+  forget?(): void
+  close?(): Promise<void>
+}
+
+/** The peer sent no response. `sent` is true if the peer may have received the request. */
+export class NoResponseError extends Error {
+  constructor(
+    readonly sent: boolean,
+    cause: unknown,
+  ) {
+    super(cause instanceof Error ? cause.message : String(cause), { cause })
+  }
+}
+
+/** The listener responded without a valid proof, so it did not receive the token. */
+export class ProofError extends Error {}
+
+/** Returns the options with the URL and token of the environment. */
+export function withEnvironment<Options extends PeerOptions>(options: Options): Options {
+  const env = globalThis.process?.env ?? {}
+  const url = options.url ?? (options.data === undefined ? env.HYPERSPACE_URL?.trim() : undefined)
+  const token = options.token ?? env.HYPERSPACE_TOKEN?.trim()
+  return url ? { ...options, url, ...(token ? { token } : {}) } : options
+}
+
+/** Returns the URL for calls. A proxy can serve the peer below a path. */
+export function rpcUrlOf(url: string): string {
+  return url.replace(/\/rpc\/?$|\/?$/, '/rpc')
+}
+
+/** Reaches a remote peer with web APIs only. The certificate authenticates the peer, so no proof is needed, and the data directory is never read. */
+export class HttpsTransport implements Transport {
+  readonly remedy = 'Check HYPERSPACE_URL, and that the peer runs with --remote-listen.'
+  readonly #url: string
+  readonly #token: string | undefined
+
+  constructor(url: string, token: string | undefined) {
+    this.#url = rpcUrlOf(url)
+    this.#token = token
+  }
+
+  async post(body: string, accept: string, signal: AbortSignal | undefined): Promise<Reply> {
+    // The error that fetch throws for an invalid header would quote the token.
+    if (!this.#token || /[^!-~]/.test(this.#token)) {
+      throw new HyperspaceError('UNAUTHORIZED', "A remote peer needs a token. Set HYPERSPACE_TOKEN to one from 'hyperspace token create NAME --scope remote'.")
+    }
+    const headers = { authorization: `Bearer ${this.#token}`, accept, 'content-type': 'application/json' }
+    try {
+      const response = await fetch(this.#url, { method: 'POST', headers, body, redirect: 'manual', signal: signal ?? null })
+      return { status: response.status, isUnauthorized: response.headers.has('www-authenticate'), body: response.body ?? new Blob([]).stream() }
+    } catch (error) {
+      // Only Node.js reports that a request failed before it was sent.
+      const cause = ((error as Error).cause ?? error) as { code?: string; syscall?: string }
+      const isUnsent = ['connect', 'getaddrinfo'].includes(cause.syscall ?? '') || /ECONNREFUSED|CONNECT_TIMEOUT|CERT|UNABLE_TO_/.test(cause.code ?? '')
+      throw new NoResponseError(!isUnsent, cause)
+    }
+  }
+}

@@ -1,0 +1,19 @@
+// Replaces node.ts in a runtime that has only web APIs. Such a runtime can use only a remote peer.
+import { HyperspaceError } from './errors.js'
+import type { Transport } from './transport.js'
+
+export const inspect = String
+
+export const folderOf = (): undefined => undefined
+
+export class LocalTransport implements Transport {
+  readonly remedy = 'This runtime can use only a remote peer. Set HYPERSPACE_URL to its https URL, or pass new Hyperspace({ url, token }) as the client.'
+
+  async post(): Promise<never> {
+    throw new HyperspaceError('NO_PEER', this.remedy)
+  }
+}
+
+export async function offer(): Promise<never> {
+  throw new HyperspaceError('OPERATION_DENIED', 'Offering a function requires Node.js and a local peer.')
+}
