@@ -14,7 +14,7 @@ namespace Hyperspace.Client.Api;
 /// "reviewer" for the application's staff and checks, or "user" for an end user. A lesson from end users' feedback waits for a person's approval.
 /// </param>
 /// <param name="Rater">The rater's ID in the application. A rater's later feedback replaces their earlier one. Only its hash is stored.</param>
-[Method("learning.feedback", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
+[Method("learning.feedback", Allow.Agent | Allow.Remote | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record LearningFeedback(
     [RunId] string RunId,
     JsonElement Reward,

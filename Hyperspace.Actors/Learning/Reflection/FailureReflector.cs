@@ -10,8 +10,10 @@ namespace Hyperspace.Actors.Learning.Reflection;
 /// <summary>Draws lessons from the failed calls in this peer's runs (ADR-0090). It states facts itself, and asks a model for rules. This type is not thread-safe.</summary>
 internal sealed class FailureReflector(LessonSelector selector, LessonWriter writer, LearningAccess access)
 {
-    private readonly ReflectorState _state = new();
-    private readonly RecentWording _wording = new();
+    // One tenant's runs must neither evict another's, nor change how they are masked and judged.
+    private readonly Dictionary<string, (ReflectorState State, RecentWording Wording)> _tenants = [];
+
+    private IEnumerable<ReflectorState> States => _tenants.Values.Select(tenant => tenant.State);
 
     /// <summary>Adds a run. If it has a failed call, returns a function that saves the facts that it confirms, and returns the failures to do so.</summary>
     public Func<Task<List<Refusal>>>? Observe(RunRecorded recorded)
@@ -22,8 +24,9 @@ internal sealed class FailureReflector(LessonSelector selector, LessonWriter wri
             return null;
         }
 
-        var run = command.Steps.All(step => step.Ok) ? null : RunMasker.Mask(command, tool => access.IsOutside(tool, command), _wording.CreateFilter());
-        _wording.Add(command);
+        var (state, wording) = GetTenant(command.Scope.Tenant);
+        var run = command.Steps.All(step => step.Ok) ? null : RunMasker.Mask(command, tool => access.IsOutside(tool, command), wording.CreateFilter());
+        wording.Add(command);
         if (run is not { Failures.Count: > 0 })
         {
             return null;
@@ -35,7 +38,7 @@ internal sealed class FailureReflector(LessonSelector selector, LessonWriter wri
         {
             Signatures = command.Adapter?.Signatures,
         };
-        var facts = _state.Add(recent);
+        var facts = state.Add(recent);
         return () => SaveFactsAsync(recent, facts);
     }
 
@@ -44,17 +47,17 @@ internal sealed class FailureReflector(LessonSelector selector, LessonWriter wri
     {
         if (run.Verdict is { } verdict)
         {
-            _state.Rate(run.Locator, verdict.IsAccepted ? 1 : 0);
+            States.ToList().ForEach(state => state.Rate(run.Locator, verdict.IsAccepted ? 1 : 0));
         }
     }
 
     /// <summary>Forgets a run.</summary>
-    public void Remove(string runId) => _state.Remove(runId);
+    public void Remove(string runId) => States.ToList().ForEach(state => state.Remove(runId));
 
     /// <summary>Returns a request about the new failures in some runs, or null if there are none.</summary>
     public async Task<ModelRequest?> PlanAsync(Func<RecentRun, bool> isEligible)
     {
-        if (_state.SelectBatch(isEligible) is not [var first, ..] runs)
+        if (States.Select(state => state.SelectBatch(isEligible)).FirstOrDefault(found => found.Count > 0) is not [var first, ..] runs)
         {
             return null;
         }
@@ -68,7 +71,8 @@ internal sealed class FailureReflector(LessonSelector selector, LessonWriter wri
             {
                 Stage = lesson.Stage.Kind,
             });
-        var batch = new ReflectionBatch(runs.ConvertAll(recent => recent.Run), [.. lessons]) { Earlier = _state.GetRuns(first.Topic), Checks = _state.Checks };
+        var own = GetTenant(first.Scope.Tenant).State;
+        var batch = new ReflectionBatch(runs.ConvertAll(recent => recent.Run), [.. lessons]) { Earlier = own.GetRuns(first.Topic), Checks = own.Checks };
         var playbook = new PlaybookKey(first.Topic.TaskType, first.Topic.Audience);
         return new ModelRequest(first.Topic, playbook, batch.ToPrompt(), ReflectionLimits.MaxAnswerTokens, answer => CompleteAsync(runs, batch, answer))
         {
@@ -77,10 +81,21 @@ internal sealed class FailureReflector(LessonSelector selector, LessonWriter wri
         };
     }
 
+    private (ReflectorState State, RecentWording Wording) GetTenant(string? tenant)
+    {
+        if (!_tenants.TryGetValue(tenant ?? "", out var known))
+        {
+            known = (new(), new());
+            _tenants.Add(tenant ?? "", known);
+        }
+
+        return known;
+    }
+
     private async Task<ReflectionEnded?> CompleteAsync(List<RecentRun> runs, ReflectionBatch batch, string answer)
     {
         var curated = LessonCurator.Review(batch, answer);
-        _state.Complete(runs, curated);
+        GetTenant(runs[0].Scope.Tenant).State.Complete(runs, curated);
         var commands =
             from lesson in curated.Lessons
             let source = runs.MaxBy(recent => recent.Run.Failures.Any(failure => failure.Call.Tool == lesson.Tool))!

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Google.Protobuf;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -10,7 +11,7 @@ namespace Hyperspace.Actors.Learning.Reflection;
 /// <summary>Counts reflection's tokens per UTC day, in a private record, so that a restart renews nothing. This type is not thread-safe.</summary>
 internal sealed class ReflectionBudget(RecordExchange records, long maxTokens)
 {
-    private const string Slot = "reflection-usage";
+    private string Slot { get; init; } = "reflection-usage";
 
     /// <summary>The announcement for the peer's first reflection, or null after it.</summary>
     public string? FirstNotice =>
@@ -23,6 +24,9 @@ internal sealed class ReflectionBudget(RecordExchange records, long maxTokens)
     public string SpentNotice => $"Reflection pauses until midnight UTC, because it would exceed {Limit} tokens. The setting 'reflection-tokens' changes this.";
 
     private string Limit => maxTokens.ToString("N0", CultureInfo.InvariantCulture);
+
+    /// <summary>Returns a remote tenant's budget, or this one for null. A tenant reports its tokens itself, so it must not share them.</summary>
+    public ReflectionBudget For(string? tenant) => tenant is null ? this : new(records, maxTokens) { Slot = $"{Slot}/{RunKeys.HashToNumber(tenant):x}" };
 
     /// <summary>Returns the tokens that are left on a day.</summary>
     public long GetRemaining(DateTimeOffset at) => maxTokens - GetUsage(at).Tokens;

@@ -163,7 +163,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
             return _unreadable == key ? Nothing with { Notice = Announce(UnreadableNotice) } : Nothing;
         }
 
-        return await OpenAsync(request, begin.Scope.Audience).ConfigureAwait(false);
+        return await OpenAsync(request, begin.Scope).ConfigureAwait(false);
 
         bool MayRead(string? model, string? tokenId) => model == begin.Model && !UsesConfiguredModel(model, tokenId);
 
@@ -175,20 +175,21 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
             && !IsBusy(recent.Topic);
     }
 
-    private async Task<Reply<ReflectionBegun>> OpenAsync(ModelRequest request, Audience? lentTo)
+    private async Task<Reply<ReflectionBegun>> OpenAsync(ModelRequest request, ProjectScope? lentTo)
     {
+        var budget = _budget.For(lentTo?.Tenant);
         var open = new OpenRequest(Guid.NewGuid().ToString("N"), request, lentTo, TokenCounter.Count(request.Prompt), _time.GetUtcNow());
 
         // Feedback can use any number of tokens, so it leaves a tenth for lessons about errors.
         var reserve = request.Subject is PlaybookKey ? _options.MaxReflectionTokens / 10 : 0;
-        if (open.ReservedTokens > _budget.GetRemaining(open.BegunAt) - reserve)
+        if (open.ReservedTokens > budget.GetRemaining(open.BegunAt) - reserve)
         {
             _open.Add(open with { HasFailed = true });
-            return Nothing with { Notice = Announce(_budget.SpentNotice) };
+            return Nothing with { Notice = Announce(budget.SpentNotice) };
         }
 
-        var notice = _budget.FirstNotice;
-        if (await _budget.AddAsync(open.ReservedTokens, open.BegunAt).ConfigureAwait(false) is { } refusal)
+        var notice = budget.FirstNotice;
+        if (await budget.AddAsync(open.ReservedTokens, open.BegunAt).ConfigureAwait(false) is { } refusal)
         {
             return refusal;
         }
@@ -211,13 +212,13 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     private async Task<Reply<ReflectionEnded>> EndAsync(ReflectionCommands.End end)
     {
         var open = _open.Find(open => open.Id == end.Id && !open.HasFailed);
-        if (open is null || (open.LentTo ?? end.Scope.Audience) != end.Scope.Audience || !end.Scope.Allows(open.Request.Playbook.TaskType))
+        if (open is null || (open.LentTo ?? end.Scope).Audience != end.Scope.Audience || !end.Scope.Allows(open.Request.Playbook.TaskType))
         {
             return new Refusal(ErrorCodes.NotFound, "The reflection has ended or expired. Call learning.beginReflection for a new prompt.");
         }
 
         var tokens = end.Tokens is > 0 and var reported ? reported : open.PromptTokens + TokenCounter.Count(end.Answer ?? "");
-        if (await _budget.AddAsync((long)tokens - open.ReservedTokens, open.BegunAt).ConfigureAwait(false) is { } refusal)
+        if (await _budget.For(open.LentTo?.Tenant).AddAsync((long)tokens - open.ReservedTokens, open.BegunAt).ConfigureAwait(false) is { } refusal)
         {
             return refusal;
         }
@@ -305,8 +306,8 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         }
     }
 
-    /// <summary>A request that awaits its answer. The audience is that of the adapter's scope, or null for the configured model.</summary>
-    private sealed record OpenRequest(string Id, ModelRequest Request, Audience? LentTo, int PromptTokens, DateTimeOffset BegunAt)
+    /// <summary>A request that awaits its answer. The scope is the adapter's, or null for the configured model.</summary>
+    private sealed record OpenRequest(string Id, ModelRequest Request, ProjectScope? LentTo, int PromptTokens, DateTimeOffset BegunAt)
     {
         public bool HasFailed { get; init; }
 

@@ -32,7 +32,13 @@ public sealed class FeedbackExchange : IDisposable
         $"The feedback was not saved, because the run already has {RunLogLimits.MaxRaters} raters of this kind. Pass the 'rater' of earlier feedback to replace it."
     );
 
+    private static readonly Refusal TooMuchSealed = new(
+        ErrorCodes.RateLimited,
+        $"The feedback was not saved, because the token has sent over {RunLogLimits.MaxSealedBytesPerDay} bytes today for unknown runs. Check the run IDs."
+    );
+
     private readonly Lock _sealing = new();
+    private readonly Dictionary<string, (long Day, long Bytes)> _sealedByTenant = [];
     private readonly string _self;
     private readonly RunLog _log;
     private readonly RecordExchange _records;
@@ -170,16 +176,35 @@ public sealed class FeedbackExchange : IDisposable
         lock (_sealing)
         {
             var earlier = FindOwn(locator, audience)?.TryParse(SealedFeedback.Parser);
-            if (Verdict.Merge(RunKeys.Open(runId, earlier).Items, [feedback]) is not { } merged)
+
+            // Only the run's peer knows whose run it is, so one tenant's feedback must not replace another's.
+            var isOwn = RunKeys.Open(runId, earlier).Items.ToLookup(item => item.TaskTypes.ToHashSet().SetEquals(feedback.TaskTypes));
+            if (Verdict.Merge(isOwn[true], [feedback]) is not { } merged)
             {
                 return TooManyRaters;
             }
 
-            publishing = _records.PublishAsync(Sign(RunKeys.Seal(runId, new FeedbackList { Items = { merged } }), locator, audience));
+            var record = Sign(RunKeys.Seal(runId, new FeedbackList { Items = { merged, isOwn[false] } }), locator, audience);
+            if (scope.Tenant is { } tenant && !TryCount(tenant, record.Bytes.Length))
+            {
+                return TooMuchSealed;
+            }
+
+            publishing = _records.PublishAsync(record);
         }
 
         var published = await publishing.ConfigureAwait(false);
         return published.Refusal is { } refusal ? refusal : new FeedbackSaved(IsWaiting: true, audience);
+    }
+
+    // Every member stores sealed feedback, and a flood of it would evict other tenants' feedback.
+    private bool TryCount(string tenant, int bytes)
+    {
+        var today = _latestMs / TimeSpan.MillisecondsPerDay;
+        var (day, used) = _sealedByTenant.GetValueOrDefault(tenant);
+        var total = day == today ? used + bytes : bytes;
+        _sealedByTenant[tenant] = (today, total);
+        return total <= RunLogLimits.MaxSealedBytesPerDay;
     }
 
     private SignedEnvelope? FindOwn(string locator, Audience audience) => _records.FindOwn(SlotPrefix + locator, audience);

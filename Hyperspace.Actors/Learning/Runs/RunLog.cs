@@ -217,23 +217,33 @@ internal sealed class RunLog(string directory, TimeProvider time, Func<StoreOutb
         return changes;
     }
 
-    /// <summary>Deletes expired runs, and then the oldest ones while the log is too large. Returns whether it was too large.</summary>
+    /// <summary>Deletes expired runs, and then the largest task type's oldest while the log is too large. Returns whether it was too large.</summary>
     public async Task<bool> ExpireAsync()
     {
         const string UsedBytes = "SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
-        const string Oldest = "SELECT number, recorded_ms FROM runs ORDER BY number LIMIT $0";
+        const string Expired = "SELECT number FROM (SELECT number, recorded_ms FROM runs ORDER BY number LIMIT $0) WHERE recorded_ms < $1";
+
+        // One tenant's flood must not delete another's runs.
+        const string Excess = """
+            SELECT number FROM runs WHERE task_type =
+                (SELECT task_type FROM runs JOIN contents USING (number) GROUP BY task_type ORDER BY sum(length(bytes)) DESC LIMIT 1)
+            ORDER BY number LIMIT $0
+            """;
         var cutoff = NowMs - (long)RunLogLimits.RunLifetime.TotalMilliseconds;
         var wasFull = false;
-        for (var deleted = DeletionsPerCommit; deleted == DeletionsPerCommit; )
+        for (var deleted = 1; deleted > 0; )
         {
             deleted = await _database
                 .WriteAsync(file =>
                 {
-                    var isFull = (long)file.Scalar(UsedBytes)! > MaxBytes;
-                    var oldest = file.Query(Oldest, row => (Number: row.GetInt64(0), IsExpired: row.GetInt64(1) < cutoff), DeletionsPerCommit);
-                    var doomed = oldest.FindAll(run => isFull || run.IsExpired);
-                    wasFull |= doomed.Exists(run => !run.IsExpired);
-                    doomed.ForEach(run => Delete(file, run.Number));
+                    var doomed = file.Query(Expired, row => row.GetInt64(0), DeletionsPerCommit, cutoff);
+                    if (doomed.Count == 0 && (long)file.Scalar(UsedBytes)! > MaxBytes)
+                    {
+                        doomed = file.Query(Excess, row => row.GetInt64(0), DeletionsPerCommit);
+                        wasFull |= doomed.Count > 0;
+                    }
+
+                    doomed.ForEach(number => Delete(file, number));
                     return doomed.Count;
                 })
                 .ConfigureAwait(false);

@@ -3,11 +3,14 @@ namespace Hyperspace.Actors.Learning.Runs;
 /// <summary>Limits of the runs that stay on this peer, and of their feedback.</summary>
 public static class RunLogLimits
 {
-    /// <summary>The maximum size of all runs, in bytes. Beyond it, the oldest runs are deleted early, and <c>doctor</c> reports that.</summary>
+    /// <summary>The maximum size of all runs, in bytes. Beyond it, the largest task type loses its oldest runs, and <c>doctor</c> reports that.</summary>
     public const long MaxBytes = 2L * 1024 * 1024 * 1024;
 
     /// <summary>The maximum number of raters of one run.</summary>
     public const int MaxRaters = 16;
+
+    /// <summary>The maximum size of the feedback that one remote tenant seals per day for runs that this peer does not have, in bytes.</summary>
+    public const int MaxSealedBytesPerDay = 4 * 1024 * 1024;
 
     /// <summary>The number of days for which the holdout's counts and the changes of a playbook are kept.</summary>
     public const int HistoryDays = 90;

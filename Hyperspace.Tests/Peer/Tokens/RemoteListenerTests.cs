@@ -79,7 +79,7 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
         }
 
         Assert.Equal(
-            "agent.step agent.tools learning.beginReflection learning.endReflection state.begin state.end state.get tool.cancel tool.invoke",
+            "agent.step agent.tools learning.beginReflection learning.endReflection learning.feedback state.begin state.end state.get tool.cancel tool.invoke",
             string.Join(' ', reached.Order(StringComparer.Ordinal))
         );
         Assert.Contains(
@@ -104,6 +104,72 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
         Assert.Equal(["- Acme refunds in cents."], guidance.Instructions.Split('\n').Skip(1));
         Assert.Equal(ErrorCodes.OperationDenied, await tenant.FailAsync("agent.step", new { taskType = " Globex " }));
         Assert.Equal(ErrorCodes.OperationDenied, await tenant.FailAsync("learning.beginReflection", new { taskType = "globex" }));
+    }
+
+    [Theory]
+    [InlineData("recorded")]
+    [InlineData("waiting")]
+    public async Task Tenant_that_knows_a_run_id_of_another_cannot_change_its_feedback(string status)
+    {
+        var victim = await CreateTenantAsync($"victim-{status}");
+        var attacker = await CreateTenantAsync($"attacker-{status}");
+        var id = $"{Guid.NewGuid()}";
+        var record = new AgentStep(Run: new([], "Done.", id));
+        if (status == "recorded")
+        {
+            await victim.CallAsync(record);
+        }
+
+        Assert.Equal(status, (await victim.CallAsync(new LearningFeedback(id, JsonElement.Parse("true"), "Right."))).Status);
+        Assert.Equal("waiting", (await attacker.CallAsync(new LearningFeedback(id, JsonElement.Parse("false"), "Wrong."))).Status);
+        await attacker.CallAsync(new LearningFeedback(id, JsonElement.Parse("false"), "Wrong.", "reviewer"));
+        await victim.CallAsync(record);
+
+        var run = Assert.Single(await Owner.CallAsync(new RunsList(Id: id)));
+        Assert.Equal(($"victim-{status}", "Right."), (run.TaskType, Assert.Single(run.Feedback).Correction));
+    }
+
+    [Fact]
+    public async Task Tenant_can_neither_read_answer_nor_starve_the_reflection_of_another()
+    {
+        var victim = await CreateTenantAsync("bank");
+        var attacker = await CreateTenantAsync("thief");
+        static AgentStep Fail(string error) => new(Model: "m", Task: "Pay.", Run: new([new("pay", "{}", error, Ok: false), new("pay", """{"iban":1}""")]));
+        static Task<ReflectionRequest> BeginAsync(Tenant tenant) => tenant.CallAsync(new LearningBeginReflection(Model: "m"));
+        await victim.CallAsync(Fail("Missing parameter quokka."));
+        Assert.Null((await BeginAsync(attacker)).Id);
+        await attacker.CallAsync(Fail("Missing parameter iban."));
+
+        var own = await BeginAsync(attacker);
+        await attacker.CallAsync(new LearningEndReflection(own.Id!, """{"lessons":[]}""", int.MaxValue));
+        var other = await BeginAsync(victim);
+
+        Assert.DoesNotContain("quokka", own.Prompt);
+        Assert.Contains("quokka", other.Prompt);
+        Assert.Equal(ErrorCodes.NotFound, await attacker.FailAsync("learning.endReflection", new { id = other.Id, answer = "{}" }));
+    }
+
+    [Fact]
+    public async Task Tenant_cannot_flood_the_circle_with_feedback_on_unknown_runs()
+    {
+        var tenant = await CreateTenantAsync("flooder");
+        var correction = new string('語', 2048);
+        string? code = null;
+        for (var sent = 0; code is null && sent < 1000; sent++)
+        {
+            code = await tenant.FailAsync(
+                "learning.feedback",
+                new
+                {
+                    runId = $"{sent / 16:d32}",
+                    reward = 0,
+                    correction,
+                    rater = $"{sent}",
+                }
+            );
+        }
+
+        Assert.Equal(ErrorCodes.RateLimited, code);
     }
 
     [Fact]

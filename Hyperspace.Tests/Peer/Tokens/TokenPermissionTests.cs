@@ -94,7 +94,10 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
             }
         }
 
-        Assert.Equal("Models:v1 Agent:a2a Agent:agent-protocol Agent:mcp Agent:rpc Agent:ws Metrics:metrics Search:rpc Dashboard:ws Remote:rpc", string.Join(' ', open));
+        Assert.Equal(
+            "Models:v1 Agent:a2a Agent:agent-protocol Agent:mcp Agent:rpc Agent:ws Metrics:metrics Search:rpc Dashboard:ws Remote:rpc",
+            string.Join(' ', open)
+        );
     }
 
     [Fact]
