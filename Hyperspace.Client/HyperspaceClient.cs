@@ -63,7 +63,6 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
 {
     private const int MaxAttempts = 3;
     private const string SessionNotFound = "SESSION_NOT_FOUND";
-    private const string ToolFailedPrefix = "TOOL_FAILED: ";
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan DnsRefreshInterval = TimeSpan.FromMinutes(2);
@@ -156,18 +155,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
             result = await CallAsync(invoke, cancellationToken).ConfigureAwait(false);
         }
 
-        if (result.Ok)
-        {
-            return result;
-        }
-
-        var error = result.Error ?? "";
-        if (error.StartsWith(ToolFailedPrefix, StringComparison.Ordinal))
-        {
-            error = error[ToolFailedPrefix.Length..];
-        }
-
-        throw new HyperspaceException($"{error} {result.Content}".Trim(), "TOOL_FAILED");
+        return result.Ok ? result : throw new HyperspaceException(ToolErrors.Read(result), "TOOL_FAILED");
     }
 
     /// <summary>Offers a function as a tool until the returned offer is disposed. The function's parameters become the tool's parameters.</summary>

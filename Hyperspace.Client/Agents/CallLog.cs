@@ -76,7 +76,7 @@ internal sealed class CallLog
             try
             {
                 var result = await base.InvokeCoreAsync(arguments, cancellationToken).ConfigureAwait(false);
-                log.Add(call with { Output = ChatTranscript.ToText(result), Status = CallStatus.Ok }, call);
+                log.Add(ChatTranscript.WithOutput(call, result), call);
                 return result;
             }
             catch (Exception e)

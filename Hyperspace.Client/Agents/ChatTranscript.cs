@@ -59,6 +59,15 @@ internal static class ChatTranscript
         }
     }
 
+    /// <summary>Returns a call with the value that its function returned, without files.</summary>
+    public static ToolCall WithOutput(ToolCall call, object? result) =>
+        result switch
+        {
+            ErrorContent error => call with { Output = error.Message, Status = CallStatus.Failed },
+            IEnumerable<AIContent> parts => call with { Output = string.Join('\n', parts.OfType<TextContent>()), Status = CallStatus.Ok },
+            _ => call with { Output = ToText(result), Status = CallStatus.Ok },
+        };
+
     private static bool IsFromUser(ChatMessage message) =>
         message.Role == ChatRole.User && !message.Contents.Any(content => content is ToolApprovalResponseContent);
 
@@ -71,8 +80,9 @@ internal static class ChatTranscript
         }
 
         // A denial has no flag.
-        var output = ToText(result.Result);
+        var completed = WithOutput(call, result.Result);
+        var output = completed.Output!;
         var isDenied = output.StartsWith("Tool call invocation", StringComparison.Ordinal) && output.Contains("rejected", StringComparison.Ordinal);
-        return call with { Output = output, Status = isDenied ? CallStatus.Denied : CallStatus.Ok };
+        return isDenied ? completed with { Status = CallStatus.Denied } : completed;
     }
 }

@@ -8,6 +8,9 @@ namespace Hyperspace.Client.Agents;
 internal sealed class NetworkFunction(Tool tool, IHyperspaceApi api, PeerReporter peer) : AIFunction
 {
     private const int CallsPerFreeSession = 5000;
+
+    // Providers reject a whole request that contains a file of another type.
+    private static readonly string[] ReadableTypes = ["image/png", "image/jpeg", "image/gif", "image/webp", "application/pdf"];
     private readonly string _id = Guid.NewGuid().ToString("N");
     private long _calls;
 
@@ -38,7 +41,7 @@ internal sealed class NetworkFunction(Tool tool, IHyperspaceApi api, PeerReporte
         }
     }
 
-    private async Task<string> CallAsync(AgentUsage? usage, AIFunctionArguments arguments, CancellationToken cancellationToken)
+    private async Task<object> CallAsync(AgentUsage? usage, AIFunctionArguments arguments, CancellationToken cancellationToken)
     {
         var guidance = await peer.CallAsync(new AgentStep(Usage: usage)).ConfigureAwait(false);
         var session = guidance.SessionId ?? throw new HyperspaceException(string.Join(' ', guidance.Warnings), "SESSION_NOT_FOUND");
@@ -46,10 +49,17 @@ internal sealed class NetworkFunction(Tool tool, IHyperspaceApi api, PeerReporte
         var result = await api.CallAsync(new ToolInvoke(tool.Id, session, parameters, tool.Price), cancellationToken).ConfigureAwait(false);
         if (!result.Ok)
         {
-            throw new HyperspaceException(Label($"{result.Error} {result.Content}".Trim()), "TOOL_FAILED");
+            // By default, a model does not receive the message of an exception.
+            return new ErrorContent(Label(ToolErrors.Read(result)));
         }
 
-        return Label(result.Content);
+        var text = Label(result.Content);
+        var files = (
+            from file in ResultFile.FromBlocks(result.Blocks)
+            where file.Data is not null && ReadableTypes.Contains(file.MimeType)
+            select new DataContent(file.Data, file.MimeType!) { Name = file.Name }
+        ).ToList();
+        return files.Count == 0 ? text : (AIContent[])[new TextContent(text), .. files];
     }
 
     private string Label(string text) =>

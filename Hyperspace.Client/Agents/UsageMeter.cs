@@ -28,6 +28,7 @@ internal sealed class UsageMeter(MiddlewareOptions options)
     private decimal _microUnits;
     private decimal? _maxCost = options.Budget;
     private long? _maxTokens = options.MaxTokens;
+    private string? _sessionError;
 
     public string Id { get; } = Guid.NewGuid().ToString("N");
 
@@ -76,6 +77,12 @@ internal sealed class UsageMeter(MiddlewareOptions options)
     {
         lock (_gate)
         {
+            // Limits without a session mean that the peer rejected the session.
+            if (guidance.MaxTokens is not null || guidance.SessionId is not null)
+            {
+                _sessionError = guidance is { SessionId: null, Warnings: [var cause, ..] } ? cause : null;
+            }
+
             _maxCost = guidance.MaxCost ?? _maxCost;
             _maxTokens = guidance.MaxTokens ?? _maxTokens;
         }
@@ -101,7 +108,7 @@ internal sealed class UsageMeter(MiddlewareOptions options)
     }
 
     private HyperspaceException CreateError(string cause) =>
-        new($"{cause}. This model used {_tokens} tokens and {Cost ?? 0} USDC. Set a larger budget.", "BUDGET_EXCEEDED");
+        new(_sessionError ?? $"{cause}. This model used {_tokens} tokens and {Cost ?? 0} USDC. Set a larger budget.", "BUDGET_EXCEEDED");
 
     /// <summary>Returns the number of output tokens that the budget covers after the input, or null if no limit applies.</summary>
     private decimal? GetAffordableOutput(long input)

@@ -172,5 +172,8 @@ public sealed record LessonCheck(int Failed, int Accepted, long Checked, int Pee
 public sealed class RunIdAttribute() : RegularExpressionAttribute("^[A-Za-z0-9_-]{32,64}$")
 {
     /// <inheritdoc/>
+    public override bool IsValid(object? value) => value is not "" && base.IsValid(value);
+
+    /// <inheritdoc/>
     public override string FormatErrorMessage(string name) => "a run's ID of 32 to 64 letters, digits, hyphens or underscores, such as a UUID";
 }

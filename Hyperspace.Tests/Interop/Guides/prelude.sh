@@ -85,7 +85,8 @@ run_in_workerd() {
   echo "import './own-agent.mjs'; export { default } from './$1'" >entry.mjs
   node "$SOURCE/Hyperspace.Tests/Support/Interop/js/workerd/serve.mjs" entry.mjs 8787 &
   eventually prints 'It has shipped.' curl -fs -d 'Where is order 9?' http://127.0.0.1:8787
-  eventually prints 'Where is order 9' hyperspace runs list support --json
+  eventually prints 'Where is order 9' env -u HYPERSPACE_URL -u HYPERSPACE_TOKEN \
+    node -e 'new (require("@hyperspace/sdk").Hyperspace)().runs.list({ taskType: "support" }).then(console.log)'
 }
 
 export HOME=$WORK/First

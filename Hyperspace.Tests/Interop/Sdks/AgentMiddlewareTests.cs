@@ -146,6 +146,31 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
 
     [ThoroughTheory]
     [MemberData(nameof(Languages))]
+    public async Task Model_reads_a_circle_tools_error_once_and_receives_its_image(string language)
+    {
+        const string image = "AAECAwQFBgcICQoL";
+        var peers = await Network.StartCircleAsync(2);
+        await using var seller = new HyperspaceClient(new() { DataDirectory = peers[1].DataDirectory });
+        await using var offer = await seller.OfferAsync("track", "Shows an order on a map.", Track);
+        await Network.PollAsync(() => peers[0].CallAsync(new AgentTools()), tools => tools.Count == 1);
+
+        var report = await (CreateAgent(peers[0], "track 7") with { UsesCircleTools = true, TaskType = "support" }).RunAsync(language);
+
+        Assert.Equal(["Done after 2 calls."], report.Answers);
+        var results = _model.Requests.Last()["messages"]!.AsArray().Where(message => $"{message!["role"]}" == "tool").Select(message => $"{message}").ToList();
+        Assert.Equal(2, results[0].Split(SupportModel.Error).Length);
+        Assert.DoesNotContain("TOOL_FAILED", results[0]);
+        Assert.Contains(image, results[1]);
+        var run = Assert.Single(await peers[0].CallAsync(new RunsList()));
+        Assert.Equal([false, true], run.Calls.Select(call => call.Ok));
+        Assert.DoesNotContain(image, run.Calls[1].Output);
+
+        static ResultFile Track(string order, string reason) =>
+            reason == "late" ? throw new HyperspaceException(SupportModel.Error) : new(Convert.FromBase64String(image), "image/png", $"{order}.png");
+    }
+
+    [ThoroughTheory]
+    [MemberData(nameof(Languages))]
     public async Task Agent_with_an_unresponsive_peer_warns_once_and_runs_until_its_tokens_are_spent(string language)
     {
         var peer = Network.Add("paused");

@@ -130,6 +130,15 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
     }
 
     [Fact]
+    public async Task Empty_run_id_is_rejected()
+    {
+        var tenant = await CreateTenantAsync("empty");
+
+        Assert.Equal("INVALID_PARAMS", await tenant.FailAsync("learning.feedback", new { runId = "", reward = 0 }));
+        Assert.Equal("INVALID_PARAMS", await tenant.FailAsync("agent.step", new { run = new { id = "", calls = Array.Empty<int>() } }));
+    }
+
+    [Fact]
     public async Task Tenant_can_neither_read_answer_nor_starve_the_reflection_of_another()
     {
         var victim = await CreateTenantAsync("bank");

@@ -53,6 +53,7 @@ class Meter:
         self._max_cost = None if budget is None else _to_amount(budget)
         self._max_tokens = max_tokens
         self._limits = {"budget": self._max_cost, "maxTokens": max_tokens, "sessionId": session_id}
+        self._session_error: Optional[str] = None
         self._tokens = 0
         self._micro_units = Decimal(0)
         self._reservations: Set[Reservation] = set()
@@ -77,6 +78,9 @@ class Meter:
             self._micro_units += self._get_micro_units(input_tokens + cache_write, output_tokens)
 
     def update(self, reply: Mapping[str, Any]) -> None:
+        # Limits without a session mean that the peer rejected the session.
+        if reply.get("maxTokens") is not None or reply.get("sessionId"):
+            self._session_error = None if reply.get("sessionId") else next(iter(reply["warnings"]), None)
         if reply.get("maxCost") is not None:
             self._max_cost = _to_amount(reply["maxCost"])
         if reply.get("maxTokens") is not None:
@@ -157,7 +161,7 @@ class Meter:
             return reservation
 
     def _create_error(self, cause: str) -> HAPError:
-        return HAPError("BUDGET_EXCEEDED", f"{cause}. This model used {self._tokens} tokens and {self._cost} USDC. Set a larger budget.")
+        return HAPError("BUDGET_EXCEEDED", self._session_error or f"{cause}. This model used {self._tokens} tokens and {self._cost} USDC. Set a larger budget.")
 
 
 def _to_amount(value: Amount) -> Decimal:

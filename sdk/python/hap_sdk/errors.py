@@ -58,5 +58,14 @@ class HAPError(Exception):
         return f"{self.code}: {self.advice}{where}"
 
 
+def read_tool_error(result: Mapping[str, Any]) -> str:
+    """Return a failed tool's error once. The result's content can repeat the error, which can be truncated."""
+    message: str = (result["error"] or "").removeprefix("TOOL_FAILED: ")
+    content: str = result["content"]
+    if content in message:
+        return message
+    return content if content.startswith(message.split("\n")[0]) else f"{message} {content}"
+
+
 class TaskError(Exception):
     """An error that a task handler or an offered function raises to send its message to the caller. Other exceptions are only logged."""

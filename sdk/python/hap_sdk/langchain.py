@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from base64 import b64encode
 from contextlib import contextmanager
 from dataclasses import asdict
 from typing import Any, Awaitable, Callable, Iterator
@@ -21,6 +22,7 @@ from ._middleware import Middleware, for_reflection
 from ._rpc import to_recordable
 from ._runs import ModelCall, Reply, RunInfo, Turn
 from .errors import HAPError
+from .files import File
 
 __all__ = ["HyperspaceMiddleware", "RunInfo"]
 
@@ -103,14 +105,20 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
         return response
 
     def _to_native(self, tool: api.Tool) -> BaseTool:
-        def call(**params: Any) -> str:
+        def call(**params: Any) -> str | list[dict[str, Any]]:
             try:
-                return self._runs.call_tool(tool, params)
+                text, files = self._runs.call_tool(tool, params)
             except HAPError as error:
                 raise ToolException(error.advice) from error
+            return [{"type": "text", "text": text}, *map(_to_block, files)] if files else text
 
         schema = {"properties": {}, **to_recordable(tool.input_schema)}
         return StructuredTool(name=tool.name, description=tool.description, args_schema=schema, func=call, handle_tool_error=True)
+
+
+def _to_block(file: File) -> dict[str, Any]:
+    block = {"type": "image", "base64": b64encode(file.data or b"").decode(), "mime_type": file.mime_type}
+    return block if str(file.mime_type).startswith("image/") else {**block, "type": "file", "extras": {"filename": file.name or "result.pdf"}}
 
 
 def _set_result(call: ToolCall, result: Any) -> Any:

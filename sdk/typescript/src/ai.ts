@@ -1,5 +1,6 @@
 import { type LanguageModelMiddleware, type ProviderMetadata, type ToolSet, dynamicTool, jsonSchema, wrapLanguageModel } from 'ai'
 import { type RequestedCall, type ToolCall, parseInput } from './calls.js'
+import type { ToolOutput } from './tool-output.js'
 import { Middleware, forReflection } from './middleware.js'
 import { type MiddlewareOptions, type ModelCall, type Reply, type RunInfo, type RunOptions, RunTracker, type Turn } from './runs.js'
 
@@ -24,6 +25,9 @@ const maxBufferedParts = 100_000
  * `providerOptions.hyperspace`, and finds its `RunInfo` in `providerMetadata.hyperspace`. The only error that it adds to a model call is BUDGET_EXCEEDED.
  */
 export class HyperspaceMiddleware extends Middleware<AgentResult> implements LanguageModelMiddleware {
+  // AI SDK 7 replaces the parts 'image-data' and 'file-data' of a tool's output with 'file'.
+  #hasFileParts = false
+
   constructor(options: MiddlewareOptions = {}) {
     super(new RunTracker(options))
   }
@@ -56,7 +60,11 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> implements Lan
       tools[tool.name] = dynamicTool({
         description: tool.description,
         inputSchema: jsonSchema(tool.inputSchema as object),
-        execute: (input, { abortSignal }) => this.runs.callTool(tool, input as Record<string, unknown>, abortSignal),
+        execute: async (input, { abortSignal }) => {
+          const output = await this.runs.callTool(tool, input as Record<string, unknown>, abortSignal)
+          return output.files.length > 0 ? output : output.text
+        },
+        toModelOutput: ({ output }) => toModelOutput(output as string | ToolOutput, this.#hasFileParts),
       })
     }
     return tools
@@ -96,6 +104,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> implements Lan
   }
 
   async #send<T>(model: Model, params: Request, send: (request: Request) => PromiseLike<T>): Promise<{ call: ModelCall; response: T }> {
+    this.#hasFileParts = model.specificationVersion >= 'v4'
     const call = await this.runs.beginCall(readTurn(model, params), [params.prompt, params.tools], params.maxOutputTokens, params.abortSignal)
     const request = { ...params, prompt: withInstructions(params.prompt, call.instructions) }
     if (call.maxOutput) request.maxOutputTokens = call.maxOutput
@@ -145,6 +154,15 @@ class Output implements Reply {
   #setUsage({ inputTokens, outputTokens }: Response['usage']): void {
     this.usage = { input: inputTokens.total, output: outputTokens.total, cacheWrite: inputTokens.cacheWrite }
   }
+}
+
+function toModelOutput(output: string | ToolOutput, hasFileParts: boolean) {
+  if (typeof output === 'string') return { type: 'text' as const, value: output }
+  const files = output.files.map(({ data, mediaType }) => {
+    if (hasFileParts) return { type: 'file' as const, data: { type: 'data' as const, data }, mediaType }
+    return { type: mediaType.startsWith('image/') ? ('image-data' as const) : ('file-data' as const), data, mediaType }
+  })
+  return { type: 'content' as const, value: [{ type: 'text' as const, text: output.text }, ...files] }
 }
 
 function readTurn(model: Model, { prompt, tools = [], providerOptions = {}, headers }: Request): Turn {

@@ -31,6 +31,13 @@ export class HyperspaceError extends Error {
   }
 }
 
+/** Returns a failed tool's error once. The result's content can repeat the error, which can be truncated. */
+export function readToolError({ error, content }: { error: string | null; content: string }): string {
+  const message = (error ?? '').replace(/^TOOL_FAILED: /, '')
+  if (message.includes(content)) return message
+  return content.startsWith(message.split('\n')[0]!) ? content : `${message} ${content}`
+}
+
 /** Creates the error for a failed tool result, whose text already starts with a code. */
 export function toolFailed(text: string, method: string, result: object): HyperspaceError {
   return new HyperspaceError('TOOL_FAILED', text.replace(/^TOOL_FAILED: /, '').trim(), { method, data: { ...result } })

@@ -25,7 +25,7 @@ import {
   methods,
 } from './api.js'
 import { Connection, newCallKey } from './connection.js'
-import { HyperspaceError, toolFailed } from './errors.js'
+import { HyperspaceError, readToolError, toolFailed } from './errors.js'
 import type { OfferOptions, OfferedTool, ToolFunction } from './offers.js'
 import { type ClientOptions, MicropaymentsClient, type PaymentChannel, channelOf } from './payments.js'
 import { type LiveSession, Sessions } from './sessions.js'
@@ -270,7 +270,7 @@ export class Hyperspace implements AsyncDisposable {
       await (this.#defaultSession = this.#beginDefaultSession())
       return this.call('tool.invoke', invoke, options)
     })
-    if (!result.ok) throw toolFailed(`${result.error} ${result.content}`, 'tool.invoke', result)
+    if (!result.ok) throw toolFailed(readToolError(result), 'tool.invoke', result)
     return result
   }
 

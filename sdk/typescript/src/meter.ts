@@ -52,6 +52,7 @@ export class Meter {
   #microUnits = 0
   #maxCost: number
   #maxTokens: number
+  #sessionError: string | undefined
 
   constructor(options: BudgetOptions) {
     const { budget, maxTokens, price, sessionId } = options
@@ -112,7 +113,9 @@ export class Meter {
     this.#microUnits += this.#getMicroUnits(input + cacheWrite, output)
   }
 
-  update({ maxCost, maxTokens }: AgentGuidance): void {
+  update({ maxCost, maxTokens, sessionId, warnings }: AgentGuidance): void {
+    // Limits without a session mean that the peer rejected the session.
+    if (typeof maxTokens === 'number' || sessionId) this.#sessionError = sessionId ? undefined : warnings[0]
     this.#maxCost = maxCost ?? this.#maxCost
     this.#maxTokens = maxTokens ?? this.#maxTokens
   }
@@ -170,6 +173,7 @@ export class Meter {
   }
 
   #createError(cause: string): HyperspaceError {
-    return new HyperspaceError('BUDGET_EXCEEDED', `${cause}. This model used ${this.#tokens} tokens and ${this.#cost} USDC. Set a larger budget.`)
+    const message = this.#sessionError ?? `${cause}. This model used ${this.#tokens} tokens and ${this.#cost} USDC. Set a larger budget.`
+    return new HyperspaceError('BUDGET_EXCEEDED', message)
   }
 }

@@ -8,7 +8,7 @@ import { HyperspaceMiddleware } from '../dist/esm/ai.js'
 const inputSchema = jsonSchema({ type: 'object', properties: {} })
 
 /** Returns an agent whose model calls the tool `find` a number of times, and then answers. */
-function createAgent(callCount = 0) {
+function createAgent(callCount = 0, guidance = {}) {
   const peer = { isUp: true, steps: [], runs: [], feedback: [], polls: 0, warnings: [] }
   const client = {
     agent: {
@@ -16,7 +16,8 @@ function createAgent(callCount = 0) {
         if (!peer.isUp) throw new Error('The peer is down.')
         peer[step.run ? 'runs' : 'steps'].push(step)
         const number = peer.steps.length
-        return { instructions: '', warnings: [], runId: step.run?.id, exposure: { lessons: [`lesson-${number}`], heldOut: number === 1, share: 0.1 / number } }
+        const exposure = { lessons: [`lesson-${number}`], heldOut: number === 1, share: 0.1 / number }
+        return { instructions: '', warnings: [], runId: step.run?.id, exposure, ...guidance }
       },
     },
     learning: {
@@ -103,4 +104,10 @@ test('the middleware uses no Node.js module', () => {
   for (const name of ['ai', 'calls', 'claude-agent', 'langchain', 'meter', 'middleware', 'openai-agents', 'runs']) {
     assert.doesNotMatch(readFileSync(new URL(`../dist/esm/${name}.js`, import.meta.url), 'utf8'), /'node:|(?<!\.)\b(process|Buffer)\.\w/)
   }
+})
+
+test('a session that the peer rejects is named as the cause', async () => {
+  const { hyperspace, run } = createAgent(0, { allowed: false, warnings: ['The session was not found.'], maxCost: 0, maxTokens: 0 })
+  await assert.rejects(run(), { code: 'BUDGET_EXCEEDED', message: /The session was not found/ })
+  await hyperspace.close()
 })

@@ -9,7 +9,7 @@ from typing import Any, Callable, List, Mapping, Optional, Sequence, Union
 from .. import api
 from .._arguments import Namespace
 from .._functions import FunctionServer, schema_of
-from ..errors import HAPError
+from ..errors import HAPError, read_tool_error
 from .calls import Caller
 from .io import Event, check_handler, run_handler, thread_runner
 
@@ -80,7 +80,7 @@ class ToolMixin(Namespace):
         send = self._caller.call if session_id else self._caller.call_in_default_session
         result: api.ToolResult = send("tool.invoke", invoke, api.ToolResult)
         if not result.ok:
-            raise HAPError("TOOL_FAILED", f"{result.error} {result.content}".removeprefix("TOOL_FAILED: ").strip(), data=result)
+            raise HAPError("TOOL_FAILED", read_tool_error(result), data=result)
         return result
 
     def offer(
