@@ -151,7 +151,7 @@ class Calls(WithAsyncClient):
             self.assertEqual("REFUSED", self.fails(self.client.node.info).code)
             self.assertEqual(1, len(self.peer.calls))
         with self.assertRaises(HAPError):
-            type(self.client)(url="http://example.org", token="t")
+            type(self.client)(url="ftp://example.org", token="t")
 
     def test_session_is_refreshed_after_successful_and_failed_calls(self) -> None:
         steps = [{"index": 0, "name": "p/t"}, {"index": 1, "name": "p/t"}]
