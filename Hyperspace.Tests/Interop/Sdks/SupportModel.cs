@@ -30,12 +30,13 @@ internal sealed partial class SupportModel
 
     public static string GetLesson(string tool) => $"{tool} takes a reason code, such as RC-DAMAGED or RC-LATE.";
 
-    /// <summary>Returns the text of each message or block of a role.</summary>
+    /// <summary>Returns the text of each message or block of a role, without Claude Code's own notes.</summary>
     public static List<string> GetTexts(JsonNode request, string role) =>
         [
             .. from message in request["messages"]!.AsArray().OfType<JsonNode>()
             where $"{message["role"]}" == role
             from block in message["content"] is JsonArray blocks ? blocks.Select(block => block!["text"]) : [message["content"]]
+            where !$"{block}".TrimStart().StartsWith("<system-reminder>", StringComparison.Ordinal)
             select $"{block}",
         ];
 
@@ -120,7 +121,7 @@ internal sealed partial class SupportModel
         var request = (await JsonNode.ParseAsync(http.Request.Body))!;
         var usesMessages = http.Request.Path.Value!.EndsWith("messages", StringComparison.Ordinal);
         request = usesMessages ? MessagesApi.ToChat(request) : request;
-        var task = GetTexts(request, "user").FindLast(text => !text.StartsWith("<system-reminder>", StringComparison.Ordinal))!;
+        var task = GetTexts(request, "user")[^1];
         var isReflection = request["tools"] is null or JsonArray { Count: 0 };
         (isReflection ? Reflections : Requests).Enqueue(request);
         var message = JsonSerializer.SerializeToNode(isReflection ? Reflect(task) : Act(request, task))!;

@@ -64,7 +64,7 @@ const adapters = {
   async 'ai-sdk-anthropic'() {
     const { createAnthropic } = await import('@ai-sdk/anthropic')
     const anthropic = { thinking: { type: 'enabled', budgetTokens: 1024 }, metadata: { userId: 'provider-user' } }
-    return createAiSdkAgent(createAnthropic({ baseURL: `${url}v1`, apiKey: 'none' })('claude-sonnet-4-5'), { anthropic })
+    return createAiSdkAgent(createAnthropic({ baseURL: new URL('v1', url).href, apiKey: 'none' })('claude-sonnet-4-5'), { anthropic })
   },
 
   async 'langchain-js'() {
