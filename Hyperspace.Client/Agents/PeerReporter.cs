@@ -19,6 +19,9 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
 
     public UsageMeter Meter { get; } = new(options);
 
+    /// <summary>Whether the last step failed.</summary>
+    public bool IsPeerDown { get; private set; }
+
     /// <summary>Calls a method with a short timeout. Unlike the other methods, it throws if the call fails.</summary>
     public async Task<TResult> CallAsync<TResult>(IRequest<TResult> request)
     {
@@ -39,6 +42,7 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
         try
         {
             var guidance = await CallAsync(step with { Usage = Meter.GetUsage() }).ConfigureAwait(false);
+            IsPeerDown = false;
             Meter.Update(guidance);
             foreach (var warning in guidance.Warnings)
             {
@@ -49,6 +53,7 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
         }
         catch (Exception e)
         {
+            IsPeerDown = true;
             Warn($"The agent continues without the peer. {e.Message}", PeerTopic);
             return null;
         }

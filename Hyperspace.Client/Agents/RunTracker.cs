@@ -171,8 +171,11 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         }
 
         await peer.FlushAsync().ConfigureAwait(false);
-        _reflection.Poll();
-        await peer.FlushAsync().ConfigureAwait(false);
+        if (!peer.IsPeerDown)
+        {
+            _reflection.Poll();
+            await peer.FlushAsync().ConfigureAwait(false);
+        }
     }
 
     // Some servers repeat call IDs in every conversation, so the conversation must match too.

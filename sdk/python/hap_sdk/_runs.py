@@ -123,6 +123,7 @@ class RunTracker:
         self._latest_turns: Dict[str, Turn] = {}
         self._due_models: Set[str] = set()
         self._is_reflecting = False
+        self._is_peer_down = False
         self._background: Set[Future[Any]] = set()
         self._overdue: Optional[Future[Any]] = None
         self._tool_ids: Dict[str, str] = {}
@@ -226,7 +227,8 @@ class RunTracker:
                     self._end(run)
                     self._suspend(run)
         wait(self._background.copy())
-        self._reflect_soon(list(self._latest_turns))
+        if not self._is_peer_down:
+            self._reflect_soon(list(self._latest_turns))
         wait(self._background.copy())
 
     def end_suspended(self, should_end: Callable[[Run, float], bool] = lambda _run, _since: True) -> None:
@@ -396,8 +398,10 @@ class RunTracker:
         try:
             reply = self._call("agent.step", {**params, "usage": self._meter.usage})
         except HAPError as error:
+            self._is_peer_down = True
             self.warn(f"The agent continues without the peer. {error}", "peer")
             return {}
+        self._is_peer_down = False
         self._meter.update(reply)
         for warning in reply.warnings:
             self.warn(warning)

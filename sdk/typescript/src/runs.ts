@@ -138,6 +138,7 @@ export class RunTracker {
   readonly #warned = new Set<string>()
   #ownClient: Hyperspace | undefined
   #isReflecting = false
+  #isPeerDown = false
   #overdueRequests = 0
   #freeCalls = 0
 
@@ -296,7 +297,7 @@ export class RunTracker {
       this.#suspend(run)
     }
     await Promise.all(this.#background)
-    this.#reflectSoon(this.#latestTurns.keys())
+    if (!this.#isPeerDown) this.#reflectSoon(this.#latestTurns.keys())
     await Promise.all(this.#background)
   }
 
@@ -413,10 +414,12 @@ export class RunTracker {
   async #step(params: AgentStepParams): Promise<AgentGuidance | undefined> {
     try {
       const reply = await this.#client.agent.step({ ...params, usage: this.meter.usage }, withTimeout())
+      this.#isPeerDown = false
       this.meter.update(reply)
       for (const warning of reply.warnings) this.warn(warning)
       return reply
     } catch (error) {
+      this.#isPeerDown = true
       this.warn(`The agent continues without the peer. ${error}`, 'peer')
       return undefined
     }
