@@ -6,7 +6,7 @@ public sealed record MiddlewareOptions
     /// <summary>The client of the peer, which the caller disposes. Defaults to a new client of the local peer.</summary>
     public IHyperspaceApi? Client { get; init; }
 
-    /// <summary>The kind of task that the agent does, such as "support". Feedback needs it. Without it, the agent receives only lessons about its tools.</summary>
+    /// <summary>The kind of task that the agent does, such as "support". Without it, there is no feedback, and only lessons about tools apply.</summary>
     public string TaskType { get; init; } = "general";
 
     /// <summary>The maximum cost of model calls and paid tools, in USDC.</summary>
