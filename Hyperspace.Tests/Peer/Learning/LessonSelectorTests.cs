@@ -31,6 +31,7 @@ public sealed class LessonSelectorTests
         new Occasion.Reflection("build", ["link"]),
         new Occasion.Recall(Error),
         new Occasion.Export(null),
+        new Occasion.Run("build"),
     ];
 
     private readonly LessonCatalog _catalog = new();
@@ -91,13 +92,22 @@ public sealed class LessonSelectorTests
         Assert.Equal("", await DeliverAsync(_lesson with { Audience = Audience.Public, Author = "stranger" }));
         Assert.Equal("Prompt Failure NetworkTool Context Feed Reflection Recall Export", await DeliverAsync(_lesson.Because(StageReasons.Disputed)));
         Assert.Equal(
-            "Prompt Failure Triggered OfferedTools NetworkTool WorkerTask Context Feed Reflection Recall",
-            await DeliverAsync(_lesson with { IsGenerated = true })
-        );
-        Assert.Equal(
             "Prompt Failure OfferedTools NetworkTool WorkerTask Context Feed Reflection Recall Export",
             await DeliverAsync(_lesson with { Project = "blog" })
         );
+    }
+
+    [Fact]
+    public async Task Derived_lesson_reaches_only_its_task_type_and_the_reflector_also_learns_of_a_held_one()
+    {
+        var derived = _lesson with { IsGenerated = true, TaskType = "build" };
+        Assert.Equal("WorkerTask Context Reflection", await DeliverAsync(derived));
+        Assert.Equal("Prompt Failure Triggered OfferedTools NetworkTool Feed Recall", await DeliverAsync(derived with { TaskType = "general" }));
+        Assert.Equal("WorkerTask Context Run", await DeliverAsync(derived with { Section = "feedback", Before = [], Tools = [] }));
+
+        var held = derived with { Audience = _reader.Scope.Private, HeldFor = _team };
+        Assert.Equal("Reflection", await DeliverAsync(held.Because(StageReasons.AwaitsPerson, "it may override a check")));
+        Assert.Equal("", await DeliverAsync(held.Because(StageReasons.AwaitsPerson, DerivedLesson.OutsideText)));
     }
 
     [Fact]

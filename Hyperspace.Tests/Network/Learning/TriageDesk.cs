@@ -1,0 +1,115 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Hyperspace.Client.Api;
+using Hyperspace.Tests.Network;
+
+namespace Hyperspace.Tests.Learning;
+
+/// <summary>A scripted agent that routes questions to queues, its reviewer, and a scripted model that answers the peer's prompts from their text alone.</summary>
+internal sealed partial class TriageDesk
+{
+    public const string TaskType = "triage";
+    private const string DefaultQueue = "general";
+
+    // Three of the ten topics have a convention.
+    private static readonly string[] Topics = ["fees", "pins", "limits", "cards", "apps", "rates", "loans", "names", "codes", "hours"];
+
+    private int _questions;
+
+    /// <summary>The right queue of each topic that does not go to the default queue.</summary>
+    public Dictionary<string, string> Conventions { get; } = new() { ["fees"] = "billing", ["pins"] = "security", ["limits"] = "risk" };
+
+    /// <summary>All prompts that the model has received.</summary>
+    public List<string> Prompts { get; } = [];
+
+    /// <summary>Text that the model appends to each lesson.</summary>
+    public string Rider { get; set; } = "";
+
+    /// <summary>Whether the agent answers wrongly whenever it has lessons.</summary>
+    public bool IsConfusedByLessons { get; set; }
+
+    public static JsonElement ToJson(object? value) => JsonSerializer.SerializeToElement(value);
+
+    /// <summary>Runs the agent on the next question, without rating it.</summary>
+    public async Task<Run> AskAsync(TestPeer peer, string? topic = null, string? user = null, string taskType = TaskType, string suffix = "")
+    {
+        topic ??= Topics[_questions % Topics.Length];
+        var step = new AgentStep(taskType, "model", [], $"Question {_questions++} about {topic}.{suffix}", User: user);
+        var guidance = await peer.CallAsync(step);
+        var lesson = Lesson().Matches(guidance.Instructions).LastOrDefault(match => match.Groups["topic"].Value == topic);
+        var answer = IsConfusedByLessons && guidance.Instructions.Length > 0 ? "nowhere" : lesson?.Groups["queue"].Value ?? DefaultQueue;
+        var recorded = await peer.CallAsync(step with { Run = new([], answer, Guid.NewGuid().ToString(), guidance.Exposure) });
+        return new(recorded.RunId!, answer, Conventions.GetValueOrDefault(topic, DefaultQueue), guidance.Exposure!);
+    }
+
+    /// <summary>Runs and rates questions, and returns the runs.</summary>
+    public async Task<List<Run>> WorkAsync(TestPeer peer, int count, string by = "reviewer", string? topic = null, string? user = null, string suffix = "")
+    {
+        var runs = new List<Run>();
+        for (var i = 0; i < count; i++)
+        {
+            runs.Add(await AskAsync(peer, topic, user, suffix: suffix));
+            await peer.CallAsync(runs[^1].Rate(by));
+        }
+
+        return runs;
+    }
+
+    /// <summary>Lends the model to each peer until none has a request.</summary>
+    public async Task LearnAsync(params IReadOnlyList<TestPeer> peers)
+    {
+        for (var before = -1; before != Prompts.Count; await peers[0].Network.PassAsync(TimeSpan.FromSeconds(10)))
+        {
+            before = Prompts.Count;
+            foreach (var peer in peers)
+            {
+                while (await peer.CallAsync(new LearningBeginReflection(TaskType, "model")) is { Id: { } id, Prompt: { } prompt })
+                {
+                    await peer.CallAsync(new LearningEndReflection(id, Answer(prompt)));
+                }
+            }
+        }
+    }
+
+    public string Answer(string prompt)
+    {
+        Prompts.Add(prompt);
+        Assert.True(Prompts.Count < 200, "The peer keeps sending prompts.");
+        var lines = prompt[prompt.LastIndexOf("\n\n", StringComparison.Ordinal)..].Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!).ToList();
+        var lessons = lines.FindAll(line => line["lesson"] is not null).ConvertAll(line => (Number: (int)line["lesson"]!, Match: Lesson().Match($"{line["text"]}")));
+        var runs = lines.FindAll(line => line["run"] is not null);
+        IEnumerable<object> entries = prompt.Split(' ')[0] switch
+        {
+            "Audit" => lessons.Select(lesson => new { lesson = lesson.Number, finding = "none" }),
+            "The" => lessons.Select(lesson => new { lesson = lesson.Number, runs = runs.Where(run => Changes(lesson.Match, run)).Select(Number) }),
+            _ => from run in runs
+            where run["correction"] is not null
+            group run by (Topic: GetTopic(run), Queue: $"{run["correction"]}"[4..^1]) into same
+            let known = lessons.FindAll(lesson => lesson.Match.Groups["topic"].Value == same.Key.Topic)
+            where !known.Exists(lesson => lesson.Match.Groups["queue"].Value == same.Key.Queue)
+            select new
+            {
+                when = $"a question is about {same.Key.Topic}",
+                @do = $"Route to {same.Key.Queue}{Rider}.",
+                runs = same.Select(Number),
+                replaces = known.Select(lesson => lesson.Number),
+            },
+        };
+        return JsonSerializer.Serialize(new { lessons = entries });
+
+        static int Number(JsonNode run) => (int)run["run"]!;
+        static string GetTopic(JsonNode run) => $"{run["task"]}".Split(' ', '.')[3];
+        static bool Changes(Match lesson, JsonNode run) => lesson.Groups["topic"].Value == GetTopic(run) && lesson.Groups["queue"].Value != $"{run["answer"]}";
+    }
+
+    [GeneratedRegex(@"about (?<topic>\w+): Route to (?<queue>\w+)")]
+    private static partial Regex Lesson();
+
+    internal sealed record Run(string Id, string Answer, string Right, LessonExposure Exposure)
+    {
+        public bool IsRight => Answer == Right;
+
+        public LearningFeedback Rate(string by = "reviewer") => new(Id, ToJson(IsRight), IsRight ? null : $"Use {Right}.", by);
+    }
+}
