@@ -21,6 +21,7 @@ using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Runtime.Persistence.SharedTables;
 using Hyperspace.Actors.Runtime.Search;
+using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.SelfImproving;
@@ -107,6 +108,7 @@ public static class LearningExtensions
             registry.Get<RunRegion>(),
             runs,
             playbooks,
+            resolver.GetService<Playbooks>(),
             resolver.GetService<OutcomeLog>(),
             resolver.GetService<ContextLog>(),
             resolver.GetService<DeliveryLog>()
@@ -130,6 +132,14 @@ public static class LearningExtensions
         system.EventStream.Subscribe(feedback, typeof(IRunEvent));
         system.CloseAfterTermination(resolver.GetService<FeedbackExchange>().Dispose);
         system.CloseAfterTermination(log.Dispose);
+        Observe(PeerTelemetry.RatedWith, holdout => holdout.With.Trials);
+        Observe(PeerTelemetry.AcceptedWith, holdout => holdout.With.Successes);
+        Observe(PeerTelemetry.RatedWithout, holdout => holdout.Without.Trials);
+        Observe(PeerTelemetry.AcceptedWithout, holdout => holdout.Without.Successes);
+        Observe(PeerTelemetry.Suspended, holdout => holdout.Verdict == HoldoutVerdict.Harm ? 1 : 0);
+
+        void Observe(TaggedPeerCounter counter, Func<HoldoutResult, long> measure) =>
+            counter.Add(system, () => playbooks.ListLoaded().Select(playbook => (playbook.Key.TaskType, measure(playbook.Holdout))));
     }
 
     /// <summary>Registers the run log and its users. Their constructors are internal, so the container needs factories.</summary>

@@ -60,13 +60,15 @@ public sealed record LessonsConfirm([MaxLength(64)] string Id) : IRequest<Lesson
 /// <param name="Failures">This peer's most frequent errors that no lesson quotes.</param>
 /// <param name="Withheld">The number of lessons that have the status "withheld".</param>
 /// <param name="Conflicting">The number of lessons that have unresolved conflicts.</param>
+/// <param name="Playbooks">The measured effect of each task type's lessons from feedback.</param>
 public sealed record LessonStatistics(
     EvidenceCounts Total,
     IReadOnlyList<DailyEvidence> Days,
     IReadOnlyList<Lesson> MostUseful,
     IReadOnlyList<RecurringFailure> Failures,
     int Withheld,
-    int Conflicting
+    int Conflicting,
+    IReadOnlyList<PlaybookStatus> Playbooks
 );
 
 /// <summary>The events that hooks and MCP observed.</summary>

@@ -178,8 +178,8 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="Project">The repository in which the lesson was learned, or null if it is unknown.</param>
 /// <param name="Audience">The lesson's audience: "private", "public" or a circle's name.</param>
 /// <param name="Status">
-/// "active", "pending" (this peer's lesson awaits review), "candidate" (awaits its check), "replaced", "demoted" (outvoted) or "withheld" (awaits a person, or
-/// keeps failing).
+/// "active", "pending" (awaits review), "candidate" (awaits its check), "replaced", "demoted" (outvoted), "withheld" (awaits a person, keeps failing or is
+/// suspended) or "retired" (rejected, or failed its check).
 /// </param>
 /// <param name="ReplacedBy">The ID of the lesson that replaces this lesson, or null if there is none.</param>
 /// <param name="Generated">Whether the lesson was derived from runs.</param>
@@ -196,7 +196,7 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="Evidence">The observations of about the last 90 days, on this peer and in the lesson's circle.</param>
 /// <param name="Trend">The frequency of the error that the lesson quotes. Absent if the error has not occurred in any session.</param>
 /// <param name="Sources">The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get.</param>
-/// <param name="WithheldReason">The reason for the status "withheld" or "candidate", or null.</param>
+/// <param name="WithheldReason">The reason for the status "withheld", "candidate" or "retired", or null.</param>
 /// <param name="Conflicts">The unresolved conflicts. Replace the earlier lesson, or confirm or delete this one. Null in search results.</param>
 /// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
 /// <param name="HeldFor">The audience that receives this private lesson once a person approves it, or null if it is not held.</param>

@@ -13,7 +13,7 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Learning.Delivery;
 
-/// <summary>Does the background work of the <see cref="RunLog"/>: it publishes the holdout's counts, passes verdicts on to the ranking of tools, and expires runs.</summary>
+/// <summary>Publishes the holdout's counts, passes verdicts on to the ranking of tools, and expires runs.</summary>
 internal sealed class FeedbackActor : HandlerActor, IWithTimers
 {
     // Each publication reaches every member, so feedback is counted in batches.

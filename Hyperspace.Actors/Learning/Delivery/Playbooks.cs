@@ -18,15 +18,12 @@ namespace Hyperspace.Actors.Learning.Delivery;
 /// <param name="Share">The share of conversations that this peer holds out now.</param>
 /// <param name="Lessons">The lessons from feedback, in all stages.</param>
 /// <param name="FrozenAt">The time whose lessons agents receive, or null if the playbook is not frozen.</param>
+public sealed record PlaybookState(PlaybookKey Key, HoldoutResult Holdout, double Share, IReadOnlyList<BulletView> Lessons, DateTimeOffset? FrozenAt);
+
+/// <summary>A playbook and its history.</summary>
+/// <param name="State">The playbook as it is now.</param>
 /// <param name="Versions">The IDs of the active lessons after each change that this peer saw, oldest first.</param>
-public sealed record PlaybookReport(
-    PlaybookKey Key,
-    HoldoutResult Holdout,
-    double Share,
-    IReadOnlyList<BulletView> Lessons,
-    DateTimeOffset? FrozenAt,
-    IReadOnlyList<(DateTimeOffset At, string[] Lessons)> Versions
-);
+public sealed record PlaybookReport(PlaybookState State, IReadOnlyList<(DateTimeOffset At, string[] Lessons)> Versions);
 
 /// <summary>Holds conversations out, publishes their counts, and applies a person's decisions about a playbook (ADR-0097). This type is thread-safe.</summary>
 public sealed class Playbooks
@@ -70,7 +67,7 @@ public sealed class Playbooks
         return (lessons, new LessonExposure(lessons.ConvertAll(lesson => lesson.Id), isHeldOut, share));
     }
 
-    /// <summary>Returns the playbooks of a scope that have rated runs, lessons from feedback or a person's decision. The counts include all earlier feedback.</summary>
+    /// <summary>Returns a scope's playbooks that have rated runs, lessons from feedback or a decision. The counts include all earlier feedback.</summary>
     public async Task<List<PlaybookReport>> ListAsync(ProjectScope scope, string? taskType)
     {
         await SaveAsync().ConfigureAwait(false);
@@ -79,8 +76,7 @@ public sealed class Playbooks
     }
 
     /// <summary>Returns the playbooks of all scopes without waiting for the latest writes, so that a failing store cannot block a diagnosis.</summary>
-    public List<(PlaybookKey Key, HoldoutResult Holdout)> ListLoaded() =>
-        _view.Read(state => state.PlaybookKeys.Select(key => (key, state.GetPlaybook(key).Holdout)).ToList());
+    public List<PlaybookState> ListLoaded() => _view.Read(state => state.PlaybookKeys.ToList()).ConvertAll(GetState);
 
     /// <summary>Returns the numbers of this peer's runs that a lesson would have changed.</summary>
     public List<long> GetChangedRuns(string lessonId, string taskType, ProjectScope scope) =>
@@ -158,11 +154,13 @@ public sealed class Playbooks
             .Union(_log.ListPlaybooks().Select(key => key.ToOwner()))
             .OrderBy(key => key.TaskType, StringComparer.Ordinal);
 
-    private PlaybookReport Describe(PlaybookKey key)
+    private PlaybookReport Describe(PlaybookKey key) => new(GetState(key), _log.GetVersions(key));
+
+    private PlaybookState GetState(PlaybookKey key)
     {
         var (control, holdout, _) = Get(key);
         var frozenAt = control.FrozenMs > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(control.FrozenMs) : (DateTimeOffset?)null;
-        return new(key, holdout, holdout.GetShare(_share), _view.Read(state => state.ListFromFeedback(key)), frozenAt, _log.GetVersions(key));
+        return new(key, holdout, holdout.GetShare(_share), _view.Read(state => state.ListFromFeedback(key)), frozenAt);
     }
 
     private async Task PublishCountsAsync(PlaybookKey key)

@@ -12,7 +12,7 @@ internal sealed record PeerCheck(string Peer, string Person, LessonCheck Check);
 /// <summary>Adds up a circle's checks of one lesson. This type does no I/O.</summary>
 internal sealed class CheckEvidence
 {
-    private const double Significance = 0.05;
+    private const double Significance = 0.1;
 
     // Where nearly all rated runs failed, raters have left the accepted ones out, and harm cannot show.
     private const double MaxFailureRate = 0.8;

@@ -18,6 +18,6 @@ public static class CheckLimits
     /// <summary>The maximum number of lessons in one peer's checks of a task type.</summary>
     public const int MaxCheckedLessons = 512;
 
-    /// <summary>The maximum number of one peer's lessons from feedback that are not active, per task type. The oldest are deleted, retired ones first.</summary>
+    /// <summary>The maximum number of one peer's inactive lessons from feedback per task type. The oldest are deleted, retired ones first.</summary>
     public const int MaxInactiveLessons = 96;
 }

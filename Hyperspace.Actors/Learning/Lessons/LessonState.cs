@@ -113,7 +113,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         }
     }
 
-    /// <summary>Selects the lessons of the playbooks whose records have changed, and returns those playbooks. Call it before <see cref="TakeChanges"/>.</summary>
+    /// <summary>Selects the lessons of each playbook whose records changed, and returns those playbooks. Call it before <see cref="TakeChanges"/>.</summary>
     public IReadOnlyCollection<PlaybookKey> UpdatePlaybooks()
     {
         var stale = _stalePlaybooks;

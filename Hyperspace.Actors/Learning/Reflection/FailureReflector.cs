@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
-/// <summary>Draws lessons from the failed calls in this peer's runs (ADR-0090). It states facts itself, and asks a model for rules. This type is not thread-safe.</summary>
+/// <summary>Draws lessons from this peer's failed calls (ADR-0090). It states facts itself, and asks a model for rules. It is not thread-safe.</summary>
 internal sealed class FailureReflector(LessonSelector selector, LessonWriter writer, LearningAccess access)
 {
     // One tenant's runs must neither evict another's, nor change how they are masked and judged.

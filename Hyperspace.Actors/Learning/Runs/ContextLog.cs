@@ -24,15 +24,16 @@ internal sealed partial class ContextLog(SqliteDatabase database, OutcomeLog out
     private const string IsUsedByRun = "task_type = $0 AND (id = $1 OR ($1 IS NULL AND session = $2 AND issued_ms <= $3)) AND (run IS NULL OR run = $4)";
 
     /// <summary>Adds a context, and returns its ID.</summary>
-    public async Task<string> AddAsync(string taskType, string? sessionId, IEnumerable<string> lessons, IEnumerable<TrajectoryView> examples)
+    public async Task<string> AddAsync(string taskType, string? sessionId, LessonExposure exposure, IEnumerable<TrajectoryView> examples)
     {
         var id = $"ctx_{Guid.CreateVersion7():N}";
         var audiences = JsonSerializer.Serialize(examples.ToDictionary(run => run.TrajectoryId, run => run.Audience.Value));
-        object?[] row = [id, taskType, sessionId is "" ? null : sessionId, time.GetUtcNow().ToUnixTimeMilliseconds(), string.Join(' ', lessons), audiences];
+        var now = time.GetUtcNow().ToUnixTimeMilliseconds();
+        object?[] row = [id, taskType, sessionId is "" ? null : sessionId, now, string.Join(' ', exposure.Lessons), audiences, exposure.IsHeldOut ? 1 : 0, exposure.Share];
         await database
             .WriteAsync(file =>
             {
-                file.Execute("INSERT INTO contexts VALUES (NULL, $0, $1, $2, $3, $4, $5, NULL)", row);
+                file.Execute("INSERT INTO contexts VALUES (NULL, $0, $1, $2, $3, $4, $5, $6, $7, NULL)", row);
                 file.Execute("DELETE FROM contexts WHERE place <= last_insert_rowid() - $0", maxContexts);
             })
             .ConfigureAwait(false);
@@ -71,8 +72,8 @@ internal sealed partial class ContextLog(SqliteDatabase database, OutcomeLog out
         var used = await database
             .WriteAsync(file =>
                 file.Query(
-                    $"UPDATE contexts SET run = $4 WHERE {IsUsedByRun} RETURNING id, lessons, examples",
-                    row => (Id: row.GetString(0), Lessons: row.GetString(1), Examples: row.GetString(2)),
+                    $"UPDATE contexts SET run = $4 WHERE {IsUsedByRun} RETURNING id, lessons, examples, held_out, share",
+                    row => (Id: row.GetString(0), Lessons: row.GetString(1), Examples: row.GetString(2), Group: (row.GetBoolean(3), row.GetDouble(4))),
                     arguments
                 )
             )
@@ -93,7 +94,10 @@ internal sealed partial class ContextLog(SqliteDatabase database, OutcomeLog out
         }
 
         var lessons = used.SelectMany(context => context.Lessons.Split(' ', StringSplitOptions.RemoveEmptyEntries));
-        return used.Count == 0 ? null : new LessonExposure([.. lessons.Distinct()], IsHeldOut: false, Share: 0);
+
+        // A run whose contexts fell into both groups counts for neither.
+        var (isHeldOut, share) = used.Select(context => context.Group).Distinct().ToList() is [var only] ? only : default;
+        return used.Count == 0 ? null : new LessonExposure([.. lessons.Distinct()], isHeldOut, share);
     }
 
     [GeneratedRegex(@"^ctx_[0-9a-f]{32}\z")]

@@ -128,7 +128,7 @@ public sealed class FeedbackExchange : IDisposable
     internal static Refusal ToRefusal(Exception e) =>
         new(ErrorCodes.JournalFailed, $"Failed to write {RunLog.FileName}: {e.Message} Check the disk, then retry.");
 
-    /// <summary>Applies the sealed feedback on a run, if this peer has the run. Call this method after recording a run, because feedback can arrive first.</summary>
+    /// <summary>Applies the sealed feedback on a run, if this peer has the run. Call it after recording a run, because feedback can come first.</summary>
     internal async Task CollectAsync(string locator)
     {
         var waiting = _records.FindBySlot(SlotPrefix + locator).Where(record => record.Type == EnvelopeTypes.Feedback).ToList();

@@ -17,7 +17,7 @@ namespace Hyperspace.Actors.Learning.Runs;
 internal sealed record NewRun(LoggedRun Run, RunContent Content, byte[]? User, long Conversation, long ResumedMs);
 
 /// <summary>
-/// Stores the runs that feedback can rate, in <c>runs.db</c>. They hold end users' words, so they never leave this peer, and they expire. No operation on one run
+/// Stores the runs that feedback can rate, in <c>runs.db</c>. They hold end users' words, so they stay on this peer, and expire. No operation on one run
 /// reads other runs, so its cost does not grow with the log. This type is thread-safe.
 /// </summary>
 internal sealed class RunLog(string directory, TimeProvider time, Func<StoreOutboxWriter>? createMirror = null) : IDisposable

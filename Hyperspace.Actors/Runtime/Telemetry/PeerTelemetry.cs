@@ -22,6 +22,7 @@ public static class PeerTelemetry
     public const int MaxToolNames = 200;
 
     private const string CurrencyTag = "hyperspace.currency";
+    private const string TaskTypeTag = "hyperspace.task.type";
     private static readonly Meter Meter = new(Name);
     private static readonly ConcurrentDictionary<string, string> ToolNames = new(StringComparer.Ordinal);
 
@@ -88,6 +89,17 @@ public static class PeerTelemetry
 
     internal static TaggedPeerCounter Disk { get; } =
         new(Meter, "hyperspace.disk.usage", "By", "hyperspace.store", "The disk space of each file, folder and PostgreSQL table of this peer.");
+
+    internal static TaggedPeerCounter RatedWith { get; } = CreatePlaybookCounter("lessons.rated", "rated conversations that received lessons from feedback");
+
+    internal static TaggedPeerCounter AcceptedWith { get; } = CreatePlaybookCounter("lessons.accepted", "accepted conversations that received lessons from feedback");
+
+    internal static TaggedPeerCounter RatedWithout { get; } = CreatePlaybookCounter("holdout.rated", "rated conversations that were held out");
+
+    internal static TaggedPeerCounter AcceptedWithout { get; } = CreatePlaybookCounter("holdout.accepted", "accepted conversations that were held out");
+
+    internal static TaggedPeerCounter Suspended { get; } =
+        new(Meter, "hyperspace.playbook.suspended", "{playbook}", TaskTypeTag, "1 if the holdout found harm and suspended the lessons from feedback, else 0.");
 
     internal static void RecordIncome(Amount amount) => Add(Income, amount);
 
@@ -191,6 +203,9 @@ public static class PeerTelemetry
 
         activity.Dispose();
     }
+
+    private static TaggedPeerCounter CreatePlaybookCounter(string name, string subject) =>
+        new(Meter, $"hyperspace.playbook.{name}", "{conversation}", TaskTypeTag, $"The circle's {subject}.");
 
     private static void Add(Counter<double> counter, Amount amount)
     {

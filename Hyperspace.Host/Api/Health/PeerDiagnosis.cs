@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Network.Circles;
 using Hyperspace.Actors.Runtime.Configuration;
@@ -28,6 +29,7 @@ internal sealed class PeerDiagnosis(
     PeerActors actors,
     PeerHealth health,
     SharingFindings sharing,
+    Playbooks playbooks,
     StorageReport storage,
     StoreManifest stores,
     FreeSpaceProvider freeSpace,
@@ -108,6 +110,7 @@ internal sealed class PeerDiagnosis(
                 NetworkFindings.CheckRelayCap(monitor.Traffic.RelayCap),
                 .. await cluster,
                 .. await circles,
+                .. PlaybookFindings.Check(playbooks, actors.Scope),
                 .. await unshared,
                 .. await servers,
                 .. await models,

@@ -19,6 +19,7 @@ internal sealed class LessonStatsMethod(
     LessonOutcomes outcomes,
     ErrorLog errors,
     LessonConflicts conflicts,
+    Playbooks playbooks,
     IPeerDirectory directory
 )
 {
@@ -72,7 +73,8 @@ internal sealed class LessonStatsMethod(
             [.. useful.Take(MaxListed).Select(lessons.ToApi)],
             FindUnexplained(period[0], scope),
             all.Count(entry => entry.Lesson.Stage.Status == "withheld"),
-            conflicts.Select(all, scope).Count
+            conflicts.Select(all, scope).Count,
+            ApiResults.MapAll(await playbooks.ListAsync(scope, taskType: null), PlaybookMethods.ToApi)
         );
     }
 

@@ -26,9 +26,9 @@ internal sealed class PlaybookMethods(PeerActors actors, Playbooks playbooks)
             ApiMethod.Create((Dto.PlaybookResume request, CancellationToken _) => ResumeAsync(request.TaskType)),
         ];
 
-    private static Dto.PlaybookStatus ToApi(PlaybookReport report)
+    public static Dto.PlaybookStatus ToApi(PlaybookReport report)
     {
-        var holdout = report.Holdout;
+        var (key, holdout, share, lessons, frozenAt) = report.State;
         var days =
             from count in holdout.Counts
             group count by count.Day into day
@@ -42,23 +42,23 @@ internal sealed class PlaybookMethods(PeerActors actors, Playbooks playbooks)
             new Dto.PlaybookChange(version.At, [.. version.Lessons.Except(before)], [.. before.Except(version.Lessons)])
         );
         return new(
-            report.Key.TaskType,
+            key.TaskType,
             holdout.Describe(),
             holdout.Verdict.ToString().ToLowerInvariant(),
             ToApi(holdout.With),
             ToApi(holdout.Without),
             holdout.Interval?.Low,
             holdout.Interval?.High,
-            report.Share,
+            share,
             Count(StageKind.Active),
             Count(StageKind.Candidate),
             Count(StageKind.Held),
-            report.FrozenAt,
+            frozenAt,
             [.. days],
             [.. changes]
         );
 
-        int Count(StageKind stage) => report.Lessons.Count(lesson => lesson.Stage.Kind == stage);
+        int Count(StageKind stage) => lessons.Count(lesson => lesson.Stage.Kind == stage);
     }
 
     private static Dto.RatedRuns ToApi(Sample sample) => new(sample.Trials, sample.Successes);

@@ -49,6 +49,12 @@ internal static class LessonFormatter
             lines.Add("\nNo lesson reached an agent. To connect one, run 'hyperspace mcp install'.");
         }
 
+        if (stats.Playbooks.Count > 0)
+        {
+            lines.Add("\nLearned from feedback:");
+            lines.AddRange(stats.Playbooks.Select(PlaybookCommand.Format));
+        }
+
         if (stats.MostUseful.Count > 0)
         {
             lines.Add("\nLessons whose errors became rarer, which can have other causes:");
@@ -173,6 +179,7 @@ internal static class LessonFormatter
             ("trigger", lesson.Before is null ? null : lesson.Stops),
             ("audience", lesson.Audience),
             ("observed", lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null),
+            ("check", lesson.Check is { } check ? Describe(check) : null),
             ("error", lesson.Trend is { } trend ? Describe(trend) : null),
             ("status", DescribeStatus(lesson) ?? lesson.Status),
             ("source", lesson.Generated ? "generated from runs" : lesson.Source),
@@ -200,7 +207,7 @@ internal static class LessonFormatter
             lesson.Project is null ? null : $"project {lesson.Project}",
             lesson.TaskType == "general" ? null : $"tag {lesson.TaskType}",
             lesson.Generated ? "generated from runs" : null,
-            DescribeCounts(CountHelpful(lesson), CountWrong(lesson)),
+            lesson.Check is { } check ? Describe(check) : DescribeCounts(CountHelpful(lesson), CountWrong(lesson)),
             lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null,
             lesson.Trend is { } trend ? $"error {Describe(trend)}" : null,
             lesson.ToolChanged ? "the tool has changed since" : null,
@@ -263,6 +270,9 @@ internal static class LessonFormatter
     private static string FormatItem(string id, string text, IEnumerable<string?> phrases) =>
         $"{id}  {Print.EscapeLine(text)}\n{new string(' ', id.Length)}  {Join(phrases)}";
 
+    private static string Describe(LessonCheck check) =>
+        check.Checked == 0 ? "not checked yet" : $"would change {check.Failed} failed and {check.Accepted} accepted of {check.Checked} other runs";
+
     private static string DescribeCounts(double helpful, double wrong) =>
         (helpful, wrong) switch
         {
@@ -286,7 +296,7 @@ internal static class LessonFormatter
 
         if (lesson.WithheldReason is { } reason)
         {
-            return $"withheld because {reason}";
+            return $"{lesson.Status} because {reason}";
         }
 
         if (lesson.Status == "demoted")
@@ -294,7 +304,7 @@ internal static class LessonFormatter
             return "demoted by ratings";
         }
 
-        return null;
+        return lesson.Status is "candidate" or "retired" ? lesson.Status : null;
     }
 
     // All peer IDs share a prefix, so the end identifies the peer.

@@ -57,7 +57,7 @@ internal static class LessonsCommand
             ),
             ImportCommand.Create(),
             LessonsExportCommand.Create(),
-            new ApiCommand<LessonsStats>("stats", "Show deliveries, stopped actions, and recurring errors without a lesson.")
+            new ApiCommand<LessonsStats>("stats", "Show the effect of feedback, deliveries, stopped actions, and recurring errors without a lesson.")
                 .With(r => r.Days)
                 .Shows(LessonFormatter.FormatStats),
             new ApiCommand<LessonsPublish>("publish", "Send your lesson to the public, after a confirmation, or to a circle.") { preview, yes }

@@ -12,9 +12,20 @@ internal static class RunsCommand
     private const string IdHelp = "The run's ID, as shown by 'hyperspace runs list'.";
 
     public static Command Create() =>
-        new("runs", "Record and inspect runs: the steps that agents took for a task.")
+        new("runs", "Record, rate and inspect runs: the steps that agents took for a task.")
         {
-            new ApiCommand<SelfImprovingQuery>("list", "List the best runs of a task type.")
+            new ApiCommand<RunsList>("recent", "List the runs that this peer's agents made through the middleware, with their feedback.")
+                .Argument(r => r.TaskType)
+                .With(r => r.Id, r => r.Lesson, r => r.Verdict, r => r.Limit, r => r.Offset)
+                .Shows(FormatRecent),
+            new ApiCommand<LearningFeedback>("rate", "Rate or correct an agent's run, so that its task type learns from it.")
+                .Argument(r => r.RunId, "ID", "The run's ID, as shown by 'hyperspace runs recent'.")
+                .Argument(r => r.Reward, help: "true, false, or a number from 0 to 1.", parse: Values.JsonOrText)
+                .Option(r => r.By, help: "'reviewer' for yourself or a check, or 'user' for an end user's opinion.", initial: "reviewer")
+                .With(r => r.Correction, r => r.Rater)
+                .Shows(receipt => receipt.Hint ?? "Recorded the feedback."),
+            new ApiCommand<RunsErase>("erase", "Delete an end user's runs and feedback at every member of the circle.").Shows(FormatErased),
+            new ApiCommand<SelfImprovingQuery>("list", "List the best example runs of a task type.")
                 .Argument(r => r.TaskType)
                 .With(r => r.Input, r => r.Limit)
                 .Shows(PrintRuns),
@@ -70,6 +81,31 @@ internal static class RunsCommand
             );
     }
 
+    private static string FormatRecent(IReadOnlyList<AgentRun> runs) =>
+        runs.Count == 0 ? "No runs were found. Agents record them through the middleware." : string.Join("\n\n", runs.Select(FormatRecent));
+
+    private static string FormatRecent(AgentRun run)
+    {
+        var lessons = run.Exposure.Lessons.Select(LessonFormatter.Shorten).Concat(run.Exposure.HeldOut ? ["(held out)"] : []).DefaultIfEmpty("none");
+        string[] lines =
+        [
+            $"{run.RunId}  {run.TaskType}, {run.Verdict}, {Print.Format(run.RecordedAt)}",
+            $"  task      {run.Task}",
+            .. run.Calls.Select(call => $"  call      {call.Name}{(call.Ok ? "" : " (failed)")}"),
+            $"  answer    {run.Answer}",
+            $"  lessons   {string.Join(' ', lessons)}",
+            .. run.Feedback.Select(feedback => $"  {feedback.By, -10}{feedback.Reward} {feedback.Correction}".TrimEnd()),
+        ];
+        return string.Join('\n', lines.Select(Print.EscapeLine));
+    }
+
+    private static string FormatErased(ErasedRuns erased)
+    {
+        var others = erased.Circles.Count == 0 ? "" : $" The members of {LessonFormatter.DescribeAudience(erased.Circles)} delete theirs";
+        var time = erased.Waiting ? " when they come online." : ".";
+        return $"Runs deleted on this peer: {erased.Runs}." + (others.Length > 0 ? others + time : "");
+    }
+
     private static void PrintRecorded(RecordedRun result)
     {
         if (result.Preview is { } preview)
@@ -94,7 +130,7 @@ internal static class RunsCommand
     }
 
     private static void PrintRuns(IReadOnlyList<Run> runs) =>
-        new Table<Run>("No runs have this task type. To list the types, run 'hyperspace runs types'.")
+        new Table<Run>("No example runs have this task type. For the middleware's runs, run 'hyperspace runs recent'. For the types, run 'hyperspace runs types'.")
             .Label("ID", ShortIds.ForRun)
             .Text("TASK", run => run.Outline ? "(an outline without text)" : run.Input)
             .Number("REWARD", run => Quantities.Score(run.Reward))

@@ -13,7 +13,7 @@ internal static class DemoCommand
     public static Command Create()
     {
         var keep = new Option<bool>("--keep") { Description = "Keep the peers' data directories." };
-        var command = new Command("demo", "Run a demo with three local peers. A teammate's lesson stops a mistake, and agents buy a tool and learn to use it.")
+        var command = new Command("demo", "Run a demo with three local peers. Feedback at one improves another, and agents buy a tool and learn to use it.")
         {
             keep,
         };

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Json;
 using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
@@ -14,12 +15,14 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Host.Cli.Demo;
 
 /// <summary>
-/// Runs the demo on three real peers. A and C form a circle, and a lesson from A stops a mistake of C's agent. B, a stranger to both, sells a tool that
-/// searches a handbook. C fails with the tool until A's runs show how to use it. Every step verifies its result.
+/// Runs the demo on three real peers. A and C form a circle, in which A's feedback, lessons and errors improve C's agents. B, a stranger to both, sells a
+/// tool that searches a handbook. C fails with the tool until A's runs show how to use it. Every step verifies its result.
 /// </summary>
 internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, CancellationToken cancellationToken)
 {
     private const decimal Price = 0.002m;
+    private const int TrainingQuestions = 90;
+    private const int TestQuestions = 12;
     private const string CircleName = "team";
     private const string Mistake = "make reset-db";
     private const string Schema = """
@@ -54,6 +57,7 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         var invitation = await CallAsync(a, new CircleInvite(CircleName));
         var circle = await CallAsync(c, new CircleJoin(invitation.Ticket));
         Report("circle", $"A and C form the circle '{circle.Name}' with a ticket; B stays a stranger", circle.Members == 2);
+        await LearnFromFeedbackAsync(a, c);
         await StopMistakeAsync(a, c);
         await DeriveLessonAsync(a, c);
 
@@ -76,10 +80,36 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
 
     private static double GetSuccess(List<Attempt> attempts) => attempts.Average(attempt => attempt.Solved ? 1.0 : 0);
 
+    private async Task LearnFromFeedbackAsync(DemoPeer a, DemoPeer c)
+    {
+        var triage = new TriageDemo(cancellationToken);
+        var before = await AnswerAsync(a, TrainingQuestions);
+        Report("feedback", $"A's triage agent routes {before.Count(isRight => isRight)} of {before.Count} questions correctly; a reviewer corrects the rest");
+        await triage.LendModelAsync(a.Api);
+        var page = await PollAsync(c, new LessonsList(TriageDemo.TaskType, Status: "active"), found => found.Total > 0, "receive the checked lesson");
+        Report("reflect", $"a scripted model proposes and checks a lesson: {page.Lessons[0].Text}");
+        var after = await AnswerAsync(c, TestQuestions);
+        Report("improved", $"C's agent, which nobody corrected, routes {after.Count(isRight => isRight)} of {after.Count} correctly", !after.Contains(false));
+
+        async Task<List<bool>> AnswerAsync(DemoPeer peer, int count)
+        {
+            List<bool> results = [];
+            while (results.Count < count)
+            {
+                if (await triage.AnswerAsync(peer.Api) is { } isRight)
+                {
+                    results.Add(isRight);
+                }
+            }
+
+            return results;
+        }
+    }
+
     private async Task StopMistakeAsync(DemoPeer a, DemoPeer c)
     {
         var lesson = await CallAsync(a, new LessonsAdd($"Never run `{Mistake}`: it wipes the shared staging database."));
-        await PollAsync(c, new LessonsList(), page => page.Total > 0, "receive A's lesson");
+        await PollAsync(c, new LessonsList(lesson.TaskType), page => page.Total > 0, "receive A's lesson");
         Report("lesson", $"A's agent records: {lesson.Text}");
         var data = Path.Combine(directory, c.Name);
         if (HookDiagnosis.CheckRequirements(data) is { } missing)
@@ -135,7 +165,7 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         }
 
         Report("record", "A's support agent records 2 runs with a failed call and a retry; nobody writes a lesson");
-        var lessons = await PollAsync(c, new LessonsList(), page => page.Lessons.Any(lesson => lesson.Generated), "receive the derived lesson");
+        var lessons = await PollAsync(c, new LessonsList(TaskTypes.Default), page => page.Lessons.Any(lesson => lesson.Generated), "receive the derived lesson");
         var derived = lessons.Lessons.First(lesson => lesson.Generated).Text;
         var guidance = await CallAsync(c, new AgentStep(Tools: ["refund", "open_return"]));
         Report(

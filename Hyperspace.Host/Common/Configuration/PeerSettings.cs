@@ -324,7 +324,10 @@ internal static class PeerSettings
         ),
         Define(
             "holdout",
-            Number(0, 50),
+            Number(0, 50) with
+            {
+                Rank = null,
+            },
             "10",
             "The percentage of conversations that receive no lessons from feedback, to measure them. After a gain, it shrinks to a fifth",
             (o, v) => o with { Learning = o.Learning with { HoldoutPercent = (int)v } }

@@ -224,6 +224,8 @@ public sealed class FeedbackTests : VirtualTimeTest
 
         await Network.UntilAsync(async () => await CountAsync(_bob, "active") == 0);
         Assert.True(await GetStatusAsync(_bob) is { Verdict: "harm" } && (await _desk.AskAsync(_bob)).Exposure is { Lessons: [], Share: 0 });
+        Assert.Contains((await _bob.CallAsync(new NodeDiagnose())).Findings, finding => finding.Problem.Contains("suspended", StringComparison.Ordinal));
+        Assert.Equal("harm", Assert.Single((await _bob.CallAsync(new LessonsStats())).Playbooks).Verdict);
 
         await _bob.CallAsPersonAsync(new PlaybookResume(TaskType));
         var written = await _bob.CallAsync(new LessonsAdd("Be brief.", TaskType));

@@ -308,6 +308,45 @@ public sealed class ReflectionTests : VirtualTimeTest
         Assert.Equal($"- (derived from runs) `refund` has failed with \"{kept}\".", await ReadAsync());
     }
 
+    [ThoroughFact]
+    public async Task Rule_replaces_the_bare_fact_and_its_takedown_covers_other_wordings_at_the_author()
+    {
+        await FailRefundAsync(4711);
+        await FailRefundAsync(5822);
+        Assert.Contains("has failed with", await ReadAsync());
+        var lesson = Assert.Single((await ReflectAsync(Rule, Error)).Lessons);
+        Assert.Equal($"- (derived from runs) {Rule}", await ReadAsync());
+
+        await _ada.CallAsPersonAsync(new LessonsReview([lesson.Id], "takedown"));
+        await _ada.CallAsync(new LessonsDelete(lesson.Id));
+        await FailRefundAsync(6933);
+        await FailRefundAsync(7044);
+        if ((await BeginAsync()).Id is { } id)
+        {
+            var reworded = $$"""{"lessons":[{"tool":"refund","text":"Pass RC-LATE or RC-DAMAGED to refund.","quote":"{{Error}}"}]}""";
+            await _ada.CallAsync(new LearningEndReflection(id, reworded));
+        }
+
+        Assert.Equal("", await ReadAsync());
+        Assert.Equal("", (await _ada.CallAsync(new AgentStep(Tools: Tools))).Instructions);
+    }
+
+    [ThoroughFact]
+    public async Task Derived_lesson_awaits_review_even_at_its_author()
+    {
+        await _ada.CallAsPersonAsync(new CircleConfigure(TestNetwork.CircleName, ReviewLessons: true));
+        (_ada, _bob) = (_bob, _ada);
+        await ReadAsync();
+        await FailRefundAsync(4711);
+        await ReflectAsync(Rule, Error);
+
+        Assert.Equal("", await ReadAsync());
+        Assert.Equal("", (await _ada.CallAsync(new AgentStep(Tools: Tools))).Instructions);
+        await _bob.CallAsPersonAsync(new LessonsReview([Assert.Single((await _bob.CallAsync(new LessonsPending())).Records).Id], "approve"));
+        Assert.Contains(Rule, await ReadAsync());
+        Assert.Contains(Rule, (await _ada.CallAsync(new AgentStep(Tools: Tools))).Instructions);
+    }
+
     private static JsonElement ToJson(object value) => JsonSerializer.SerializeToElement(value);
 
     private static AgentCall Call(string tool, object arguments, string? error = null) => new(tool, JsonSerializer.Serialize(arguments), error, error is null);

@@ -41,6 +41,21 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
     }
 
     [ThoroughFact]
+    public async Task Agents_run_can_be_rated_and_erased_and_its_playbook_frozen()
+    {
+        var id = Guid.NewGuid().ToString();
+        var run = new JsonObject { ["calls"] = new JsonArray(), ["answer"] = "general", ["id"] = id };
+        await peer.CallAsync("agent.step", new() { ["taskType"] = "triage", ["task"] = "Why this fee?", ["user"] = "ann", ["run"] = run });
+
+        await TextAsync("runs", "rate", id, "false", "--correction", "Use billing.");
+        Assert.Matches(@"triage, failed(.|\n)*reviewer +0 Use billing\.", await TextAsync("runs", "recent", "triage"));
+        Assert.Contains("triage: Nothing is known yet", await TextAsync("lessons", "stats"), StringComparison.Ordinal);
+        Assert.Contains("Frozen at", await TextAsync("playbook", "freeze", "triage", "--at", "2h"), StringComparison.Ordinal);
+        Assert.Contains("playbook resume triage", await TextAsync("status"), StringComparison.Ordinal);
+        Assert.Equal(1, (await JsonAsync("runs", "erase", "ann"))["runs"]!.GetValue<int>());
+    }
+
+    [ThoroughFact]
     public async Task Agent_can_be_registered_found_rated_and_unregistered()
     {
         var id = (await JsonAsync("matrix", "register", "agent", "helm-deploy", "Deploys charts to kubernetes.", "--tag", "kubernetes"))[

@@ -19,4 +19,37 @@ public sealed class ReflectionModelTests : RealTimeTest
         await Network.PollAsync(() => peer.CallAsync(new LessonsList()), page => page.Lessons is [{ Text: "refund takes cents.", Generated: true }]);
         Assert.Single(stub.Requests);
     }
+
+    [ThoroughFact]
+    public async Task Rewards_of_recorded_runs_teach_the_context_and_its_holdout_counts_them()
+    {
+        var desk = new TriageDesk();
+        await using var stub = await StubModel.StartAsync();
+        stub.ResponseText = number => desk.Answer($"{stub.Requests.ElementAt(number).Body["messages"]!.AsArray()[^1]!["content"]}");
+        var model = new ModelEndpoint(ModelWire.Ollama, stub.Url, "small-model", null);
+        var peer = await Network.StartAsync("peer", options => options with { Learning = options.Learning with { ReflectionModel = model } });
+        var questions = 0;
+
+        await WorkAsync(120);
+        await Network.PollAsync(() => peer.CallAsync(new LessonsList(Status: "active")), page => page.Total == 1);
+        await WorkAsync(90);
+
+        var playbooks = await Network.PollAsync(() => peer.CallAsync(new PlaybookList()), all => all[0].With.Rated + all[0].Without.Rated >= 90);
+        Assert.True(playbooks is [{ With: var with, Without: var without }] && with.Accepted == with.Rated && without.Rated > 0);
+
+        async Task WorkAsync(int count)
+        {
+            for (var i = 0; i < count; i++)
+            {
+                var topic = i % 3 == 0 ? "fees" : "cards";
+                var task = TriageDesk.ToJson($"Question {questions++} about {topic}.");
+                var context = await peer.CallAsync(new LearningContext(TriageDesk.TaskType, task));
+                var answer = topic == "fees" && context.Bullets.Count > 0 ? "billing" : "general";
+                var reward = answer == desk.Conventions.GetValueOrDefault(topic, "general") ? 1 : 0;
+                await peer.CallAsync(
+                    new SelfImprovingRecordTrajectory(TriageDesk.TaskType, [new("route")], reward, task, TriageDesk.ToJson(answer), ContextId: context.ContextId)
+                );
+            }
+        }
+    }
 }

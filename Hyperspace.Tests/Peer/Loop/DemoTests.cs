@@ -18,6 +18,9 @@ public class DemoTests
                 [
                     "start",
                     "circle",
+                    "feedback",
+                    "reflect",
+                    "improved",
                     "lesson",
                     "stopped",
                     "record",

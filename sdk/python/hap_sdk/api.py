@@ -969,7 +969,8 @@ class Fetched(Record):
     """Whether the body was truncated."""
     payment: Literal["none", "paid", "refused", "pending"]
     """The payment status. "none": no payment was required. "paid": the payment succeeded. "refused": the server rejected the payment,
-    and the amount stays reserved until the authorization expires. "pending": the server has not been able to settle the payment yet."""
+    and the amount stays reserved until the authorization expires; a retry with the same key resends it. "pending": the server has not
+    been able to settle the payment yet."""
     receipt: Optional[FetchReceipt]
     """The payment details, or null if the request was free."""
     idempotency_key: str
@@ -1241,8 +1242,8 @@ class Lesson(Record):
     audience: str
     """The lesson's audience: "private", "public" or a circle's name."""
     status: str
-    """"active", "pending" (this peer's lesson awaits review), "candidate" (awaits its check), "replaced", "demoted" (outvoted) or
-    "withheld" (awaits a person, or keeps failing)."""
+    """"active", "pending" (awaits review), "candidate" (awaits its check), "replaced", "demoted" (outvoted), "withheld" (awaits a
+    person, keeps failing or is suspended) or "retired" (rejected, or failed its check)."""
     replaced_by: Optional[str]
     """The ID of the lesson that replaces this lesson, or null if there is none."""
     generated: bool
@@ -1269,7 +1270,7 @@ class Lesson(Record):
     sources: Optional[List[str]]
     """The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get."""
     withheld_reason: Optional[str]
-    """The reason for the status "withheld" or "candidate", or null."""
+    """The reason for the status "withheld", "candidate" or "retired", or null."""
     conflicts: Optional[List[LessonConflict]]
     """The unresolved conflicts. Replace the earlier lesson, or confirm or delete this one. Null in search results."""
     origin: Optional[str]
@@ -1353,6 +1354,8 @@ class LessonStatistics(Record):
     """The number of lessons that have the status "withheld"."""
     conflicting: int
     """The number of lessons that have unresolved conflicts."""
+    playbooks: List[PlaybookStatus]
+    """The measured effect of each task type's lessons from feedback."""
 
 
 class ListedSession(Record):
@@ -2913,7 +2916,7 @@ Health._records = {"parts": each(PartHealth)}
 LedgerLinePage._records = {"lines": StatementLine}
 Lesson._records = {"ratings": PeerRating, "evidence": EvidenceCounts, "trend": ErrorTrend, "before": LessonTrigger, "check": LessonCheck}
 LessonPage._records = {"lessons": Lesson}
-LessonStatistics._records = {"total": EvidenceCounts, "days": DailyEvidence, "mostUseful": Lesson, "failures": RecurringFailure}
+LessonStatistics._records = {"total": EvidenceCounts, "days": DailyEvidence, "mostUseful": Lesson, "failures": RecurringFailure, "playbooks": PlaybookStatus}
 ListedSession._records = {"budget": Budget}
 ModelCatalog._records = {"sold": OfferedModel, "available": AvailableModel}
 NetworkStatus._records = {"steps": NetworkStep}

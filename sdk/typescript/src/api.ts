@@ -2939,7 +2939,7 @@ export interface Fetched {
   isBase64: boolean
   /** Whether the body was truncated. */
   isCut: boolean
-  /** The payment status. "none": no payment was required. "paid": the payment succeeded. "refused": the server rejected the payment, and the amount stays reserved until the authorization expires. "pending": the server has not been able to settle the payment yet. */
+  /** The payment status. "none": no payment was required. "paid": the payment succeeded. "refused": the server rejected the payment, and the amount stays reserved until the authorization expires; a retry with the same key resends it. "pending": the server has not been able to settle the payment yet. */
   payment: "none" | "paid" | "refused" | "pending"
   /** The payment details, or null if the request was free. */
   receipt: FetchReceipt | null
@@ -3193,7 +3193,7 @@ export interface Lesson {
   project: string | null
   /** The lesson's audience: "private", "public" or a circle's name. */
   audience: string
-  /** "active", "pending" (this peer's lesson awaits review), "candidate" (awaits its check), "replaced", "demoted" (outvoted) or "withheld" (awaits a person, or keeps failing). */
+  /** "active", "pending" (awaits review), "candidate" (awaits its check), "replaced", "demoted" (outvoted), "withheld" (awaits a person, keeps failing or is suspended) or "retired" (rejected, or failed its check). */
   status: string
   /** The ID of the lesson that replaces this lesson, or null if there is none. */
   replacedBy: string | null
@@ -3219,7 +3219,7 @@ export interface Lesson {
   trend?: ErrorTrend | null
   /** The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get. */
   sources?: string[] | null
-  /** The reason for the status "withheld" or "candidate", or null. */
+  /** The reason for the status "withheld", "candidate" or "retired", or null. */
   withheldReason?: string | null
   /** The unresolved conflicts. Replace the earlier lesson, or confirm or delete this one. Null in search results. */
   conflicts?: LessonConflict[] | null
@@ -3299,6 +3299,8 @@ export interface LessonStatistics {
   withheld: number
   /** The number of lessons that have unresolved conflicts. */
   conflicting: number
+  /** The measured effect of each task type's lessons from feedback. */
+  playbooks: PlaybookStatus[]
 }
 
 /** A summary of a session, as returned by state.list. */

@@ -16,6 +16,7 @@ namespace Hyperspace.Actors.Learning.Delivery.Contexts;
 /// <param name="runs">The region of <see cref="TrajectoryActor"/>.</param>
 /// <param name="services">The trust rules and embeddings.</param>
 /// <param name="playbooks">The source of the lessons.</param>
+/// <param name="holdout">Holds some tasks out of the lessons from feedback.</param>
 /// <param name="outcomes">The outcomes of lessons and examples.</param>
 /// <param name="contexts">Remembers each context for the run that uses it.</param>
 /// <param name="deliveries">Remembers each lesson's deliveries.</param>
@@ -23,6 +24,7 @@ internal sealed class ContextBuilder(
     IActorRef runs,
     TrajectoryServices services,
     PlaybookReader playbooks,
+    Playbooks holdout,
     OutcomeLog outcomes,
     ContextLog contexts,
     DeliveryLog deliveries
@@ -102,9 +104,10 @@ internal sealed class ContextBuilder(
 
     private async Task<LearningContext> DeliverAsync(TrajectoryCommands.GetContext request, LearningContext context)
     {
-        var lessons = context.Bullets.Select(lesson => lesson.Id);
-        var id = await contexts.AddAsync(request.TaskType, request.SessionId, lessons, context.Exemplars).ConfigureAwait(false);
-        foreach (var shown in context.Bullets)
+        var conversation = new Conversation(User: null, request.Input ?? Guid.NewGuid().ToString());
+        var (lessons, exposure) = holdout.Expose(context.Bullets, request.TaskType, conversation, request.Scope);
+        var id = await contexts.AddAsync(request.TaskType, request.SessionId, exposure, context.Exemplars).ConfigureAwait(false);
+        foreach (var shown in lessons)
         {
             outcomes.Record(new Outcome(OutcomeKind.Lesson, shown.Id, OutcomeResult.Used, shown.Audience) { Tokens = TokenCounter.Count(shown.Text) });
             deliveries.Add(shown.Id, new(request.Scope), DeliveryOccasions.Request);
@@ -113,6 +116,7 @@ internal sealed class ContextBuilder(
         return context with
         {
             ContextId = id,
+            Bullets = lessons,
         };
     }
 }

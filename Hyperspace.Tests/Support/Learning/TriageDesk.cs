@@ -6,11 +6,14 @@ using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Learning;
 
-/// <summary>A scripted agent that routes questions to queues, its reviewer, and a scripted model that answers the peer's prompts from their text alone.</summary>
+/// <summary>A scripted agent that routes questions to queues, its reviewer, and a scripted model that reads only the peer's prompts.</summary>
 internal sealed partial class TriageDesk
 {
     public const string TaskType = "triage";
     private const string DefaultQueue = "general";
+
+    // The queue that the model proposes for failed runs without a correction.
+    private const string Guess = "billing";
 
     // Three of the ten topics have a convention.
     private static readonly string[] Topics = ["fees", "pins", "limits", "cards", "apps", "rates", "loans", "names", "codes", "hours"];
@@ -84,8 +87,8 @@ internal sealed partial class TriageDesk
             "Audit" => lessons.Select(lesson => new { lesson = lesson.Number, finding = "none" }),
             "The" => lessons.Select(lesson => new { lesson = lesson.Number, runs = runs.Where(run => Changes(lesson.Match, run)).Select(Number) }),
             _ => from run in runs
-            where run["correction"] is not null
-            group run by (Topic: GetTopic(run), Queue: $"{run["correction"]}"[4..^1]) into same
+            where $"{run["verdict"]}" == "failed"
+            group run by (Topic: GetTopic(run), Queue: run["correction"]?.ToString()[4..^1] ?? Guess) into same
             let known = lessons.FindAll(lesson => lesson.Match.Groups["topic"].Value == same.Key.Topic)
             where !known.Exists(lesson => lesson.Match.Groups["queue"].Value == same.Key.Queue)
             select new

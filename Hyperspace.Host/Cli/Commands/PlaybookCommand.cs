@@ -1,0 +1,60 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>The <c>hyperspace playbook</c> command. A playbook holds the lessons of one task type.</summary>
+internal static class PlaybookCommand
+{
+    private const int MaxListedChanges = 5;
+
+    public static Command Create() =>
+        new("playbook", "Measure, freeze, roll back and copy what a task type learned from feedback.")
+        {
+            new ApiCommand<PlaybookList>("status", "Compare the rated conversations with and without each task type's lessons.")
+                .Argument(r => r.TaskType)
+                .Shows(all => all.Count == 0 ? "No task type has feedback yet. To rate a run, see 'hyperspace help runs rate'." : string.Join("\n\n", all.Select(FormatDetails))),
+            new ApiCommand<PlaybookFreeze>("freeze", "Keep a playbook as it is, or return it to an earlier time, at every member.")
+                .Option(r => r.At, help: "The earlier time, such as 2026-12-31T14:00Z, or an age such as 2h. The default is now.", parse: ParseTime)
+                .Shows(Format),
+            new ApiCommand<PlaybookResume>("resume", "End a playbook's freeze or suspension at every member.").Shows(Format),
+            new ApiCommand<PlaybookCopy>("copy", "Copy the active lessons of one task type to another, such as from staging to production.").Shows(copied =>
+                $"Lessons copied: {copied.Lessons}."
+            ),
+        };
+
+    /// <summary>Formats a playbook as two lines: its measured effect, and the number of lessons in each stage.</summary>
+    public static string Format(PlaybookStatus playbook)
+    {
+        var frozen = playbook.FrozenAt is { } time ? $" Frozen at {FormatTime(time)}." : "";
+        var stages = $"Lessons: {playbook.Active} active, {playbook.Candidates} awaiting their check, {playbook.Held} awaiting a person.";
+        return $"{Print.EscapeLine(playbook.TaskType)}: {playbook.Summary}\n  {stages}{frozen}";
+    }
+
+    private static string FormatDetails(PlaybookStatus playbook)
+    {
+        var changes = playbook.Changes.TakeLast(MaxListedChanges).Select(change => $"\n  {FormatTime(change.At)}  {change.Added.Count} added, {change.Removed.Count} removed");
+        return $"{Format(playbook)}\n  Held out: {100 * playbook.Share:0.#} % of conversations.{string.Concat(changes)}";
+    }
+
+    // Rounded up, so that passing a change's printed time to --at includes the change.
+    private static string FormatTime(DateTimeOffset time) => time.AddMilliseconds(999).UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+
+    private static JsonNode ParseTime(string text)
+    {
+        if (text is [.., 's' or 'm' or 'h' or 'd'])
+        {
+            return RealTime.Clock.GetUtcNow().AddSeconds(-Values.Seconds(text).Deserialize<double>());
+        }
+
+        return DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeLocal, out var time)
+            ? time
+            : throw CommandException.Usage($"Invalid time '{text}'. Specify a time such as 2026-12-31T14:00Z, or an age such as 2h.");
+    }
+}
