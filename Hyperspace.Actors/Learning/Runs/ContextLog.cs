@@ -29,7 +29,17 @@ internal sealed partial class ContextLog(SqliteDatabase database, OutcomeLog out
         var id = $"ctx_{Guid.CreateVersion7():N}";
         var audiences = JsonSerializer.Serialize(examples.ToDictionary(run => run.TrajectoryId, run => run.Audience.Value));
         var now = time.GetUtcNow().ToUnixTimeMilliseconds();
-        object?[] row = [id, taskType, sessionId is "" ? null : sessionId, now, string.Join(' ', exposure.Lessons), audiences, exposure.IsHeldOut ? 1 : 0, exposure.Share];
+        object?[] row =
+        [
+            id,
+            taskType,
+            sessionId is "" ? null : sessionId,
+            now,
+            string.Join(' ', exposure.Lessons),
+            audiences,
+            exposure.IsHeldOut ? 1 : 0,
+            exposure.Share,
+        ];
         await database
             .WriteAsync(file =>
             {

@@ -92,7 +92,8 @@ public static class PeerTelemetry
 
     internal static TaggedPeerCounter RatedWith { get; } = CreatePlaybookCounter("lessons.rated", "rated conversations that received lessons from feedback");
 
-    internal static TaggedPeerCounter AcceptedWith { get; } = CreatePlaybookCounter("lessons.accepted", "accepted conversations that received lessons from feedback");
+    internal static TaggedPeerCounter AcceptedWith { get; } =
+        CreatePlaybookCounter("lessons.accepted", "accepted conversations that received lessons from feedback");
 
     internal static TaggedPeerCounter RatedWithout { get; } = CreatePlaybookCounter("holdout.rated", "rated conversations that were held out");
 

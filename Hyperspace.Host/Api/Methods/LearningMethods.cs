@@ -16,7 +16,14 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>selfImproving.*</c> and <c>learning.*</c> API methods.</summary>
-internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDirectory directory, LessonInventory inventory, RecallSearch search, FeedbackExchange feedback)
+internal sealed class LearningMethods(
+    PeerActors actors,
+    IPubSub gossip,
+    IPeerDirectory directory,
+    LessonInventory inventory,
+    RecallSearch search,
+    FeedbackExchange feedback
+)
 {
     // Allows five seconds each for the author and three neighbors, plus overhead.
     private static readonly TimeSpan GetTimeout = TimeSpan.FromSeconds(25);

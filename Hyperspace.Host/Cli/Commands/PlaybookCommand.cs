@@ -19,7 +19,11 @@ internal static class PlaybookCommand
         {
             new ApiCommand<PlaybookList>("status", "Compare the rated conversations with and without each task type's lessons.")
                 .Argument(r => r.TaskType)
-                .Shows(all => all.Count == 0 ? "No task type has feedback yet. To rate a run, see 'hyperspace help runs rate'." : string.Join("\n\n", all.Select(FormatDetails))),
+                .Shows(all =>
+                    all.Count == 0
+                        ? "No task type has feedback yet. To rate a run, see 'hyperspace help runs rate'."
+                        : string.Join("\n\n", all.Select(FormatDetails))
+                ),
             new ApiCommand<PlaybookFreeze>("freeze", "Keep a playbook as it is, or return it to an earlier time, at every member.")
                 .Option(r => r.At, help: "The earlier time, such as 2026-12-31T14:00Z, or an age such as 2h. The default is now.", parse: ParseTime)
                 .Shows(Format),
@@ -39,12 +43,15 @@ internal static class PlaybookCommand
 
     private static string FormatDetails(PlaybookStatus playbook)
     {
-        var changes = playbook.Changes.TakeLast(MaxListedChanges).Select(change => $"\n  {FormatTime(change.At)}  {change.Added.Count} added, {change.Removed.Count} removed");
+        var changes = playbook
+            .Changes.TakeLast(MaxListedChanges)
+            .Select(change => $"\n  {FormatTime(change.At)}  {change.Added.Count} added, {change.Removed.Count} removed");
         return $"{Format(playbook)}\n  Held out: {100 * playbook.Share:0.#} % of conversations.{string.Concat(changes)}";
     }
 
     // Rounded up, so that passing a change's printed time to --at includes the change.
-    private static string FormatTime(DateTimeOffset time) => time.AddMilliseconds(999).UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+    private static string FormatTime(DateTimeOffset time) =>
+        time.AddMilliseconds(999).UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 
     private static JsonNode ParseTime(string text)
     {

@@ -130,7 +130,9 @@ internal static class RunsCommand
     }
 
     private static void PrintRuns(IReadOnlyList<Run> runs) =>
-        new Table<Run>("No example runs have this task type. For the middleware's runs, run 'hyperspace runs recent'. For the types, run 'hyperspace runs types'.")
+        new Table<Run>(
+            "No example runs have this task type. For the middleware's runs, run 'hyperspace runs recent'. For the types, run 'hyperspace runs types'."
+        )
             .Label("ID", ShortIds.ForRun)
             .Text("TASK", run => run.Outline ? "(an outline without text)" : run.Input)
             .Number("REWARD", run => Quantities.Score(run.Reward))

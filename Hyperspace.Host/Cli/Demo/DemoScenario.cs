@@ -165,7 +165,12 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         }
 
         Report("record", "A's support agent records 2 runs with a failed call and a retry; nobody writes a lesson");
-        var lessons = await PollAsync(c, new LessonsList(TaskTypes.Default), page => page.Lessons.Any(lesson => lesson.Generated), "receive the derived lesson");
+        var lessons = await PollAsync(
+            c,
+            new LessonsList(TaskTypes.Default),
+            page => page.Lessons.Any(lesson => lesson.Generated),
+            "receive the derived lesson"
+        );
         var derived = lessons.Lessons.First(lesson => lesson.Generated).Text;
         var guidance = await CallAsync(c, new AgentStep(Tools: ["refund", "open_return"]));
         Report(

@@ -52,10 +52,20 @@ internal sealed class TriageDemo(CancellationToken cancellationToken)
             from run in runs
             where run["correction"] is not null && !lessons.Exists(lesson => Changes(lesson, run))
             group (int)run["run"]! by (Topic: GetTopic(run), Correction: $"{run["correction"]}") into same
-            select new { when = $"a question is about {same.Key.Topic}", @do = same.Key.Correction, runs = same };
+            select new
+            {
+                when = $"a question is about {same.Key.Topic}",
+                @do = same.Key.Correction,
+                runs = same,
+            };
         var judgements =
             from lesson in lessons
-            select new { lesson = (int)lesson["lesson"]!, finding = "none", runs = runs.Where(run => Changes(lesson, run)).Select(run => (int)run["run"]!) };
+            select new
+            {
+                lesson = (int)lesson["lesson"]!,
+                finding = "none",
+                runs = runs.Where(run => Changes(lesson, run)).Select(run => (int)run["run"]!),
+            };
 
         // Only a reflection sees the verdicts. An audit and a check judge the lessons.
         IEnumerable<object> entries = runs.Exists(run => run["verdict"] is not null) ? proposals : judgements;

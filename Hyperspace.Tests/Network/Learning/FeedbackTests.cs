@@ -252,11 +252,13 @@ public sealed class FeedbackTests : VirtualTimeTest
     }
 
     private static bool IsOnDisk(TestPeer peer, string text) =>
-        Directory.GetFiles(peer.DataDirectory, "*.db*").Any(path =>
-        {
-            using var reader = new StreamReader(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
-            return reader.ReadToEnd().Contains(text, StringComparison.Ordinal);
-        });
+        Directory
+            .GetFiles(peer.DataDirectory, "*.db*")
+            .Any(path =>
+            {
+                using var reader = new StreamReader(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
+                return reader.ReadToEnd().Contains(text, StringComparison.Ordinal);
+            });
 
     private static async Task<int> CountAsync(TestPeer peer, string status) => (await peer.CallAsync(new LessonsList(TaskType, Status: status))).Total;
 

@@ -44,8 +44,22 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
     public async Task Agents_run_can_be_rated_and_erased_and_its_playbook_frozen()
     {
         var id = Guid.NewGuid().ToString();
-        var run = new JsonObject { ["calls"] = new JsonArray(), ["answer"] = "general", ["id"] = id };
-        await peer.CallAsync("agent.step", new() { ["taskType"] = "triage", ["task"] = "Why this fee?", ["user"] = "ann", ["run"] = run });
+        var run = new JsonObject
+        {
+            ["calls"] = new JsonArray(),
+            ["answer"] = "general",
+            ["id"] = id,
+        };
+        await peer.CallAsync(
+            "agent.step",
+            new()
+            {
+                ["taskType"] = "triage",
+                ["task"] = "Why this fee?",
+                ["user"] = "ann",
+                ["run"] = run,
+            }
+        );
 
         await TextAsync("runs", "rate", id, "false", "--correction", "Use billing.");
         Assert.Matches(@"triage, failed(.|\n)*reviewer +0 Use billing\.", await TextAsync("runs", "recent", "triage"));

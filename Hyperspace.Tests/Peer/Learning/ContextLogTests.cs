@@ -98,7 +98,8 @@ public sealed class ContextLogTests : IDisposable
         Assert.Equal("lesson1", await CreditAsync("a", ids[1]));
     }
 
-    private Task<string> AddAsync(string lesson, string? session = null) => _log.AddAsync(Runs.TaskType, session, new([lesson], IsHeldOut: false, Share: 0), TrajectoryMapper.ToViews([Shown]));
+    private Task<string> AddAsync(string lesson, string? session = null) =>
+        _log.AddAsync(Runs.TaskType, session, new([lesson], IsHeldOut: false, Share: 0), TrajectoryMapper.ToViews([Shown]));
 
     private async Task<string?> CreditAsync(string input, string? contextId, string? session = null)
     {

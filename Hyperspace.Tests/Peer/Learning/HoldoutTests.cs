@@ -43,34 +43,67 @@ public class HoldoutTests
     public void Runs_under_different_shares_are_not_compared_with_each_other()
     {
         // Pooled, the easier later runs would look like a gain, because fewer of them were held out.
-        var result = HoldoutResult.Evaluate([[.. Counts(1000, 500, 1000, 500, share: 0.5), .. Counts(5000, 4500, 100, 90, Day + 1, share: 0.02)]]);
+        var result = HoldoutResult.Evaluate([
+            [.. Counts(1000, 500, 1000, 500, share: 0.5), .. Counts(5000, 4500, 100, 90, Day + 1, share: 0.02)],
+        ]);
 
         Assert.Equal(0, result.Test!.Difference, 9);
     }
 
     [Fact]
     public void Earlier_gains_do_not_hide_a_harmful_week() =>
-        Assert.Equal(HoldoutVerdict.Harm, HoldoutResult.Evaluate([[.. Counts(90_000, 81_000, 9000, 4500), .. Counts(900, 180, 100, 55, Day + 14)]]).Verdict);
+        Assert.Equal(
+            HoldoutVerdict.Harm,
+            HoldoutResult
+                .Evaluate([
+                    [.. Counts(90_000, 81_000, 9000, 4500), .. Counts(900, 180, 100, 55, Day + 14)],
+                ])
+                .Verdict
+        );
 
     [Fact]
     public void End_users_cannot_overrule_reviewers()
     {
         var users = Counts(9000, 0, 1000, 1000).Select(count => new HoldoutCount(count) { IsReviewer = false });
 
-        Assert.Equal(HoldoutVerdict.Gain, HoldoutResult.Evaluate([[.. Counts(900, 810, 100, 50), .. users]]).Verdict);
+        Assert.Equal(
+            HoldoutVerdict.Gain,
+            HoldoutResult
+                .Evaluate([
+                    [.. Counts(900, 810, 100, 50), .. users],
+                ])
+                .Verdict
+        );
     }
 
     private static HoldoutCount[] Counts(uint with, uint acceptedWith, uint without, uint acceptedWithout, int day = Day, double share = 0.1)
     {
-        var count = new HoldoutCount { Day = day, Share = share, IsReviewer = true };
-        return [new(count) { Rated = with, Accepted = acceptedWith }, new(count) { IsHeldOut = true, Rated = without, Accepted = acceptedWithout }];
+        var count = new HoldoutCount
+        {
+            Day = day,
+            Share = share,
+            IsReviewer = true,
+        };
+        return
+        [
+            new(count) { Rated = with, Accepted = acceptedWith },
+            new(count)
+            {
+                IsHeldOut = true,
+                Rated = without,
+                Accepted = acceptedWithout,
+            },
+        ];
     }
 
     // 2,000 runs in four weeks.
     private static HoldoutVerdict Simulate(int seed, double with, double without, int members, double share)
     {
         var random = new Random(seed);
-        var counts = Enumerable.Range(0, members).Select(_ => Enumerable.Range(0, 4).SelectMany(week => Counts(0, 0, 0, 0, Day + (7 * week), share)).ToList()).ToList();
+        var counts = Enumerable
+            .Range(0, members)
+            .Select(_ => Enumerable.Range(0, 4).SelectMany(week => Counts(0, 0, 0, 0, Day + (7 * week), share)).ToList())
+            .ToList();
         for (var run = 0; run < 2000; run++)
         {
             var isHeldOut = random.NextDouble() < share;

@@ -30,7 +30,9 @@ public class PlaybookSelectionTests
     public void Lessons_that_change_runs_at_random_rarely_pass(uint failedPercent)
     {
         var random = new Random(1);
-        var passed = Enumerable.Range(0, 1000).Count(_ => Select(Lesson("a", string.Join(' ', Draw(), Draw(), Draw(), Draw()), failedPercent))["a"].Kind == StageKind.Active);
+        var passed = Enumerable
+            .Range(0, 1000)
+            .Count(_ => Select(Lesson("a", string.Join(' ', Draw(), Draw(), Draw(), Draw()), failedPercent))["a"].Kind == StageKind.Active);
 
         Assert.InRange(passed, 0, 60);
 
@@ -55,7 +57,17 @@ public class PlaybookSelectionTests
     [Fact]
     public void No_count_releases_a_held_lesson_or_the_rewording_of_a_rejected_one()
     {
-        var stages = Select(Lesson("a", "40/0", firstRun: 50) with { HeldReason = "it spends" }, Lesson("b", "9/0") with { IsRejected = true }, Lesson("c", "20/0"));
+        var stages = Select(
+            Lesson("a", "40/0", firstRun: 50) with
+            {
+                HeldReason = "it spends",
+            },
+            Lesson("b", "9/0") with
+            {
+                IsRejected = true,
+            },
+            Lesson("c", "20/0")
+        );
 
         Assert.Equal([StageKind.Held, StageKind.Retired, StageKind.Held], stages.Values.Select(stage => stage.Kind));
     }
@@ -66,7 +78,13 @@ public class PlaybookSelectionTests
         var random = new Random(seed);
         var lessons = Enumerable
             .Range(0, 40)
-            .Select(i => Lesson($"{i}", $"{random.Next(9)}/{random.Next(3)} {random.Next(9)}/0", firstRun: random.Next(400)) with { Tokens = 150, Replaces = [$"{random.Next(90)}"] })
+            .Select(i =>
+                Lesson($"{i}", $"{random.Next(9)}/{random.Next(3)} {random.Next(9)}/0", firstRun: random.Next(400)) with
+                {
+                    Tokens = 150,
+                    Replaces = [$"{random.Next(90)}"],
+                }
+            )
             .ToArray();
         var stages = Select(lessons);
         random.Shuffle(lessons);

@@ -47,7 +47,14 @@ public sealed class ReflectionModelTests : RealTimeTest
                 var answer = topic == "fees" && context.Bullets.Count > 0 ? "billing" : "general";
                 var reward = answer == desk.Conventions.GetValueOrDefault(topic, "general") ? 1 : 0;
                 await peer.CallAsync(
-                    new SelfImprovingRecordTrajectory(TriageDesk.TaskType, [new("route")], reward, task, TriageDesk.ToJson(answer), ContextId: context.ContextId)
+                    new SelfImprovingRecordTrajectory(
+                        TriageDesk.TaskType,
+                        [new("route")],
+                        reward,
+                        task,
+                        TriageDesk.ToJson(answer),
+                        ContextId: context.ContextId
+                    )
                 );
             }
         }

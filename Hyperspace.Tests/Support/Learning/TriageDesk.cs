@@ -21,7 +21,13 @@ internal sealed partial class TriageDesk
     private int _questions;
 
     /// <summary>The right queue of each topic that does not go to the default queue.</summary>
-    public Dictionary<string, string> Conventions { get; } = new() { ["fees"] = "billing", ["pins"] = "security", ["limits"] = "risk" };
+    public Dictionary<string, string> Conventions { get; } =
+        new()
+        {
+            ["fees"] = "billing",
+            ["pins"] = "security",
+            ["limits"] = "risk",
+        };
 
     /// <summary>All prompts that the model has received.</summary>
     public List<string> Prompts { get; } = [];
@@ -79,8 +85,13 @@ internal sealed partial class TriageDesk
     {
         Prompts.Add(prompt);
         Assert.True(Prompts.Count < 200, "The peer keeps sending prompts.");
-        var lines = prompt[prompt.LastIndexOf("\n\n", StringComparison.Ordinal)..].Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!).ToList();
-        var lessons = lines.FindAll(line => line["lesson"] is not null).ConvertAll(line => (Number: (int)line["lesson"]!, Match: Lesson().Match($"{line["text"]}")));
+        var lines = prompt[prompt.LastIndexOf("\n\n", StringComparison.Ordinal)..]
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => JsonNode.Parse(line)!)
+            .ToList();
+        var lessons = lines
+            .FindAll(line => line["lesson"] is not null)
+            .ConvertAll(line => (Number: (int)line["lesson"]!, Match: Lesson().Match($"{line["text"]}")));
         var runs = lines.FindAll(line => line["run"] is not null);
         IEnumerable<object> entries = prompt.Split(' ')[0] switch
         {
