@@ -196,7 +196,7 @@ public sealed record ChannelPayment(string ChannelId, string RequestId, string O
 /// <param name="IsCut">Whether the body was truncated.</param>
 /// <param name="Payment">
 /// The payment status. "none": no payment was required. "paid": the payment succeeded. "refused": the server rejected the payment, and the amount stays
-/// reserved until the authorization expires. "pending": the server has not been able to settle the payment yet.
+/// reserved until the authorization expires; a retry with the same key resends it. "pending": the server has not been able to settle the payment yet.
 /// </param>
 /// <param name="Receipt">The payment details, or null if the request was free.</param>
 /// <param name="IdempotencyKey">The idempotency key of the call.</param>

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
-using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
@@ -41,18 +40,16 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
     private const int MaxCallersPerFetch = 16;
     private const int SnapshotEvery = 1000;
     private readonly FetchServices _services;
-    private readonly IChains? _chains;
     private readonly FetchTimeouts _timeouts;
     private readonly Dictionary<string, RunningFetch> _running = new(StringComparer.Ordinal);
     private readonly List<IActorRef> _checkWaiters = [];
     private readonly UnpaidFetches _unpaid = new();
     private FetchState _state = new();
 
-    public FetchActor(FetchServices services, IChains? chains, FetchTimeouts timeouts)
+    public FetchActor(FetchServices services, FetchTimeouts timeouts)
         : base("fetches", Journals.Payments)
     {
         _services = services;
-        _chains = chains;
         _timeouts = timeouts;
 
         Recover<SnapshotOffer>(offer => _state = ((FetchSnapshot)offer.Snapshot).ToState());
@@ -299,7 +296,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
     private async Task ResolveAuthorizationAsync(IActorRef self, Authorization authorization, DateTimeOffset now, CancellationToken cancellationToken)
     {
         var hasExpired = now >= authorization.ExpiresAt + _timeouts.ExpiryGracePeriod;
-        if (await GetOutcomeAsync(authorization, hasExpired, cancellationToken).ConfigureAwait(false) is not { } outcome)
+        if (await _services.GetOutcomeAsync(authorization, hasExpired, cancellationToken).ConfigureAwait(false) is not { } outcome)
         {
             return;
         }
@@ -309,41 +306,6 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
         {
             await SettleReservationAsync(resolved).ConfigureAwait(false);
         }
-    }
-
-    /// <summary>Queries Stripe or the chain for an authorization's outcome. Returns null if the outcome is not known yet.</summary>
-    private async Task<IFetchEvent?> GetOutcomeAsync(Authorization authorization, bool hasExpired, CancellationToken cancellationToken)
-    {
-        var signed = authorization.Signed;
-        if (!authorization.HasCredential)
-        {
-            // An authorization without a credential was never sent, so it cannot be used.
-            return new FetchEvents.Unused(signed.Key, signed.Number);
-        }
-
-        if (authorization.IsStripe)
-        {
-            return _services.Stripe is { } stripe ? await stripe.GetOutcomeAsync(authorization, hasExpired, cancellationToken).ConfigureAwait(false) : null;
-        }
-
-        if (_chains?.Find(signed.ChainId) is not { } chain)
-        {
-            return null;
-        }
-
-        // A used authorization is final immediately. An unused authorization is final only after it expires.
-        var isUsed = await chain.IsAuthorizationUsedAsync(signed.Payer, signed.Nonce, cancellationToken).ConfigureAwait(false);
-        if (isUsed)
-        {
-            return new FetchEvents.Paid(signed.Key, signed.Number, null);
-        }
-
-        if (hasExpired)
-        {
-            return new FetchEvents.Unused(signed.Key, signed.Number);
-        }
-
-        return null;
     }
 
     private Task SettleReservationAsync(Authorization known)

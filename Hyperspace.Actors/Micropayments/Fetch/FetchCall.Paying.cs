@@ -127,10 +127,10 @@ internal sealed partial class FetchCall
         };
         var known = await RecordOutcomeAsync(authorization, evt).ConfigureAwait(false);
         FetchFaults.Hit(FetchFaults.Recorded);
-        if (known is { IsOpen: true, IsStripe: true } && response is not null && services.Stripe is { } stripe)
+        if (known.IsOpen && response is not null)
         {
-            // Stripe reports the outcome immediately, whereas a chain is conclusive only at expiry. If this query fails, a later check retries it.
-            var (outcomeEvent, _) = await SendAsync((_, token) => stripe.GetOutcomeAsync(known, hasExpired: false, token)).ConfigureAwait(false);
+            // Money can have moved although the server does not say so. If this query fails, a later check retries it.
+            var (outcomeEvent, _) = await SendAsync((_, token) => services.GetOutcomeAsync(known, hasExpired: false, token)).ConfigureAwait(false);
             known = await RecordOutcomeAsync(known, outcomeEvent).ConfigureAwait(false);
         }
 

@@ -184,7 +184,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         response.DecodeText() ?? $"[{response.Headers.GetValueOrDefault("content-type", "a file")}, {response.Body.Length} bytes]";
 
     private static string FormatCause(BufferedHttpResponse? response, string? failure) =>
-        response is null ? $" ({failure!.TrimEnd('.')})" : $" (the server returned HTTP {response.Status})";
+        response is null ? $" ({failure!.TrimEnd('.')})" : $" (the server returned HTTP {response.Status}{PaymentVerdict.FromResponse(response).Explanation})";
 }
 
 /// <summary>A command that persists a fetch event. The reply is the updated <see cref="Authorization"/> or a <see cref="Refusal"/>.</summary>

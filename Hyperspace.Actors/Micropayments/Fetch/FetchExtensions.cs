@@ -48,7 +48,7 @@ public static class FetchExtensions
                     {
                         Traffic = resolver.GetService<IHttpTrafficLog>(),
                     };
-                    return _ => ActorProps.Create(() => new FetchActor(services, resolver.GetService<IChains>(), timeouts));
+                    return _ => ActorProps.Create(() => new FetchActor(services, timeouts));
                 },
                 _ => FetchActor.EntityId
             )

@@ -43,4 +43,39 @@ internal sealed record FetchServices(
             Input = input,
             StartedAt = startedAt,
         };
+
+    /// <summary>Queries Stripe or the chain for an authorization's outcome. Returns null if the outcome is not known yet.</summary>
+    public async Task<IFetchEvent?> GetOutcomeAsync(Authorization authorization, bool hasExpired, CancellationToken cancellationToken)
+    {
+        var signed = authorization.Signed;
+        if (!authorization.HasCredential)
+        {
+            // An authorization without a credential was never sent, so it cannot be used.
+            return new FetchEvents.Unused(signed.Key, signed.Number);
+        }
+
+        if (authorization.IsStripe)
+        {
+            return Stripe is { } stripe ? await stripe.GetOutcomeAsync(authorization, hasExpired, cancellationToken).ConfigureAwait(false) : null;
+        }
+
+        if (Chains?.Find(signed.ChainId) is not { } chain)
+        {
+            return null;
+        }
+
+        // A used authorization is final immediately. An unused authorization is final only after it expires.
+        var isUsed = await chain.IsAuthorizationUsedAsync(signed.Payer, signed.Nonce, cancellationToken).ConfigureAwait(false);
+        if (isUsed)
+        {
+            return new FetchEvents.Paid(signed.Key, signed.Number, null);
+        }
+
+        if (hasExpired)
+        {
+            return new FetchEvents.Unused(signed.Key, signed.Number);
+        }
+
+        return null;
+    }
 }

@@ -82,8 +82,8 @@ internal abstract record FetchDecision
 
 /// <summary>
 /// The state of this peer's paid HTTP requests. It holds the payment authorizations that were signed for each request. No new authorization is signed for a
-/// request while the outcome of the previous authorization is unknown. An amount stays reserved in the session's budget as long as the server can still collect
-/// it. This type does no I/O.
+/// request while the server can still collect an earlier one, whatever it answered. The amount stays reserved in the session's budget for as long.
+/// This type does no I/O.
 /// </summary>
 internal sealed record FetchState
 {
@@ -125,7 +125,7 @@ internal sealed record FetchState
             return Refuse(ErrorCodes.Conflict, $"Idempotency key '{key}' was already used for a different request. Use a new key.");
         }
 
-        var last = earlier[^1];
+        var last = earlier.Find(a => a.Outcome != FetchOutcome.Unused) ?? earlier[^1];
         return last.Outcome switch
         {
             FetchOutcome.Unknown when !last.HasCredential => Refuse(
@@ -133,8 +133,8 @@ internal sealed record FetchState
                 $"This peer stopped while preparing a payment of {last.Amount}, which was never sent. The payment will be canceled within a minute. "
                     + $"Try again then."
             ),
-            FetchOutcome.Unknown or FetchOutcome.Paid when now < last.ExpiresAt => new FetchDecision.Resend(last),
-            FetchOutcome.Unknown => Refuse(
+            not FetchOutcome.Unused when now < last.ExpiresAt => new FetchDecision.Resend(last),
+            FetchOutcome.Unknown or FetchOutcome.Refused => Refuse(
                 ErrorCodes.PaymentPending,
                 $"The payment authorization for {last.Amount} expired at {last.ExpiresAt:O}, and it is not yet known whether the server collected "
                     + $"the payment. Until {last.OutcomeSource} confirms the outcome, the amount stays reserved and no new payment is signed."
@@ -145,7 +145,7 @@ internal sealed record FetchState
             ),
             _ when earlier.Count >= FetchLimits.MaxAuthorizationsPerCall => Refuse(
                 ErrorCodes.RateLimited,
-                $"This call has already had {FetchLimits.MaxAuthorizationsPerCall} payments that were rejected or expired, which is the maximum. "
+                $"This call has already had {FetchLimits.MaxAuthorizationsPerCall} payments that were never collected, which is the maximum. "
                     + $"Use a new idempotency key."
             ),
             _ => new FetchDecision.SendNew(earlier.Count + 1),
@@ -154,7 +154,7 @@ internal sealed record FetchState
 
     /// <summary>
     /// Returns whether an event is valid in the current state. The final outcome of a payment authorization is recorded only once. After the server rejects an
-    /// authorization, the only valid changes are to mark it as paid or unused. A call can get a new authorization only if all its earlier ones were rejected or
+    /// authorization, the only valid changes are to mark it as paid or unused. A call can get a new authorization only if all its earlier ones were
     /// unused. The new authorization must also have a unique nonce, because some servers issue the same challenge to two calls. Without this check, one
     /// transfer would count as payment for both calls.
     /// </summary>
@@ -165,7 +165,7 @@ internal sealed record FetchState
         return evt switch
         {
             FetchEvents.Authorized e => evt.Number == earlier.Count + 1
-                && earlier.All(a => a.Outcome is FetchOutcome.Refused or FetchOutcome.Unused)
+                && earlier.All(a => a.Outcome is FetchOutcome.Unused)
                 && !Nonces.Contains(GetNonceKey(e)),
             FetchEvents.Minted => known is { Outcome: FetchOutcome.Unknown, HasCredential: false },
             FetchEvents.Refused => known?.Outcome is FetchOutcome.Unknown,

@@ -128,6 +128,11 @@ internal static class OfferSelector
             CollectErrors(reasons, () =>
             {
                 var required = X402Offers.Parse(header);
+                if (required["accepts"] is JsonArray { Count: 0 } && (required["extensions"] as JsonObject)?.ContainsKey("sign-in-with-x") == true)
+                {
+                    reasons.Add("It names no price, but asks for a sign-in with a wallet (sign-in-with-x), which this peer does not support.");
+                }
+
                 foreach (var accepted in required["accepts"]!.AsArray())
                 {
                     CollectErrors(reasons, () => offers.Add(X402Offers.Read(required, accepted as JsonObject ?? [], now)));

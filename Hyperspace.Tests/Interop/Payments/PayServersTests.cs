@@ -35,14 +35,7 @@ public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFix
         var chain = await anvil.ChainAsync(808080);
         await using var server = await PayServerPartner.StartAsync(script, chain, package);
         var payer = ChannelPair.Identity((byte)(0x40 + wire.Length + package.Length));
-        await using var engine = await EngineFixture.StartAsync(
-            builder => builder.WithSessions().WithDailyQuotas().WithFetch(),
-            services => services.AddSingleton(payer).AddSingleton<IChains>(new OneChain(chain)),
-            options => options with { Chains = [chain.Options] }
-        );
-        var session = await engine
-            .Get<ActorKeys.Sessions>()
-            .Ask<SessionView>(new SessionCommands.Begin(new SessionId("ses"), null, Amount.MicroUsdc(2_500), null), EngineFixture.Timeout);
+        await using var engine = await StartBuyerAsync(payer, chain);
         var before = (await chain.TokensOfAsync(payer.Wallet.Address), await chain.TokensOfAsync(server.Recipient));
 
         // The wallet has no tokens, so the payment is rejected and no funds move.
@@ -58,27 +51,40 @@ public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFix
 
         Assert.Equal(before.Item1 + Funds - 1000, await chain.TokensOfAsync(payer.Wallet.Address));
         Assert.Equal(before.Item2 + 1000, await chain.TokensOfAsync(server.Recipient));
-        var budget = (await engine.Get<ActorKeys.Sessions>().Ask<SessionView>(new SessionCommands.Get(session.Id), EngineFixture.Timeout)).Budget;
+        var budget = (await engine.Get<ActorKeys.Sessions>().Ask<SessionView>(new SessionCommands.Get(new SessionId("ses")), EngineFixture.Timeout)).Budget;
         Assert.Equal((1000UL, 1000UL), (budget.Spent.MicroUnits, budget.Reserved.MicroUnits));
         Assert.IsType<Refusal>(await FetchAsync("two"));
         Assert.Equal(before.Item2 + 1000, await chain.TokensOfAsync(server.Recipient));
 
-        Task<object> FetchAsync(string key) =>
-            engine
-                .Get<ActorKeys.Fetches>()
-                .Ask<object>(
-                    new FetchCommands.Fetch(
-                        new SessionId("ses"),
-                        server.Url.ToString(),
-                        "GET",
-                        new Dictionary<string, string>(),
-                        null,
-                        Amount.MicroUsdc(1_000),
-                        key,
-                        TimeSpan.FromSeconds(30)
-                    ),
-                    TimeSpan.FromSeconds(60)
-                );
+        Task<object> FetchAsync(string key) => FetchFromAsync(engine, server, key);
+    }
+
+    [ThoroughFact]
+    [Partner("x402 and mppx servers")]
+    public async Task Retry_pays_nothing_more_while_the_chain_confirms_late()
+    {
+        var chain = await anvil.ChainAsync(808080);
+        await using var server = await PayServerPartner.StartAsync("x402-server.mjs", chain, "impatient");
+        var payer = ChannelPair.Identity(0x60);
+        await chain.FundAsync(payer.Wallet.Address, Funds);
+        await using var engine = await StartBuyerAsync(payer, chain);
+
+        await chain.CallRpcAsync("evm_setAutomine", false);
+        try
+        {
+            var pending = Assert.IsType<Refusal>(await FetchFromAsync(engine, server, "late"));
+            Assert.Equal(ErrorCodes.PaymentPending, pending.Code);
+            Assert.Contains("reason settlement_pending, transaction 0x", pending.Message, StringComparison.Ordinal);
+            Assert.Equal(ErrorCodes.PaymentPending, Assert.IsType<Refusal>(await FetchFromAsync(engine, server, "late")).Code);
+        }
+        finally
+        {
+            await chain.CallRpcAsync("evm_setAutomine", true);
+        }
+
+        await chain.MineAsync();
+        Assert.Equal(ErrorCodes.AlreadyServed, Assert.IsType<Refusal>(await FetchFromAsync(engine, server, "late")).Code);
+        Assert.Equal(Funds - 1000, await chain.TokensOfAsync(payer.Wallet.Address));
     }
 
     [ThoroughFact]
@@ -115,6 +121,25 @@ public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFix
         {
             directory.Delete(recursive: true);
         }
+    }
+
+    private static async Task<EngineFixture> StartBuyerAsync(PeerIdentity payer, LocalChain chain)
+    {
+        var engine = await EngineFixture.StartAsync(
+            builder => builder.WithSessions().WithDailyQuotas().WithFetch(),
+            services => services.AddSingleton(payer).AddSingleton<IChains>(new OneChain(chain)),
+            options => options with { Chains = [chain.Options] }
+        );
+        var begin = new SessionCommands.Begin(new SessionId("ses"), null, Amount.MicroUsdc(2_500), null);
+        await engine.Get<ActorKeys.Sessions>().Ask<SessionView>(begin, EngineFixture.Timeout);
+        return engine;
+    }
+
+    private static Task<object> FetchFromAsync(EngineFixture engine, PayServerPartner server, string key)
+    {
+        var headers = new Dictionary<string, string>();
+        var fetch = new FetchCommands.Fetch(new SessionId("ses"), server.Url.ToString(), "GET", headers, null, Amount.MicroUsdc(1_000), key, TimeSpan.FromSeconds(30));
+        return engine.Get<ActorKeys.Fetches>().Ask<object>(fetch, TimeSpan.FromSeconds(60));
     }
 
     private sealed class OneChain(LocalChain chain) : IChains

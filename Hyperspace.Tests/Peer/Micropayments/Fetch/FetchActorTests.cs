@@ -155,17 +155,31 @@ public sealed class FetchActorTests : IAsyncLifetime
         Assert.Equal((402, FetchPayment.Refused), (refused.Status, refused.Payment));
         await AssertBudgetAsync(spent: 0, reserved: 1000);
 
-        // The refusal was definite, so the call may be paid with a new authorization.
-        _server.Handler = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt()) : Challenge();
-        Assert.Equal(FetchPayment.Paid, (await FetchedAsync("a")).Payment);
-        Assert.Equal(2, _server.Credentials.Distinct().Count());
-        await AssertBudgetAsync(spent: 1000, reserved: 1000);
-
+        // The server can still collect the payment, so a retry signs nothing.
+        Assert.Equal(FetchPayment.Refused, (await FetchedAsync("a")).Payment);
         _time.Advance(TimeSpan.FromMinutes(5));
         await CheckAuthorizationsAsync();
-        await AssertBudgetAsync(spent: 1000, reserved: 1000);
+        Assert.Equal(ErrorCodes.PaymentPending, (await RefusedAsync("a")).Code);
+        Assert.Single(_server.Credentials.Distinct());
+        await AssertBudgetAsync(spent: 0, reserved: 1000);
+
         _time.Advance(TimeSpan.FromMinutes(3));
         await CheckAuthorizationsAsync();
+        _server.Handler = request => request.Pays ? PayServer.Ok("paid", PayServer.Receipt()) : Challenge();
+        Assert.Equal(FetchPayment.Paid, (await FetchedAsync("a")).Payment);
+        await AssertBudgetAsync(spent: 1000, reserved: 0);
+    }
+
+    [Fact]
+    public async Task Payment_that_the_server_collects_and_refuses_is_reported_as_paid()
+    {
+        _server.Handler = request =>
+        {
+            _ = request.Pays && _chain.Used.TryAdd(Hex.Encode(NonceOf(request)), true);
+            return Challenge();
+        };
+
+        Assert.Equal(ErrorCodes.AlreadyServed, (await RefusedAsync("a")).Code);
         await AssertBudgetAsync(spent: 1000, reserved: 0);
     }
 

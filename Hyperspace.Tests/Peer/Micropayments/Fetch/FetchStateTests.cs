@@ -10,11 +10,11 @@ public class FetchStateTests
     private static readonly DateTimeOffset Start = DateTimeOffset.FromUnixTimeSeconds(1_800_000_000);
 
     /// <summary>
-    /// Runs random histories of calls, responses, chain checks, clock advances and restarts. At most one authorization per call is uncertain, no nonce is
+    /// Runs random histories of calls, responses, chain checks, clock advances and restarts. At most one authorization per call can be paid, no nonce is
     /// signed twice, final outcomes never change, and the counts match the list.
     /// </summary>
     [Property(MaxTest = 500)]
-    public void No_second_authorization_is_signed_while_one_is_uncertain(byte[] moves)
+    public void No_second_authorization_is_signed_while_one_can_be_collected(byte[] moves)
     {
         var (state, now) = (new FetchState(), Start);
         var outcomes = new Dictionary<string, FetchOutcome>(StringComparer.Ordinal);
@@ -27,8 +27,8 @@ public class FetchStateTests
                 0 or 1 => state.Decide(key, "f", now) switch
                 {
                     FetchDecision.SendNew ask => Signed(key, ask.Number, (byte)(move >> 3), now),
-                    FetchDecision.Resend { Authorization: var again } when again != last || again.Outcome is FetchOutcome.Refused or FetchOutcome.Unused =>
-                        throw new InvalidOperationException("A refused authorization must not be resent."),
+                    FetchDecision.Resend { Authorization: var again } when again != last || again.Outcome is FetchOutcome.Unused =>
+                        throw new InvalidOperationException("Only the latest collectable authorization may be resent."),
                     _ => null,
                 },
                 2 when last is not null => new FetchEvents.Refused(key, last.Signed.Number),
@@ -55,10 +55,7 @@ public class FetchStateTests
             }
 
             var all = state.Calls.Values.SelectMany(c => c).ToList();
-            Assert.All(state.Calls.Values, call =>
-                Assert.All(call.SkipLast(1), a => Assert.True(a.Outcome is FetchOutcome.Refused or FetchOutcome.Unused or FetchOutcome.Paid))
-            );
-            Assert.All(state.Calls.Values, call => Assert.True(call.Count(a => a.Outcome == FetchOutcome.Unknown) <= 1));
+            Assert.All(state.Calls.Values, call => Assert.All(call.SkipLast(1), a => Assert.Equal(FetchOutcome.Unused, a.Outcome)));
             Assert.Equal(all.Count, all.Select(a => Convert.ToHexString(a.Signed.Nonce)).Distinct().Count());
             Assert.Equal(all.Count(a => a.IsOpen), state.OpenCount);
         }

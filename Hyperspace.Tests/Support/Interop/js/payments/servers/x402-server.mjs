@@ -10,7 +10,11 @@ import { account, terms, wallet } from './chain.mjs'
 import { listening } from './listening.mjs'
 
 const network = `eip155:${terms.chainId}`
-const facilitator = new x402Facilitator().register(network, new FacilitatorScheme(toFacilitatorEvmSigner({ ...wallet, address: account.address })))
+// With the last argument "impatient", the facilitator waits only a second for a block.
+const patience = process.argv.at(-1) === 'impatient' ? { timeout: 1000 } : {}
+const waitForTransactionReceipt = options => wallet.waitForTransactionReceipt({ ...options, ...patience })
+const signer = toFacilitatorEvmSigner({ ...wallet, waitForTransactionReceipt, address: account.address })
+const facilitator = new x402Facilitator().register(network, new FacilitatorScheme(signer))
 const resources = new x402ResourceServer({
   verify: (payload, requirements) => facilitator.verify(payload, requirements),
   settle: (payload, requirements) => facilitator.settle(payload, requirements),
