@@ -107,7 +107,8 @@ internal sealed class FeedbackActor : HandlerActor, IWithTimers
         {
             DataNotices.AddOnce(
                 _options.DataDirectory,
-                $"Agents' runs exceed {_runs.MaxBytes >> 20} MiB, so the oldest are deleted before they expire. Feedback on those is lost. Rate runs sooner, or use more peers."
+                $"Agents' runs exceed {_runs.MaxBytes >> 20} MiB, so the oldest are deleted before they expire. "
+                    + "Feedback on those is lost. Rate runs sooner, or use more peers."
             );
         }
 

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using System.Globalization;
+using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Cli.Common;
@@ -20,7 +22,7 @@ internal static class RunsCommand
                 .Shows(FormatRecent),
             new ApiCommand<LearningFeedback>("rate", "Rate or correct an agent's run, so that its task type learns from it.")
                 .Argument(r => r.RunId, "ID", "The run's ID, as shown by 'hyperspace runs recent'.")
-                .Argument(r => r.Reward, help: "true, false, or a number from 0 to 1.", parse: Values.JsonOrText)
+                .Argument(r => r.Reward, help: "true, false, or a number from 0 to 1.", parse: ParseReward)
                 .Option(r => r.By, help: "'reviewer' for yourself or a check, or 'user' for an end user's opinion.", initial: "reviewer")
                 .With(r => r.Correction, r => r.Rater)
                 .Shows(receipt => receipt.Hint ?? "Recorded the feedback."),
@@ -80,6 +82,15 @@ internal static class RunsCommand
                 }
             );
     }
+
+    // The peer validates the range, and explains any other text.
+    private static JsonNode ParseReward(string text) =>
+        text switch
+        {
+            "true" or "false" => text == "true",
+            _ when decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) => number,
+            _ => text,
+        };
 
     private static string FormatRecent(IReadOnlyList<AgentRun> runs) =>
         runs.Count == 0 ? "No runs were found. Agents record them through the middleware." : string.Join("\n\n", runs.Select(FormatRecent));

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
 
 namespace Hyperspace.Host.Cli.Demo;
@@ -45,7 +46,7 @@ internal sealed class TriageDemo(CancellationToken cancellationToken)
 
     private static string Complete(string prompt)
     {
-        var lines = prompt.Split("\n\n")[^1].Split('\n').Select(line => JsonNode.Parse(line)!).ToList();
+        var lines = prompt.Split("\n\n")[^1].Split('\n').Select(line => StrictJson.ParseNode(line)!).ToList();
         var lessons = lines.FindAll(line => line["lesson"] is not null);
         var runs = lines.FindAll(line => line["run"] is not null);
         var proposals =

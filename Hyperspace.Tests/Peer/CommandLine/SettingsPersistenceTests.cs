@@ -40,7 +40,8 @@ public sealed class SettingsPersistenceTests : IDisposable
         var options = StartCommand.Create().Options.Select(option => option.Name);
         Assert.Equal(["--stop-with-stdin", "--detach", "--autostart"], options.Except(PeerSettings.All.Select(setting => setting.Option)));
         Assert.Equal(
-            "api-port bootstrap wallet-password-file stripe-key stripe-payment-method database cluster cluster-listen cluster-sales log log-format",
+            "api-port bootstrap wallet-password-file stripe-key stripe-payment-method remote-listen tls-certificate tls-key behind-proxy "
+                + "database cluster cluster-listen cluster-sales log log-format",
             string.Join(' ', PeerSettings.All.Except(Guarded).Select(setting => setting.Name))
         );
     }
@@ -269,6 +270,10 @@ public sealed class SettingsPersistenceTests : IDisposable
             "stripe-payment-method" => ("pm_1", null),
             "database" => ("postgres://ada:s3cret@127.0.0.1/peer", null),
             "cluster" or "cluster-listen" or "cluster-sales" => ("off", null),
+            "holdout" => ("1", "50"),
+            "remote-listen" => ("127.0.0.1:1", null),
+            "behind-proxy" => ("true", null),
+            "tls-certificate" or "tls-key" => (Chains, null),
             "log" => ("Error", null),
             "log-format" => ("json", null),
             _ => ("1", "9999"),

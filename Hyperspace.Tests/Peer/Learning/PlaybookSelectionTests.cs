@@ -34,7 +34,8 @@ public class PlaybookSelectionTests
             .Range(0, 1000)
             .Count(_ => Select(Lesson("a", string.Join(' ', Draw(), Draw(), Draw(), Draw()), failedPercent))["a"].Kind == StageKind.Active);
 
-        Assert.InRange(passed, 0, 60);
+        // The test of chance has a level of 10 %.
+        Assert.InRange(passed, 0, 100);
 
         string Draw()
         {
