@@ -68,6 +68,9 @@ internal sealed class MemoryBudget<TOwner>
         return (new MemoryBudget<TOwner>(_limit, allocations, lruOrder, _nextSequence + 1, total), evicted);
     }
 
+    /// <summary>Returns whether an owner was selected for eviction, and has not released its memory yet.</summary>
+    public bool IsEvicting(TOwner owner) => _allocations.GetValueOrDefault(owner) is { Use: null };
+
     /// <summary>Returns the state after <paramref name="owner"/> has released all of its memory.</summary>
     public MemoryBudget<TOwner> Free(TOwner owner) =>
         !_allocations.TryGetValue(owner, out var known)

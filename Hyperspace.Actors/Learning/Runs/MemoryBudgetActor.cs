@@ -16,6 +16,12 @@ internal sealed class MemoryBudgetActor : HandlerActor
         _budget = MemoryBudget<IActorRef>.Empty(limit);
         Receive<MemoryUsed>(used =>
         {
+            // The report crossed an eviction, and the actor will stop. Counting it again would evict others for nothing.
+            if (_budget.IsEvicting(Sender))
+            {
+                return;
+            }
+
             Context.Watch(Sender);
             (_budget, var evicted) = _budget.Use(Sender, used.Bytes);
             foreach (var owner in evicted)
@@ -29,7 +35,7 @@ internal sealed class MemoryBudgetActor : HandlerActor
     /// <summary>A message in which an actor reports that it was just used and how many bytes of memory it holds.</summary>
     public sealed record MemoryUsed(long Bytes);
 
-    /// <summary>A message that tells an actor to release its memory. If the actor cannot do so, it reports its usage with <see cref="MemoryUsed"/>.</summary>
+    /// <summary>A message that tells an actor to release its memory by stopping.</summary>
     public sealed class Evict
     {
         /// <summary>The singleton instance.</summary>
