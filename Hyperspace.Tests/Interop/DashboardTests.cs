@@ -92,6 +92,7 @@ public sealed class DashboardTests : RealTimeTest
               "notes": ["Staging is reset on Sundays."],
               "funds": ["2.80 USDC", "0.40 USDC", "0.00 USDC", "0.01 USDC", "0.20 USDC"],
               "problems": [],
+              "feedback": ["reviewer 0 Use payment-operations.", "reviewer 1"],
               "price": 0.05
             }
             """

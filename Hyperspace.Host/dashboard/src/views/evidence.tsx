@@ -8,6 +8,8 @@ import { compact, count, day, number } from '../format'
 export function Evidence({ stats }: { stats: Query<LessonStatistics> }) {
   const { data } = stats
   if (data?.total.shown === 0 && data.failures.length === 0) {
+    // These figures omit lessons from feedback, which have their own card.
+    if (data.playbooks.some(playbook => playbook.active + playbook.with.rated > 0)) return null
     return (
       <Card title="Do lessons help?">
         <Empty title={`No lesson reached an agent in the last ${data.days.length} days`}>

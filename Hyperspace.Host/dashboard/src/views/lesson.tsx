@@ -1,10 +1,11 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { ErrorTrend, Lesson, LessonEvent, LessonsEventsParams } from '../../../../sdk/typescript/src/api'
+import type { ErrorTrend, Lesson, LessonCheck, LessonEvent, LessonsEventsParams } from '../../../../sdk/typescript/src/api'
 import { Audience, Card, Empty, LessonText, Peer, QueryResult, Status, When } from '../components'
 import { useQuery } from '../data'
 import { count, day, number } from '../format'
 import { peer } from '../peer'
 import { Counts } from './evidence'
+import { AgentRuns } from './feedback'
 import { Lessons, Origin } from './lessons'
 import { RunLink } from './runs'
 
@@ -59,7 +60,7 @@ function LessonPage({ id }: { id: string }) {
                 <li>
                   <div>
                     <p><LessonText of={lesson.text} /></p>
-                    <small><Status of={lesson.status} /><Audience of={lesson.audience} />{lesson.evidence && <Counts of={lesson.evidence} />}</small>
+                    <small><Status of={lesson.status} /><Audience of={lesson.audience} />{lesson.evidence && !lesson.check && <Counts of={lesson.evidence} />}</small>
                   </div>
                 </li>
               </ul>
@@ -68,15 +69,20 @@ function LessonPage({ id }: { id: string }) {
                 <dd>{lesson.stops?.replaceAll(/`([^`]+)`/g, '“$1”')}</dd>
                 <dt>Source</dt>
                 <Source of={lesson} />
-                {lesson.withheldReason && <><dt>Withheld because</dt><dd>{lesson.withheldReason}. <a href="#/lessons/withheld">Review it</a></dd></>}
+                {lesson.withheldReason && <><dt>Not delivered because</dt><dd>{lesson.withheldReason}. <a href={`#/lessons/${lesson.status}/${encodeURIComponent(lesson.taskType)}`}>Review it</a></dd></>}
                 {lesson.replacedBy && <><dt>Replaced by</dt><dd><a href={`#/lessons/show/${lesson.replacedBy}`}>Lesson {lesson.replacedBy.slice(0, 8)}</a></dd></>}
               </dl>
             </Card>
-            <Card title="Sessions with its error">
-              {lesson.trend ? <Trend of={lesson.trend} /> : <Empty title="Nothing to count">No session has met an error that this lesson quotes.</Empty>}
-            </Card>
+            {lesson.check ? (
+              <Check of={lesson.check} taskType={lesson.taskType} />
+            ) : (
+              <Card title="Sessions with its error">
+                {lesson.trend ? <Trend of={lesson.trend} /> : <Empty title="Nothing to count">No session has met an error that this lesson quotes.</Empty>}
+              </Card>
+            )}
           </div>
-          <Events title="Deliveries and errors" filter={{ id }} />
+          {lesson.generated && <AgentRuns key={id} title="Runs that received it, or that it would have changed" filter={{ lesson: lesson.id }} />}
+          {!lesson.check && <Events title="Deliveries and errors" filter={{ id }} />}
         </>
       )}
     </QueryResult>
@@ -95,6 +101,17 @@ function Source({ of: lesson }: { of: Lesson }) {
     </>
   )
 }
+
+const Check = ({ of, taskType }: { of: LessonCheck; taskType: string }) => (
+  <Card title="Runs that it would change" note={<a href={`#/feedback/${encodeURIComponent(taskType)}`}>Its playbook</a>}>
+    <dl class="figures small">
+      <div><dt>Failed</dt><dd>{number(of.failed)}</dd></div>
+      <div><dt>Accepted</dt><dd>{number(of.accepted)}</dd></div>
+      <div><dt>Checked</dt><dd>{number(of.checked)} <small>by {count(of.peers, 'peer')}</small></dd></div>
+    </dl>
+    <p>Each peer checks the lesson on its own rated runs, without their verdicts. A change to an accepted run is a sign of harm.</p>
+  </Card>
+)
 
 const Trend = ({ of }: { of: ErrorTrend }) => (
   <>

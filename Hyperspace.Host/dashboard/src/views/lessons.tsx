@@ -5,6 +5,7 @@ import { names, useQuery } from '../data'
 import { number, toolName } from '../format'
 import { peer } from '../peer'
 import { Counts, describeTrend } from './evidence'
+import { describeCheck } from './playbook'
 import { TriggerFields } from './triggers'
 
 interface Filter {
@@ -32,8 +33,10 @@ const pageSize = 50
 const pollInterval = 3000
 const noFilter: Filter = { query: '', status: null, evidence: null, sort: null, audience: null, author: null, taskType: null, project: null, offset: 0 }
 
-/** The filters that the overview links to. */
-const presets: Record<string, Partial<Filter>> = { helpful: { evidence: 'helpful', sort: 'useful' }, conflicting: { evidence: 'conflicting' }, withheld: { status: 'withheld' } }
+/** The filters that other views link to. */
+const presets: Record<string, Partial<Filter>> = { helpful: { evidence: 'helpful', sort: 'useful' }, conflicting: { evidence: 'conflicting' } }
+
+const statuses = { active: 'Active', candidate: 'Candidate', withheld: 'Withheld', demoted: 'Demoted', pending: 'Awaiting review', replaced: 'Replaced', retired: 'Retired' }
 
 const origins: Record<string, string> = { person: 'written or approved by a person', agent: 'by an agent', web: 'by an agent that read a web page', stranger: 'by an agent that read a stranger’s text' }
 const isOutside = (origin = '') => origin === 'web' || origin === 'stranger'
@@ -49,9 +52,11 @@ async function load({ query, ...filter }: Filter): Promise<{ lessons: Lesson[]; 
   return { lessons, total: lessons.length }
 }
 
-export function Lessons({ rest: [preset = '', error] }: { rest: string[] }) {
-  const [filter, setFilter] = useState({ ...noFilter, ...presets[preset] })
-  const [change, setChange] = useState<Change | undefined>(error ? { kind: 'add', text: `"${error}": ` } : undefined)
+/** The list of lessons: by preset, by status and tag (STATUS/TAG), or with a draft about an error (add/ERROR). */
+export function Lessons({ rest: [preset = '', value] }: { rest: string[] }) {
+  const linked = Object.hasOwn(statuses, preset) ? { status: preset as Filter['status'], taskType: value || null } : presets[preset]
+  const [filter, setFilter] = useState<Filter>({ ...noFilter, ...linked })
+  const [change, setChange] = useState<Change | undefined>(preset === 'add' && value ? { kind: 'add', text: `"${value}": ` } : undefined)
   const [redacted, setRedacted] = useState<string | null>()
   const page = useQuery(() => load(filter), JSON.stringify(filter), pollInterval)
   const pending = useQuery(() => peer.lessons.pending({ limit: 10 }), 0, pollInterval)
@@ -106,7 +111,7 @@ export function Lessons({ rest: [preset = '', error] }: { rest: string[] }) {
           {choice('Circle', 'audience', 'All circles', { ...Object.fromEntries(circles.map(({ name }) => [name, `Circle ${name}`])), private: 'Private', public: 'Public' })}
           {choice('Author', 'author', 'All authors', names.value)}
           {choice('Evidence', 'evidence', 'Any evidence', { helpful: 'Helpful', failing: 'Failing', unused: 'Not delivered', conflicting: 'Conflicting' })}
-          {choice('Status', 'status', 'All statuses', { active: 'Active', withheld: 'Withheld', demoted: 'Demoted', pending: 'Awaiting review', replaced: 'Replaced' })}
+          {choice('Status', 'status', 'All statuses', statuses)}
           {choice('Order', 'sort', 'Newest first', { useful: 'Best evidence', failing: 'Worst evidence', shown: 'Most delivered', author: 'By author', audience: 'By circle' })}
           {filter.taskType && <button aria-label={`Clear the tag ${filter.taskType}`} onClick={() => select({ taskType: null })}>#{filter.taskType} ×</button>}
           {filter.project && <button aria-label={`Clear the project ${filter.project}`} onClick={() => select({ project: null })}>{filter.project} ×</button>}
@@ -142,10 +147,11 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
   const action = (kind: Exclude<Change['kind'], 'add'>, label: string) => (
     <button aria-label={`${label} lesson ${shortId(lesson.id)}`} onClick={() => props.setChange({ kind, lesson })}>{label}</button>
   )
+  const isWaiting = lesson.check && ['candidate', 'withheld'].includes(lesson.status)
   return (
     <li>
       <div>
-        <p class={lesson.status === 'replaced' ? 'muted' : ''}><LessonText of={lesson.text} /></p>
+        <p class={['replaced', 'retired'].includes(lesson.status) ? 'muted' : ''}><LessonText of={lesson.text} /></p>
         <small>
           <a href={`#/lessons/show/${lesson.id}`} title="Show this lesson’s trigger, source and deliveries"><code>{shortId(lesson.id)}</code></a>
           <Peer id={lesson.author} />
@@ -159,8 +165,10 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
           {lesson.status === 'pending' && <span class="status warn">awaiting review</span>}
           {lesson.replacedBy && <Status of={`replaced by ${shortId(lesson.replacedBy)}`} />}
           {lesson.status === 'demoted' && <span class="status warn">demoted</span>}
+          {['candidate', 'retired'].includes(lesson.status) && <Status of={lesson.status} />}
           {lesson.toolChanged && <span class="status warn">tool changed</span>}
         </small>
+        {lesson.check && <small><a href={`#/lessons/show/${lesson.id}`}>{lesson.status === 'candidate' ? 'Show its counts and runs' : describeCheck(lesson.check)}</a></small>}
         {!!lesson.evidence?.shown && <small><Counts of={lesson.evidence} /><a href={`#/lessons/show/${lesson.id}`}>{lesson.trend ? describeTrend(lesson.trend) : 'Show deliveries'}</a></small>}
         {lesson.ratings.length > 0 && (
           <small>
@@ -174,10 +182,11 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
             ))}
           </small>
         )}
-        {lesson.withheldReason && (
+        {lesson.withheldReason && lesson.status !== 'withheld' && <small>Not delivered because {lesson.withheldReason}.</small>}
+        {lesson.withheldReason && lesson.status === 'withheld' && (
           <div class="question">
             <p><b>Withheld from agents:</b> {lesson.withheldReason}.</p>
-            <span class="actions">{action('confirm', 'Deliver to my agents again')}</span>
+            {!lesson.check && <span class="actions">{action('confirm', 'Deliver to my agents again')}</span>}
           </div>
         )}
         {!!lesson.conflicts?.length && (
@@ -188,9 +197,9 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
         )}
       </div>
       <span class="actions">
-        {lesson.status !== 'replaced' && (isOutside(lesson.origin) || lesson.heldFor) && <button onClick={() => props.setChange({ kind: 'approve', lesson: { ...lesson, audience: lesson.heldFor ?? lesson.audience } })}>Approve</button>}
-        {props.canReview && ['demoted', 'withheld'].includes(lesson.status) && action('restore', 'Restore')}
-        {props.canReview && !props.isOwn && !lesson.generated && action('takedown', 'Take down')}
+        {lesson.status !== 'replaced' && (isOutside(lesson.origin) || lesson.heldFor || isWaiting) && <button onClick={() => props.setChange({ kind: 'approve', lesson: { ...lesson, audience: lesson.heldFor ?? lesson.audience } })}>Approve</button>}
+        {props.canReview && !isWaiting && ['demoted', 'withheld'].includes(lesson.status) && action('restore', 'Restore')}
+        {props.canReview && !props.isOwn && (!lesson.generated || lesson.check) && action('takedown', 'Take down')}
         {lesson.status !== 'replaced' && props.isOwn && lesson.audience !== 'public' && action('publish', 'Publish')}
         {lesson.status !== 'replaced' && action('edit', 'Edit')}
         {action('delete', 'Delete')}

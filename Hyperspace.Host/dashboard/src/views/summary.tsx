@@ -5,6 +5,7 @@ import { amount, count, today } from '../format'
 import { peer } from '../peer'
 import { Findings } from './health'
 import { Evidence } from './evidence'
+import { Playbooks } from './playbook'
 
 /** Returns the balances of all counterparties. A positive balance is owed to this peer. */
 async function loadBalances(): Promise<AccountBalance[]> {
@@ -48,6 +49,7 @@ export function Summary() {
           </ul>
         </Card>
       )}
+      <Playbooks of={stats.data?.playbooks ?? []} />
       <Evidence stats={stats} />
       {!!accounts.data?.balances.length && <Payments />}
     </>

@@ -234,13 +234,38 @@ try {
   await page.getByText('zstd.h: No such file').waitFor()
   await inspect('Run')
 
+  // Correct a run that had lessons, accept a held-out run, and see both in the comparison. An end user's markup stays text.
+  const messages = ['I was charged <b>twice</b>.', 'When do you open?']
+  for (const [i, task] of messages.entries()) {
+    await sell('agent.step', { taskType: 'triage', task, run: { calls: [], answer: 'general', exposure: { lessons: [], heldOut: i === 1, share: 0.1 } } })
+  }
+  await page.getByRole('link', { name: 'Feedback', exact: true }).click()
+  await page.getByLabel('Verdict', { exact: true }).selectOption('unrated')
+  for (const [i, task] of messages.entries()) {
+    await lesson(task).getByRole('button', { name: 'Rate run' }).click()
+    await page.getByLabel('Your verdict').selectOption(i === 0 ? 'failed' : 'accepted')
+    if (i === 0) await page.getByLabel('Correction').fill('Use payment-operations.')
+    await inspect('Rating')
+    await page.getByRole('button', { name: 'Save' }).click()
+    await lesson(task).waitFor({ state: 'detached' })
+  }
+  await page.getByLabel('Verdict', { exact: true }).selectOption('failed')
+  await lesson(messages[0]).getByText('Use payment-operations.').waitFor()
+  seen.feedback = (await sell('runs.list', { taskType: 'triage' })).flatMap(run => run.feedback.map(f => `${f.by} ${f.reward} ${f.correction ?? ''}`.trim())).sort()
+  await page.getByRole('img', { name: /: 0 % with lessons \(0 of 1\).*: 100 % without lessons \(1 of 1\)/ }).waitFor()
+  await page.getByRole('button', { name: 'Freeze' }).click()
+  await page.getByRole('dialog').getByRole('button', { name: 'Freeze' }).click()
+  await page.getByRole('button', { name: 'Resume' }).waitFor()
+  await page.getByRole('link', { name: 'Overview' }).click()
+  await page.getByRole('region', { name: 'Does feedback help?' }).getByText('frozen at').waitFor()
+
   // Search the teammate's tools.
   await page.getByRole('link', { name: 'Tools', exact: true }).click()
   await page.getByLabel('Search tools').fill('buyer draft')
   await page.getByText('The broken step').waitFor({ state: 'detached' })
   await page.getByText('The draft step').waitFor()
 
-  for (const view of ['Overview', 'Tools', 'Wallet', 'Sessions', 'Tasks', 'Lessons', 'Runs', 'Skills', 'Memory', 'Circles', 'Shared', 'Health']) {
+  for (const view of ['Overview', 'Tools', 'Wallet', 'Sessions', 'Tasks', 'Lessons', 'Feedback', 'Runs', 'Skills', 'Memory', 'Circles', 'Shared', 'Health']) {
     await page.getByRole('navigation').getByRole('link', { name: view }).click()
     await page.getByRole('heading', { level: 1, name: view }).waitFor()
     await inspect(view)
