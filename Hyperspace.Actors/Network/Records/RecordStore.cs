@@ -56,6 +56,8 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     // The RecordStatus value Withheld.
     private const string IsWithheld = "status = 2";
 
+    private const int DeletionsPerCommit = 10_000;
+
     private readonly Lock _gate = new();
     private readonly SqliteDatabase _database = new(path, RecordTable.Schema) { CreateMirror = createMirror };
     private readonly Dictionary<string, CirclePolicy> _policies = [];
@@ -119,6 +121,19 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
                 }
             })
         );
+
+    /// <summary>Deletes the private tombstones that earlier versions stored, which count against the quota.</summary>
+    public void DeletePrivateTombstones()
+    {
+        var tombstones = $"SELECT position FROM records {RecordTable.OfTypes([EnvelopeTypes.Tombstone])} AND circle = '' AND audience <> $0 LIMIT $1";
+        for (var deleted = DeletionsPerCommit; deleted == DeletionsPerCommit; )
+        {
+            // No view shows a tombstone, so the commit lists none.
+            WithFile(file =>
+                Commit(_ => deleted = file.Execute($"DELETE FROM records WHERE position IN ({tombstones})", Audience.Public.Value, DeletionsPerCommit))
+            );
+        }
+    }
 
     /// <summary>Deletes the records that have expired.</summary>
     public void Prune() =>
@@ -407,14 +422,16 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     // Members allow twice the quota, because they can receive new records before the deletions that made room. Admins can use the reserve too.
     private bool HasQuota(RecordHeader header, SignedEnvelope record, bool isOwnWrite)
     {
-        if (RecordTable.IsHistory(record.Type))
+        if (RecordTable.IsHistory(record.Type) || IsPrivateTombstone(record))
         {
             return true;
         }
 
         const string Used = "SELECT bytes FROM usage WHERE (audience, is_history, author) = ($0, 0, $1)";
         var usesReserve =
-            !isOwnWrite || record.Type is EnvelopeTypes.Tombstone or EnvelopeTypes.MemoryForget || CirclePolicy.ControlTypes.Contains(record.Type);
+            !isOwnWrite
+            || record.Type is EnvelopeTypes.Tombstone or EnvelopeTypes.MemoryForget or EnvelopeTypes.Erasure
+            || CirclePolicy.ControlTypes.Contains(record.Type);
         var quota = usesReserve ? 2 * MaxAuthorBytes : MaxAuthorBytes;
         var usedBytes = File.Scalar(Used, record.Audience.Value, header.Author) as long? ?? 0;
         return usedBytes + record.Bytes.Length <= quota;
@@ -445,6 +462,11 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
             Delete(old, commit);
         }
 
+        if (IsPrivateTombstone(record))
+        {
+            return;
+        }
+
         long? expiresMs = record.ExpiresMs is 0 or > long.MaxValue ? null : (long)record.ExpiresMs;
         if (isWithheld)
         {
@@ -454,6 +476,9 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         File.Insert(header, record, expiresMs);
         commit.Added.Add(header);
     }
+
+    // No other peer can return a private record, so its deletion needs no lasting proof.
+    private static bool IsPrivateTombstone(SignedEnvelope record) => record is { Type: EnvelopeTypes.Tombstone, Audience.IsPrivate: true };
 
     // A record that names another record's ID as its slot was written after that record, whatever the clocks showed.
     private static bool IsLater(RecordHeader one, RecordHeader other)

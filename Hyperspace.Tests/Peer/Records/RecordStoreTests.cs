@@ -86,6 +86,38 @@ public sealed class RecordStoreTests : IDisposable
     }
 
     [Fact]
+    public async Task Private_deletion_stores_no_tombstone_but_a_circle_keeps_its_own()
+    {
+        SignedEnvelope[] records = [_records.Sign(Lesson, new byte[8], Audience.Private), _records.Sign(Lesson, new byte[8], Team)];
+        await _records.PublishAsync(records);
+
+        await _records.PublishAsync([.. records.Select(_records.SignDeletion)]);
+        _store.DeletePrivateTombstones();
+
+        await AssertViewAsync();
+        Assert.Equal(Team, Assert.Single(_store.List([EnvelopeTypes.Tombstone])).Audience);
+    }
+
+    [Theory]
+    [InlineData(EnvelopeTypes.Trajectory)]
+    [InlineData(EnvelopeTypes.Feedback)]
+    [InlineData(EnvelopeTypes.Holdout)]
+    [InlineData(EnvelopeTypes.Outcomes)]
+    public async Task Runs_and_feedback_use_no_quota_and_displace_no_lesson(string type)
+    {
+        var (first, second) = (_records.Sign(Lesson, new byte[140_000], Team), _records.Sign(Lesson, new byte[140_000], Team));
+        await _records.PublishAsync(first);
+
+        for (var i = 0; i < 100; i++)
+        {
+            Assert.False((await _records.PublishAsync(_records.Sign(type, new byte[4000], Team))).IsRefused);
+        }
+
+        await _records.PublishAsync(second);
+        await AssertViewAsync(first, second);
+    }
+
+    [Fact]
     public void New_version_replaces_a_version_from_a_fast_clock_at_every_member()
     {
         var old = Seal(Ada, _time.GetUtcNow().AddYears(1).ToUnixTimeMilliseconds(), "a");

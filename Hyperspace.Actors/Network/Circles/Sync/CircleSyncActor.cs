@@ -144,6 +144,11 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         if (state.Circles.Count > 0 && !Timers.IsTimerActive(nameof(SyncDue)))
         {
             Timers.StartPeriodicTimer(nameof(SyncDue), new SyncDue(), CheckInterval);
+        }
+
+        // Private records expire too, such as feedback whose run never arrived.
+        if (!Timers.IsTimerActive(nameof(PruneDue)))
+        {
             Timers.StartPeriodicTimer(nameof(PruneDue), new PruneDue(), PruneInterval);
         }
 
@@ -391,6 +396,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
     private void Prune()
     {
+        var isFirst = _prunedFor is null;
         _prunedFor = [.. State.Active.Select(circle => circle.Id)];
         foreach (var id in _publishedProfiles.Keys.Except(_prunedFor).ToList())
         {
@@ -400,6 +406,10 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         try
         {
             _services.Store.Prune();
+            if (isFirst)
+            {
+                _services.Store.DeletePrivateTombstones();
+            }
         }
         catch (Microsoft.Data.Sqlite.SqliteException e)
         {
