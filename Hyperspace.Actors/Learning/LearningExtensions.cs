@@ -75,7 +75,8 @@ public static class LearningExtensions
         var lessons = resolver.GetService<LessonView>();
         system.CloseAfterTermination(lessons.Dispose);
         var runEntries = resolver.GetService<RunEntries>();
-        resolver.GetService<LessonCatalog>().SetUpdaters(lessons.WaitAsync, () => runEntries.UpdateAsync());
+        var catalog = resolver.GetService<LessonCatalog>();
+        catalog.SetUpdaters(lessons.WaitAsync, () => runEntries.UpdateAsync());
 
         var runs = resolver.GetService<TrajectoryServices>();
         return taskType => ActorProps.Create(() => new PlaybookCuratorActor(taskType, runs, lessons, registry.Get<FollowedTaskTypes>()));
@@ -124,9 +125,10 @@ public static class LearningExtensions
         var playbooks = resolver.GetService<Playbooks>();
         var recorder = resolver.GetService<RunRecorder>();
         var options = resolver.GetService<PeerOptions>();
+        var runs = resolver.GetService<TrajectoryServices>();
         var feedback = system.StartChild(
             Component.Learning,
-            ActorProps.Create(() => new FeedbackActor(log, recorder, playbooks, options, registry)),
+            ActorProps.Create(() => new FeedbackActor(log, recorder, runs, playbooks, options, registry)),
             "feedback"
         );
         system.EventStream.Subscribe(feedback, typeof(IRunEvent));

@@ -16,26 +16,44 @@ namespace Hyperspace.Actors.Learning.Delivery;
 /// <summary>Publishes the holdout's counts, passes verdicts on to the ranking of tools, and expires runs.</summary>
 internal sealed class FeedbackActor : HandlerActor, IWithTimers
 {
+    // A busy peer would far exceed the log's size limit within a sweep interval.
+    private const int RunsPerSweep = 10_000;
+
     // Each publication reaches every member, so feedback is counted in batches.
     private static readonly TimeSpan SaveDelay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan FirstSweepDelay = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan SweepInterval = TimeSpan.FromHours(1);
 
     private readonly RunLog _runs;
+    private readonly TrajectoryServices _services;
     private readonly Playbooks _playbooks;
     private readonly PeerOptions _options;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly IActorRef _self = Context.Self;
     private readonly ILoggingAdapter _log = Context.GetLogger();
+    private long _recordedRuns;
 
-    public FeedbackActor(RunLog runs, RunRecorder recorder, Playbooks playbooks, PeerOptions options, IReadOnlyActorRegistry registry)
+    public FeedbackActor(
+        RunLog runs,
+        RunRecorder recorder,
+        TrajectoryServices services,
+        Playbooks playbooks,
+        PeerOptions options,
+        IReadOnlyActorRegistry registry
+    )
     {
+        _services = services;
         _runs = runs;
         _playbooks = playbooks;
         _options = options;
         _registry = registry;
         Receive<RunRecorded>(recorded =>
         {
+            if (++_recordedRuns % RunsPerSweep == 0)
+            {
+                _self.Tell(new SweepDue());
+            }
+
             if (recorded.Command.Adapter is null)
             {
                 Run(() => AddRatedAsync(recorder, recorded));
@@ -114,6 +132,7 @@ internal sealed class FeedbackActor : HandlerActor, IWithTimers
 
         // A crash can come between feedback and the publication of its count.
         _runs.ListPlaybooks().ForEach(_playbooks.MarkChanged);
+        await _services.Store.ExpireConversationsAsync(_services.Time.GetUtcNow() - RunLogLimits.RunLifetime).ConfigureAwait(false);
     }
 
     // A failed call counts when its run is recorded, and an answer when its run is first rated.

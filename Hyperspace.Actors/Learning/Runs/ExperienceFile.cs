@@ -36,6 +36,7 @@ internal static class ExperienceFile
         END;
         CREATE TABLE IF NOT EXISTS attempts (
             task_type TEXT, goal TEXT, tries INTEGER, successes INTEGER, latest INTEGER, PRIMARY KEY (task_type, goal)) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS expiry (id INTEGER PRIMARY KEY, checked_ms INTEGER NOT NULL);
         CREATE TABLE IF NOT EXISTS contexts (
             place INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, task_type TEXT NOT NULL, session TEXT, issued_ms INTEGER NOT NULL,
             lessons TEXT NOT NULL, examples TEXT NOT NULL, held_out INTEGER NOT NULL, share REAL NOT NULL, run TEXT);

@@ -50,6 +50,7 @@ internal sealed class TrajectoryStore : IDisposable
     private const string RetractionPool = "4";
 
     private const string BodySlotPrefix = "body/";
+    private const int DeletionsPerCommit = 1000;
 
     private readonly string _self;
     private readonly string _dataDirectory;
@@ -112,6 +113,30 @@ internal sealed class TrajectoryStore : IDisposable
     /// <summary>Records that a local run's outcome has been fully processed.</summary>
     public Task FinishAsync(string id) =>
         _unfinished.TryRemove(id, out var pending) ? Task.Run(() => _records.DiscardAsync([pending.Record.Id])) : Task.CompletedTask;
+
+    /// <summary>Deletes the end users' runs up to a time that earlier versions stored here. Such runs now go to the <see cref="RunLog"/>.</summary>
+    public async Task ExpireConversationsAsync(DateTimeOffset until)
+    {
+        // Only a run's text shows its kind, so the stored time prevents a second read of the runs that stay.
+        const string Unchecked = """
+            SELECT id FROM runs WHERE author = $0 AND audience NOTNULL AND wall_ms <= $1 AND wall_ms > coalesce((SELECT checked_ms FROM expiry), -1)
+            """;
+        var untilMs = until.ToUnixTimeMilliseconds();
+        var isCurrent = await _feed.WaitAsync().ConfigureAwait(false);
+        var ids = await _database.ReadAsync(file => file.Query(Unchecked, ExperienceFile.ToId, _self, untilMs)).ConfigureAwait(false);
+        if (!isCurrent || ids.Count == 0)
+        {
+            return;
+        }
+
+        var expired = ids.Where(id => _records.Find(id)?.TryParse(Trajectory.Parser) is { IsConversation: true });
+        foreach (var batch in expired.Chunk(DeletionsPerCommit))
+        {
+            await _records.DiscardAsync(batch).ConfigureAwait(false);
+        }
+
+        await _database.WriteAsync(file => file.Execute("INSERT OR REPLACE INTO expiry VALUES (1, $0)", untilMs)).ConfigureAwait(false);
+    }
 
     /// <summary>Returns a task type's unfinished runs, oldest first.</summary>
     public async Task<IReadOnlyList<UnfinishedRun>> GetUnfinishedAsync(string taskType)
