@@ -19,7 +19,7 @@ internal sealed partial class EchoFilter(int minLetters = EchoFilter.PassageLett
     private const char FirstIdeograph = '\u2E80';
     private const int LettersPerIdeograph = 3;
 
-    private readonly List<string> _sources = [];
+    private readonly List<ReadOnlyMemory<char>> _sources = [];
     private readonly HashSet<string> _phrases = [];
 
     /// <summary>Returns the letters of a text in lowercase. An ideograph is repeated, because it means as much as several letters.</summary>
@@ -39,10 +39,10 @@ internal sealed partial class EchoFilter(int minLetters = EchoFilter.PassageLett
         System.Net.WebUtility.HtmlDecode(Uri.UnescapeDataString(JsonEscape().Replace(text, escape => Regex.Unescape(escape.Value))));
 
     /// <summary>Adds a source.</summary>
-    public void Add(string? source) => _sources.Add(GetLetters(Decode(source ?? "")));
+    public void Add(string? source) => _sources.Add(GetLetters(Decode(source ?? "")).AsMemory());
 
     /// <summary>Adds a source that <see cref="GetLetters"/> has returned.</summary>
-    public void AddLetters(string letters) => _sources.Add(letters);
+    public void AddLetters(ReadOnlyMemory<char> letters) => _sources.Add(letters);
 
     /// <summary>Adds a source whose repetition as a whole is an echo, however short it is.</summary>
     public void AddPhrase(string phrase)
@@ -50,7 +50,7 @@ internal sealed partial class EchoFilter(int minLetters = EchoFilter.PassageLett
         Add(phrase);
         if (_sources[^1].Length > 0 && _sources[^1].Length < minLetters)
         {
-            _phrases.Add(_sources[^1]);
+            _phrases.Add(_sources[^1].ToString());
         }
     }
 
@@ -75,7 +75,7 @@ internal sealed partial class EchoFilter(int minLetters = EchoFilter.PassageLett
         return Placeholders().Replace(masked, Placeholder);
     }
 
-    private bool HasPassage(string letters) => _sources.Exists(source => source.Contains(letters, StringComparison.Ordinal));
+    private bool HasPassage(string letters) => _sources.Exists(source => source.Span.Contains(letters, StringComparison.Ordinal));
 
     private bool[] FindEchoes(string letters)
     {
