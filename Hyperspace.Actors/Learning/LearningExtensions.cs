@@ -77,6 +77,7 @@ public static class LearningExtensions
         var runEntries = resolver.GetService<RunEntries>();
         var catalog = resolver.GetService<LessonCatalog>();
         catalog.SetUpdaters(lessons.WaitAsync, () => runEntries.UpdateAsync());
+        catalog.CountDeliveries = resolver.GetService<OutcomeLog>().CountDeferred;
 
         var runs = resolver.GetService<TrajectoryServices>();
         return taskType => ActorProps.Create(() => new PlaybookCuratorActor(taskType, runs, lessons, registry.Get<FollowedTaskTypes>()));

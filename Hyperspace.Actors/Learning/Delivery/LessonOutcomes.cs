@@ -57,6 +57,16 @@ public sealed class LessonOutcomes
         }
     }
 
+    /// <summary>Records that a run without a session received lessons. They are counted at the next save, or when a person or a search reads lessons.</summary>
+    public void RecordOpening(IEnumerable<SelectedLesson> lessons, ProjectScope scope)
+    {
+        var delivery = _deliveries.CreateEvent(new ObservedSession(scope, ""), DeliveryOccasions.Opening);
+        foreach (var lesson in lessons)
+        {
+            _log.Defer(Create(lesson.Entry, OutcomeResult.Used, scope) with { Tokens = lesson.Tokens }, scope.Private, delivery);
+        }
+    }
+
     /// <summary>
     /// Records that a lesson denied an action, or that the agent then changed or repeated it. A repeat replaces a change in the same session.
     /// </summary>

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
@@ -18,6 +19,8 @@ public sealed record LessonReader(ProjectScope Scope)
 /// <summary>A lesson as its reader may see it.</summary>
 public sealed record SelectedLesson(LessonEntry Entry)
 {
+    private static readonly ConditionalWeakTable<LessonEntry, StrongBox<int>> TokenCounts = [];
+
     /// <summary>The lesson.</summary>
     public BulletView Lesson => Entry.Lesson;
 
@@ -26,4 +29,7 @@ public sealed record SelectedLesson(LessonEntry Entry)
 
     /// <summary>The lesson's text after its label.</summary>
     public string Text => Label is { } label ? $"({label}) {Lesson.Text}" : Lesson.Text;
+
+    /// <summary>The estimated number of tokens in <see cref="Text"/>.</summary>
+    public int Tokens => TokenCounts.GetValue(Entry, static entry => new(TokenCounter.Count(new SelectedLesson(entry).Text))).Value;
 }

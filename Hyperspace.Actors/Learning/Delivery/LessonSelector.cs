@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Lessons.Triggers;
@@ -19,6 +20,7 @@ public sealed class LessonSelector
     private const int HeaderTokens = 14;
     private const int MaxTaskLength = 2000;
     private const int MaxRelatedLessons = 16;
+    private const int MaxRankedOffers = 64;
 
     // A long lesson must not keep shorter ones out, and a full budget must not cause a scan of all lessons.
     private const int MaxSkippedLessons = 4;
@@ -27,6 +29,7 @@ public sealed class LessonSelector
     private readonly RecallSearch _search;
     private readonly IPeerDirectory _directory;
     private readonly LessonIndex _index;
+    private readonly ConcurrentDictionary<string, RankedOffer> _offers = new();
 
     /// <summary>Creates a selector that stays up to date with the catalog.</summary>
     internal LessonSelector(LessonCatalog catalog, RecallSearch search, IPeerDirectory directory)
@@ -122,10 +125,13 @@ public sealed class LessonSelector
             .ThenByDescending(entry => entry.CreatedAt)
             .ThenBy(entry => entry.Id, StringComparer.Ordinal);
 
-    private static int CountTokens(LessonEntry entry) => HeaderTokens + TokenCounter.Count(new SelectedLesson(entry).Text);
+    private static int CountTokens(LessonEntry entry) => HeaderTokens + new SelectedLesson(entry).Tokens;
 
-    private static bool AllFit(IEnumerable<LessonEntry> lessons, DeliveryRule rule) =>
-        lessons.Take(rule.MaxTokens / HeaderTokens).Sum(CountTokens) <= rule.MaxTokens;
+    private static bool AllFit(IEnumerable<LessonEntry> lessons, DeliveryRule rule)
+    {
+        var total = 0;
+        return lessons.All(entry => (total += CountTokens(entry)) <= rule.MaxTokens);
+    }
 
     private static List<SelectedLesson> Fit(IEnumerable<LessonEntry> lessons, DeliveryRule rule)
     {
@@ -202,8 +208,23 @@ public sealed class LessonSelector
         return Admit(BestFirst(lessons), reader, rule);
     }
 
-    private IEnumerable<LessonEntry> FindForTools(Occasion.OfferedTools offer, LessonReader reader, DeliveryRule rule)
+    /// <summary>Returns an offer's candidates of all scopes. An agent repeats its offer, so the result is cached until a lesson changes.</summary>
+    private RankedOffer Rank(Occasion.OfferedTools offer)
     {
+        var parts = offer.Tools.SelectMany(tool => new[] { tool, offer.Signatures?.GetValueOrDefault(tool) }).Append(offer.TaskType);
+        var key = string.Concat(parts.Select(part => $"{part?.Length}:{part}"));
+        if (_offers.TryGetValue(key, out var known) && !known.NextChange.IsCompleted)
+        {
+            return known;
+        }
+
+        if (_offers.Count >= MaxRankedOffers)
+        {
+            _offers.Clear();
+        }
+
+        var nextChange = NextChange;
+
         // The tools take turns, so that one tool's lessons cannot fill the budget.
         var lists = offer.Tools.Select(tool => FindAbout(tool, offer.Signatures)).Append(FindGeneral(offer.TaskType)).Select(BestFirst);
         var candidates = lists
@@ -212,6 +233,12 @@ public sealed class LessonSelector
             .Select(ranked => ranked.Item)
             .DistinctBy(entry => entry.Id)
             .ToList();
+        return _offers[key] = new RankedOffer(candidates, [.. candidates.Select(entry => entry.Id)], nextChange);
+    }
+
+    private IEnumerable<LessonEntry> FindForTools(Occasion.OfferedTools offer, LessonReader reader, DeliveryRule rule)
+    {
+        var (candidates, ids, _) = Rank(offer);
 
         // If all lessons fit, every task receives the same text, which a provider can cache.
         var lessons = Admit(candidates, reader, rule);
@@ -221,7 +248,6 @@ public sealed class LessonSelector
         }
 
         // A conversation's request is at its end.
-        var ids = candidates.Select(entry => entry.Id).ToHashSet();
         var request = string.Concat(task.TakeLast(MaxTaskLength).SkipWhile(char.IsLowSurrogate));
         var related = _search.FindSimilar(request, entry => ids.Contains(entry.Id), MaxRelatedLessons);
         return Admit(related.OfType<LessonEntry>(), reader, rule).Concat(lessons);
@@ -240,6 +266,8 @@ public sealed class LessonSelector
 
     private async Task<IEnumerable<LessonEntry>> FindOpeningAsync(string? task, LessonReader reader, DeliveryRule rule)
     {
+        // A coding agent's session starts here, and its searches follow.
+        _search.ExpectSearches();
         if (reader.Scope.Project is null)
         {
             return [];
@@ -253,4 +281,6 @@ public sealed class LessonSelector
         var allFit = AllFit(Admit(stored, reader, rule), rule);
         return Admit(ranking.Order(stored), reader, rule).Where(entry => allFit || ranking.DeservesPlace(entry.Lesson));
     }
+
+    private sealed record RankedOffer(List<LessonEntry> Candidates, HashSet<string> Ids, Task NextChange);
 }

@@ -36,13 +36,15 @@ public sealed class DeliveryLog(OutcomeLog log, TimeProvider time)
         select (history.Subject, delivery);
 
     /// <summary>Adds a delivery.</summary>
-    internal void Add(string id, ObservedSession session, string occasion)
+    internal void Add(string id, ObservedSession session, string occasion) =>
+        log.Update(OutcomeKind.Delivery, id, session.Scope.Private, known => known.WithDeliveries([CreateEvent(session, occasion)]));
+
+    /// <summary>Returns the event of a delivery that happens now.</summary>
+    internal ObservedEvent CreateEvent(ObservedSession session, string occasion)
     {
         var delivery = session.CreateEvent(time.GetUtcNow());
         delivery.Occasion = occasion;
-        log.Update(OutcomeKind.Delivery, id, session.Scope.Private, known =>
-            known.With(known.Wire.Events.Append(delivery).TakeLast(RecordLimits.MaxDeliveries))
-        );
+        return delivery;
     }
 
     /// <summary>Records that a session met a lesson's error. Returns false unless that is the session's first result after receiving the lesson.</summary>

@@ -69,8 +69,8 @@ public sealed class OutcomeHistory
         return history.Slot == record.Slot ? history : null;
     }
 
-    /// <summary>Returns the history with an outcome added.</summary>
-    internal OutcomeHistory With(Outcome outcome, DateOnly today)
+    /// <summary>Returns the history with an outcome added. If it occurred several times, its tokens are their total.</summary>
+    internal OutcomeHistory With(Outcome outcome, DateOnly today, int repeats = 1)
     {
         var day = today.DayNumber;
         var result = (int)outcome.Result;
@@ -93,7 +93,7 @@ public sealed class OutcomeHistory
             latest.Add(occasion);
         }
 
-        Add((day, result), times: 1, outcome.Tokens);
+        Add((day, result), repeats, outcome.Tokens);
         var recent = counts.Keys.Select(key => key.Day).Where(known => known > day - RecordLimits.OutcomeDays);
         var days = recent.Distinct().Order().Take(RecordLimits.OutcomeDays);
         var next = new OutcomeCounts
@@ -120,6 +120,9 @@ public sealed class OutcomeHistory
 
     /// <summary>Returns the history with other events.</summary>
     internal OutcomeHistory With(IEnumerable<ObservedEvent> events) => Revise(events, Wire.Rates);
+
+    /// <summary>Returns the history with later deliveries, and without the oldest ones beyond the limit.</summary>
+    internal OutcomeHistory WithDeliveries(IEnumerable<ObservedEvent> added) => With(Wire.Events.Concat(added).TakeLast(RecordLimits.MaxDeliveries));
 
     /// <summary>Returns the history with other error rates.</summary>
     internal OutcomeHistory With(ErrorRates? rates) => Equals(rates, Wire.Rates) ? this : Revise(Wire.Events, rates);

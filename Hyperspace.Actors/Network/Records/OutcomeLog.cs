@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using Google.Protobuf;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
@@ -34,6 +35,7 @@ public sealed partial class OutcomeLog : IDisposable
     private readonly ConcurrentDictionary<(OutcomeKind Kind, string Subject), ImmutableList<OutcomeHistory>> _subjects = [];
     private readonly Dictionary<string, OrderedDictionary<string, OutcomeHistory>> _recordsByReporter = [];
     private readonly Dictionary<(string Slot, Audience Audience), OutcomeHistory> _unsaved = [];
+    private readonly Dictionary<(string Lesson, Audience Audience, Audience Reader), DeferredUses> _deferred = [];
     private long _version;
 
     internal OutcomeLog(string self, RecordExchange records, TimeProvider time, ILogger logger)
@@ -100,7 +102,55 @@ public sealed partial class OutcomeLog : IDisposable
         _feed.Dispose();
     }
 
+    /// <summary>
+    /// Notes a delivery of a lesson, which <see cref="CountDeferred"/> counts by the next save. Each count copies the lesson's histories and changes its
+    /// views, which would be most of the cost of a request for lessons.
+    /// </summary>
+    /// <param name="use">The lesson's outcome.</param>
+    /// <param name="reader">The private audience of the reader's scope.</param>
+    /// <param name="delivery">The event for the lesson's list of deliveries.</param>
+    internal void Defer(Outcome use, Audience reader, ObservedEvent delivery)
+    {
+        lock (_gate)
+        {
+            ScheduleSave();
+            ref var uses = ref CollectionsMarshal.GetValueRefOrAddDefault(_deferred, (use.Subject, use.Audience, reader), out _);
+            uses ??= new();
+            uses.Times++;
+            uses.Tokens += use.Tokens;
+            uses.Latest.Enqueue(delivery);
+            if (uses.Latest.Count > RecordLimits.MaxDeliveries)
+            {
+                uses.Latest.Dequeue();
+            }
+        }
+    }
+
+    /// <summary>Counts the deliveries of <see cref="Defer"/>.</summary>
+    internal void CountDeferred()
+    {
+        lock (_gate)
+        {
+            foreach (var ((lesson, audience, reader), uses) in _deferred)
+            {
+                var use = new Outcome(OutcomeKind.Lesson, lesson, OutcomeResult.Used, audience) { Tokens = uses.Tokens };
+                Update(OutcomeKind.Lesson, lesson, audience, known => known.With(use, Today, uses.Times));
+                Update(OutcomeKind.Delivery, lesson, reader, known => known.WithDeliveries(uses.Latest));
+            }
+
+            _deferred.Clear();
+        }
+    }
+
     private void SaveInBackground() => SaveAsync().LogFailure(_logger, "save the outcomes of lessons");
+
+    private void ScheduleSave()
+    {
+        if (_unsaved.Count == 0 && _deferred.Count == 0)
+        {
+            _timer.Change(SaveDelay, Timeout.InfiniteTimeSpan);
+        }
+    }
 
     private async Task<Refusal?> UseStoreAsync(IEnumerable<Outcome> outcomes, Func<Task<Refusal?>> then)
     {
@@ -159,11 +209,7 @@ public sealed partial class OutcomeLog : IDisposable
             return false;
         }
 
-        if (_unsaved.Count == 0)
-        {
-            _timer.Change(SaveDelay, Timeout.InfiniteTimeSpan);
-        }
-
+        ScheduleSave();
         _unsaved[(empty.Slot, audience)] = next;
         Put(next);
         return true;
@@ -171,6 +217,7 @@ public sealed partial class OutcomeLog : IDisposable
 
     private async Task<Refusal?> PublishAsync()
     {
+        CountDeferred();
         var batches = _unsaved.Values.GroupBy(history => history.Audience).ToList();
         _unsaved.Clear();
         var refusals = await Task.WhenAll(batches.Select(batch => PublishBatchAsync([.. batch]))).ConfigureAwait(false);
@@ -303,4 +350,13 @@ public sealed partial class OutcomeLog : IDisposable
 
     [LoggerMessage(EventId = 3130, Level = LogLevel.Warning, Message = "Failed to save outcome counts. {Reason}")]
     private static partial void LogFailed(ILogger logger, string reason);
+
+    private sealed class DeferredUses
+    {
+        public int Times { get; set; }
+
+        public int Tokens { get; set; }
+
+        public Queue<ObservedEvent> Latest { get; } = new();
+    }
 }

@@ -23,7 +23,8 @@ internal enum VectorKind
 
 /// <summary>
 /// The embeddings of all searchable items. They are computed in the background, newest first, and cached in <c>vectors.db</c>. An item without one is found
-/// by its words, so a failure of the model or the file is only logged. This type is thread-safe.
+/// by its words, so a failure of the model or the file is only logged. Nothing is embedded until the peer first expects a search, which the file's
+/// existence records. This type is thread-safe.
 /// </summary>
 public sealed class VectorStore : IDisposable
 {
@@ -55,6 +56,7 @@ public sealed class VectorStore : IDisposable
     private readonly ITimer? _sweep;
     private Task? _worker;
     private DateTimeOffset _activeUntil;
+    private bool _expectsSearches;
     private bool _isFailing;
     private bool _isDisposed;
 
@@ -65,7 +67,8 @@ public sealed class VectorStore : IDisposable
         _time = time;
         _log = log;
         _database = new SqliteDatabase(path, Schema);
-        _sweep = File.Exists(path) ? time.CreateTimer(_ => Write(Sweep), null, SweepDelay, Timeout.InfiniteTimeSpan) : null;
+        _expectsSearches = File.Exists(path);
+        _sweep = _expectsSearches ? time.CreateTimer(_ => Write(Sweep), null, SweepDelay, Timeout.InfiniteTimeSpan) : null;
     }
 
     /// <inheritdoc cref="StoreManifest"/>
@@ -112,10 +115,18 @@ public sealed class VectorStore : IDisposable
             }
 
             item.Node = _pending.AddFirst(item);
-            var hasBacklog = _pending.Count > MaxAwaitedItems;
-            if (!Model.MayCost && !_isFailing && (hasBacklog || _time.GetUtcNow() < _activeUntil))
+            EmbedBacklog();
+        }
+    }
+
+    /// <summary>Starts embedding in the background, also after restarts. A peer that only serves middleware never calls this, and so loads no model.</summary>
+    internal void ExpectSearches()
+    {
+        lock (_gate)
+        {
+            if (TryCreateFile())
             {
-                EmbedPendingAsync().LogFailure(_log, "compute embeddings");
+                EmbedBacklog();
             }
         }
     }
@@ -128,7 +139,7 @@ public sealed class VectorStore : IDisposable
             if (_items[kind].Remove(id, out var item))
             {
                 item.Node!.List?.Remove(item.Node);
-                if (item.Key is { } key)
+                if (_expectsSearches && item.Key is { } key)
                 {
                     Write(file => Erase(file, key));
                 }
@@ -142,6 +153,8 @@ public sealed class VectorStore : IDisposable
         Task ready;
         lock (_gate)
         {
+            // The first search waits for any backlog, because nothing is embedded yet.
+            var isFirst = TryCreateFile();
             if (!Model.Serves(scope) || kinds.All(kind => _items[kind].Count == 0))
             {
                 return;
@@ -162,7 +175,7 @@ public sealed class VectorStore : IDisposable
             }
 
             var worker = EmbedPendingAsync(scope.TokenId);
-            ready = Task.WhenAll(vectors, _pending.Count <= MaxAwaitedItems ? worker : Task.CompletedTask);
+            ready = Task.WhenAll(vectors, isFirst || _pending.Count <= MaxAwaitedItems ? worker : Task.CompletedTask);
         }
 
         await ready.WaitAsync(MaxWait, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -230,6 +243,7 @@ public sealed class VectorStore : IDisposable
                 return Task.CompletedTask;
             }
 
+            TryCreateFile();
             _worker ??= Task.Run(() => WorkAsync(ProjectScope.Unrestricted with { TokenId = tokenId }));
             return _worker;
         }
@@ -246,6 +260,27 @@ public sealed class VectorStore : IDisposable
         _sweep?.Dispose();
         Model.Dispose();
         _database.Dispose();
+    }
+
+    private bool TryCreateFile()
+    {
+        if (_expectsSearches)
+        {
+            return false;
+        }
+
+        _expectsSearches = true;
+        Write(_ => { });
+        return true;
+    }
+
+    private void EmbedBacklog()
+    {
+        var isDue = _pending.Count > MaxAwaitedItems || _time.GetUtcNow() < _activeUntil;
+        if (_expectsSearches && isDue && !Model.MayCost && !_isFailing)
+        {
+            EmbedPendingAsync().LogFailure(_log, "compute embeddings");
+        }
     }
 
     private bool MayEmbed(VectorKind kind, Audience audience, bool isFromStranger)

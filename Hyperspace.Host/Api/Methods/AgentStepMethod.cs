@@ -1,7 +1,5 @@
 using System.Security.Cryptography;
 using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Evidence;
-using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
@@ -149,10 +147,7 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
         var reader = new LessonReader(actors.Scope);
         var offer = new Occasion.OfferedTools(tools, taskType, request.Task, GetSignatures(request));
         var advice = await selector.SelectAsync(reader, offer, cancellationToken);
-        foreach (var lesson in advice)
-        {
-            outcomes.RecordDelivery(lesson.Entry.Id, new ObservedSession(reader.Scope, ""), DeliveryOccasions.Opening, TokenCounter.Count(lesson.Text));
-        }
+        outcomes.RecordOpening(advice, reader.Scope);
 
         // Without a conversation or a task, nothing tells runs apart, so each is assigned by itself.
         var playbook = taskType is null ? [] : await selector.SelectAsync(reader, new Occasion.Run(taskType), cancellationToken);

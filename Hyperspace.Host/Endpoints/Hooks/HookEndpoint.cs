@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
@@ -57,6 +58,9 @@ internal static class HookEndpoint
         {
             var options = context.RequestServices.GetRequiredService<PeerOptions>();
             var isOff = mode == HookMode.Off || options.Hooks == HookMode.Off;
+
+            // Setup sends this probe, so the lessons are embedded before a coding agent's first prompt.
+            context.RequestServices.GetService<RecallSearch>()?.ExpectSearches();
             await context.Response.WriteAsync(isOff ? ProbeOff : Uri.EscapeDataString(Path.GetFullPath(options.DataDirectory)), context.RequestAborted);
             return;
         }

@@ -70,6 +70,7 @@ public sealed class VectorStoreTests : IAsyncLifetime
     public async Task Search_waits_for_no_backlog_and_only_briefly_for_its_query()
     {
         using var store = Open();
+        store.ExpectSearches();
         Enumerable.Range(0, 50).ToList().ForEach(i => store.Put(VectorKind.Note, $"{i}", ["slow"], Audience.Private));
 
         await store.PrepareAsync("query", ProjectScope.Unrestricted, VectorKind.Note).WaitAsync(TimeSpan.FromMinutes(1));
@@ -78,6 +79,41 @@ public sealed class VectorStoreTests : IAsyncLifetime
         await slow.WaitAsync(TimeSpan.FromMinutes(1));
 
         Assert.Empty(store.Compare(VectorKind.Note, "query"));
+    }
+
+    [Fact]
+    public async Task Backlog_is_embedded_only_once_a_search_is_expected_and_then_also_after_a_restart()
+    {
+        void Fill(VectorStore store, string text) =>
+            Enumerable.Range(0, 20).ToList().ForEach(i => store.Put(VectorKind.Lesson, $"{i}", [text], Audience.Private));
+
+        using (var store = Open())
+        {
+            Fill(store, "unsearched");
+            store.Remove(VectorKind.Lesson, "0");
+        }
+
+        Assert.Empty(Directory.GetFiles(_directory));
+        using (var store = Open())
+        {
+            store.ExpectSearches();
+        }
+
+        using var restarted = Open();
+        Fill(restarted, "searched");
+        await Eventually.TrueAsync(() => _embedded.Count(text => text == "searched") == 20);
+        Assert.DoesNotContain("unsearched", _embedded);
+    }
+
+    [Fact]
+    public async Task First_search_waits_for_the_backlog()
+    {
+        using var store = Open();
+        Enumerable.Range(0, 20).ToList().ForEach(i => store.Put(VectorKind.Lesson, $"{i}", ["text"], Audience.Private));
+
+        await store.PrepareAsync("query", ProjectScope.Unrestricted, VectorKind.Lesson);
+
+        Assert.Equal(20, store.Compare(VectorKind.Lesson, "query").Count);
     }
 
     [Fact]

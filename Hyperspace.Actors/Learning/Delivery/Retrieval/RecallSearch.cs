@@ -80,6 +80,9 @@ public sealed class RecallSearch
             ? _vectors.PrepareAsync(query, scope, VectorKind.Lesson, VectorKind.Run, VectorKind.Note)
             : Task.CompletedTask;
 
+    /// <inheritdoc cref="VectorStore.ExpectSearches"/>
+    public void ExpectSearches() => _vectors?.ExpectSearches();
+
     /// <summary>Returns the lessons of all scopes whose words best match a text, however weakly.</summary>
     internal List<CatalogEntry> FindSimilar(string text, Func<LessonEntry, bool> isIncluded, int limit)
     {
@@ -252,6 +255,14 @@ public sealed class RecallSearch
         while (_changes.TryDequeue(out var change))
         {
             var (id, entry) = change;
+
+            // Most changes are only counts of deliveries.
+            if (entry is LessonEntry { Lesson.IsDelivered: true } && _entries.TryGetValue(id, out var known) && GetTexts(known).SequenceEqual(GetTexts(entry)))
+            {
+                _entries[id] = entry;
+                continue;
+            }
+
             _lessons.Remove(id);
             _runs.Remove(id);
             _entries.Remove(id);
