@@ -3,6 +3,7 @@ using BenchmarkDotNet.Running;
 using Hyperspace.Benchmarks;
 using Hyperspace.Benchmarks.Clusters;
 using Hyperspace.Benchmarks.Compare;
+using Hyperspace.Benchmarks.Fleet;
 using Hyperspace.Benchmarks.Footprint;
 using Hyperspace.Benchmarks.Learn;
 using Hyperspace.Benchmarks.Lessons;
@@ -101,6 +102,7 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
 {
     loop,
     CompareCommand.Create(json, seconds),
+    FleetCommand.Create(json),
     FootprintCommand.Create(json),
     SpeedCommand.Create(json),
     ProfileCommand.Create(json),

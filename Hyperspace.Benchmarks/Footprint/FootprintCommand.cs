@@ -181,7 +181,8 @@ internal static class FootprintCommand
         return times.Percentile(0.5);
     }
 
-    private static long ReadCounters(string file, params string[] names) =>
+    /// <summary>Returns the sum of some counters in a file under <c>/proc</c>.</summary>
+    internal static long ReadCounters(string file, params string[] names) =>
         File.ReadLines(file)
             .Select(line => line.Split([':', ' ', '\t'], StringSplitOptions.RemoveEmptyEntries))
             .Where(words => names.Contains(words[0]))

@@ -56,7 +56,8 @@ internal static class SoakCommand
         return command;
     }
 
-    private static bool IsFlat(List<SoakMonth> months, Func<SoakMonth, double> megabytes) =>
+    /// <summary>Returns whether a figure of the last three months is about that of the first three steady months.</summary>
+    internal static bool IsFlat<T>(List<T> months, Func<T, double> megabytes) =>
         months.TakeLast(3).Average(megabytes) <= (months.Skip(FirstSteadyMonth - 1).Take(3).Average(megabytes) * MaxGrowth) + SlackMegabytes;
 
     private static async Task<(List<SoakMonth> Months, bool IsAudited)> RunAsync(int calls, Action<string> print, CancellationToken cancellationToken)

@@ -16,6 +16,8 @@ internal sealed class ServerProcess : IAsyncDisposable
     /// <summary>The server's address, which is the first line that it printed.</summary>
     public string Address { get; }
 
+    public int ProcessId => _process.Id;
+
     /// <summary>
     /// The environment variables for server processes. They restore the runtime's default settings, because this program uses the settings of a peer.
     /// </summary>

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Hyperspace.Benchmarks.Fleet;
 
 namespace Hyperspace.Benchmarks.Speed;
 
@@ -39,7 +40,7 @@ internal static class SpeedCommand
     /// <summary>Creates the hidden command that runs the benchmark's servers in separate processes.</summary>
     private static Command CreateServerCommand()
     {
-        var name = new Argument<string>("name").AcceptOnlyFromAmong(EchoServer.Name, McpProxy.Name, NatsFigures.Replier, EncryptedTcp.Name);
+        var name = new Argument<string>("name").AcceptOnlyFromAmong(EchoServer.Name, McpProxy.Name, NatsFigures.Replier, EncryptedTcp.Name, FloorServer.Name);
         var arguments = new Argument<string[]>("arguments") { Arity = ArgumentArity.ZeroOrMore };
         var command = new Command("server", "Run one of the benchmark's servers until standard input closes.") { name, arguments };
         command.Hidden = true;
@@ -52,6 +53,7 @@ internal static class SpeedCommand
                     {
                         EchoServer.Name => EchoServer.RunAsync(cancellationToken),
                         McpProxy.Name => McpProxy.RunAsync(cancellationToken),
+                        FloorServer.Name => FloorServer.RunAsync(values[0], cancellationToken),
                         NatsFigures.Replier => NatsFigures.ReplyAsync(values[0], values[1], cancellationToken),
                         _ => EncryptedTcp.ServeAsync(cancellationToken),
                     }
