@@ -30,7 +30,7 @@ public sealed class FeedbackExchange : IDisposable
     private static readonly Refusal TooManyRaters = new(
         ErrorCodes.TooLarge,
         $"The feedback was not saved, because the run already has {RunLogLimits.MaxRaters} raters of this kind. "
-        + "Pass the 'rater' of earlier feedback to replace it."
+            + "Pass the 'rater' of earlier feedback to replace it."
     );
 
     private static readonly Refusal TooMuchSealed = new(

@@ -138,7 +138,16 @@ public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFix
     private static Task<object> FetchFromAsync(EngineFixture engine, PayServerPartner server, string key)
     {
         var headers = new Dictionary<string, string>();
-        var fetch = new FetchCommands.Fetch(new SessionId("ses"), server.Url.ToString(), "GET", headers, null, Amount.MicroUsdc(1_000), key, TimeSpan.FromSeconds(30));
+        var fetch = new FetchCommands.Fetch(
+            new SessionId("ses"),
+            server.Url.ToString(),
+            "GET",
+            headers,
+            null,
+            Amount.MicroUsdc(1_000),
+            key,
+            TimeSpan.FromSeconds(30)
+        );
         return engine.Get<ActorKeys.Fetches>().Ask<object>(fetch, TimeSpan.FromSeconds(60));
     }
 
