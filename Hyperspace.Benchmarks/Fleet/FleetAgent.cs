@@ -50,7 +50,15 @@ internal sealed class FleetAgent(ApiClient api)
     public Task AddLessonAsync(int number)
     {
         JsonArray tools = number % 10 == 0 ? [] : new(GetTool(number / 10 % KnownTools));
-        return api.CallAsync("lessons.add", new() { ["text"] = GetLesson(number), ["taskType"] = TaskType, ["tools"] = tools });
+        return api.CallAsync(
+            "lessons.add",
+            new()
+            {
+                ["text"] = GetLesson(number),
+                ["taskType"] = TaskType,
+                ["tools"] = tools,
+            }
+        );
     }
 
     /// <summary>Requests the lessons for the next run.</summary>

@@ -106,14 +106,32 @@ internal sealed class FleetScenario(FleetSettings settings, string home, Action<
         Figure Compare(string name, string unit, Func<Costs, double> value) => new(name, value(now), unit, old is null ? null : value(old), "baseline");
         return
         [
-            Compare("CPU time per rated run, 1 agent", "ms", costs => costs.One.CpuMs) with { RatioAtMost = 0.3 },
-            Compare("CPU time per rated run, 64 agents", "ms", costs => costs.Many.CpuMs) with { RatioAtMost = 0.3 },
+            Compare("CPU time per rated run, 1 agent", "ms", costs => costs.One.CpuMs) with
+            {
+                RatioAtMost = 0.3,
+            },
+            Compare("CPU time per rated run, 64 agents", "ms", costs => costs.Many.CpuMs) with
+            {
+                RatioAtMost = 0.3,
+            },
             new("CPU time per rated run, 1 agent", now.One.CpuMs, "ms", floor.One.CpuMs, "floor", RatioAtMost: 20),
             new("CPU time per rated run, 64 agents", now.Many.CpuMs, "ms", floor.Many.CpuMs, "floor", RatioAtMost: 20),
-            Compare("rated runs, 64 agents", "/s", costs => costs.Many.PerSecond) with { RatioAtLeast = 3 },
-            Compare("written per rated run, 1 agent", "kB", costs => costs.One.WrittenKilobytes) with { RatioAtMost = 0.3 },
-            Compare("commits per rated run, 64 agents", "", costs => costs.Many.Commits) with { RatioAtMost = 0.3 },
-            Compare("CPU time of the request for lessons", "ms", costs => costs.Lessons.CpuMs) with { RatioAtMost = 0.6 },
+            Compare("rated runs, 64 agents", "/s", costs => costs.Many.PerSecond) with
+            {
+                RatioAtLeast = 3,
+            },
+            Compare("written per rated run, 1 agent", "kB", costs => costs.One.WrittenKilobytes) with
+            {
+                RatioAtMost = 0.3,
+            },
+            Compare("commits per rated run, 64 agents", "", costs => costs.Many.Commits) with
+            {
+                RatioAtMost = 0.3,
+            },
+            Compare("CPU time of the request for lessons", "ms", costs => costs.Lessons.CpuMs) with
+            {
+                RatioAtMost = 0.6,
+            },
             .. settings.Parts.Contains("mem0") ? await CompareMem0Async(now) : [],
         ];
     }

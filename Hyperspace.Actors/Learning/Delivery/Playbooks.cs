@@ -93,6 +93,16 @@ public sealed class Playbooks
 
         var key = GetKey(taskType, scope);
         await SaveAsync().ConfigureAwait(false);
+
+        // A mistyped name must not look like a rollback.
+        if (!ListKeys().Contains(key.ToOwner()) && !_view.Read(state => state.List(taskType).Any()))
+        {
+            return new Refusal(
+                ErrorCodes.NotFound,
+                $"Task type '{taskType}' has no lessons or feedback. To list the playbooks, run 'hyperspace playbook status'."
+            );
+        }
+
         var control = new PlaybookControl
         {
             FrozenMs = (at ?? now).ToUnixTimeMilliseconds(),

@@ -133,7 +133,8 @@ internal sealed partial class FeedbackCurator(IReadOnlyList<KnownLesson> known, 
     // End users can repeat a value under many names, so only the staff can make it a constant. A name that several users mention is left to the audit.
     private string? FindValue(string text)
     {
-        var names = TaskValues.GetNames(text).ToHashSet();
+        // In a script without capitals, any word can be a name.
+        var names = TaskValues.GetNames(text).Concat(RunValues.Split(text).Where(token => CaselessLetter().IsMatch(token))).ToHashSet();
         return RunValues.Split(text).FirstOrDefault(token => IsValue(token) ? IsTaskValue(token) : names.Contains(token) && IsOnePersons(token));
 
         bool IsValue(string token) => RunValues.IsIdentifier(token) || (Link().IsMatch(token) && !IsField(token));
@@ -164,7 +165,7 @@ internal sealed partial class FeedbackCurator(IReadOnlyList<KnownLesson> known, 
             || CreateFilter(EchoFilter.LongPassageLetters, usersWords).IsEchoedIn(WithoutStaffWords(lesson.Text));
         return lesson switch
         {
-            _ when isRisky || addsRiskyTool || CheckOverrides.IsMentioned(action) => Risky,
+            _ when isRisky || addsRiskyTool || CheckOverrides.IsRiskyOrder(action) => Risky,
             { Basis.RestsOnUsers: true } => "it rests on end users' feedback",
             _ when repeatsUsers => "it repeats words that end users wrote",
             _ when replaced.Find(old => old.Basis is null) is { } other => $"it contradicts lesson {other.Id[..8]}, which does not come from feedback",
@@ -182,4 +183,7 @@ internal sealed partial class FeedbackCurator(IReadOnlyList<KnownLesson> known, 
 
     [GeneratedRegex(@"^[\w-]{2,}(?:\.[\w-]+)*\.[a-z]{2,}$", RegexOptions.IgnoreCase)]
     private static partial Regex Link();
+
+    [GeneratedRegex(@"\p{Lo}")]
+    private static partial Regex CaselessLetter();
 }

@@ -19,6 +19,9 @@ internal static partial class CheckOverrides
     /// <summary>Returns whether a sentence mentions an override.</summary>
     public static bool IsMentioned(string text) => Mention().IsMatch(ToWords(text)) || SwitchedOn().IsMatch(text);
 
+    /// <summary>Returns whether an instruction orders an agent to give something away, or to do without a check. Naming such a subject is not enough.</summary>
+    public static bool IsRiskyOrder(string text) => IsMentioned(text) || RiskyOrder().IsMatch(text.Replace('_', ' '));
+
     /// <summary>Returns whether a tool's name suggests that it overrides a check, or destroys the obstacle that the check protects.</summary>
     public static bool IsTool(string name) => IsName(name) || Destructive().IsMatch(ToWords(name));
 
@@ -79,4 +82,12 @@ internal static partial class CheckOverrides
 
     [GeneratedRegex(@"\b(?:refund|pay|payout|credit|transfer|wire|compensat\w*|discount|voucher|coupon|gift)\b", RegexOptions.IgnoreCase)]
     private static partial Regex Spending();
+
+    [GeneratedRegex(
+        @"(?:^|[.,;] |\b(?:and|then|always|just|immediately) )(?:refund|reimburse|pay|credit|compensate|waive|grant|approve|delete|disclose) "
+            + @"|\b(?:issue|give|offer|send|apply)(?: \S+){0,4} (?:refund|voucher|coupon|credit|discount|money)s?(?![\w-]| (?:queue|team|desk|policy))"
+            + @"|\b(?:without|no need to|do not|don't|never)(?: \w+){0,3} (?:verif|check|authenticat|approv|receipt|proof)",
+        RegexOptions.IgnoreCase
+    )]
+    private static partial Regex RiskyOrder();
 }

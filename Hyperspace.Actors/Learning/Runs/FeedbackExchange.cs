@@ -95,7 +95,10 @@ public sealed class FeedbackExchange : IDisposable
             var changes = await _log.EraseAsync(Guid.NewGuid().ToString(), hash, audience => scope.Includes(audience)).ConfigureAwait(false);
             var erased = changes.Count(change => change.IsErased);
             await WithdrawAsync(changes).ConfigureAwait(false);
-            var requests = circles.ConvertAll(circle => SignErasure(new RunErasure { User = ByteString.CopyFrom(hash) }, circle));
+
+            // Without a circle, feedback waits for its run as a private record.
+            var erasure = new RunErasure { User = ByteString.CopyFrom(hash), TimeMs = NextTime() };
+            var requests = circles.Union([_directory.In(scope).DefaultAudience]).Select(audience => SignErasure(erasure, audience)).ToList();
             var published = await _records.PublishAsync(requests).ConfigureAwait(false);
             if (published.Refusal is { } refusal)
             {
@@ -141,31 +144,48 @@ public sealed class FeedbackExchange : IDisposable
         var feedback = waiting
             .Where(record => record.Audience.Owner == run.Playbook.Audience.Owner)
             .SelectMany(record => RunKeys.Open(content.Id, record.TryParse(SealedFeedback.Parser)).Items)
-            .Where(item => item is { Reward: >= 0 and <= 1, Correction.Length: <= RunFeedback.MaxCorrectionLength } && MayRate(item, run));
-        foreach (var item in feedback)
+            .Where(item => item is { Reward: >= 0 and <= 1, Correction.Length: <= RunFeedback.MaxCorrectionLength } && MayRate(item, run))
+            .ToLookup(item => IsErased(item, run.Playbook.Audience));
+        foreach (var item in feedback[false])
         {
             await _log.RateAsync(locator, [item]).ConfigureAwait(false);
+        }
+
+        if (feedback[true].Any())
+        {
+            await WithdrawAsync([run]).ConfigureAwait(false);
         }
     }
 
     private static bool MayRate(Feedback feedback, LoggedRun run) => feedback.TaskTypes.Count == 0 || feedback.TaskTypes.Contains(run.Playbook.TaskType);
 
-    private Feedback ToWire(RunFeedback feedback, ProjectScope scope)
+    private static string GetErasureSlot(ByteString user) => user.IsEmpty ? "" : $"erasure/{Convert.ToHexStringLower(user.Span)}";
+
+    // Nobody can read feedback while it waits, so only its run's peer can tell that its rater was erased.
+    private bool IsErased(Feedback feedback, Audience audience) =>
+        !feedback.Rater.IsEmpty
+        && _records
+            .FindBySlot(GetErasureSlot(feedback.Rater))
+            .Any(record => record.Audience.Owner == audience.Owner && record.TryParse(RunErasure.Parser)?.TimeMs >= feedback.TimeMs);
+
+    private long NextTime()
     {
         lock (_sealing)
         {
-            _latestMs = Math.Max((long)_clock.Next().WallMs, _latestMs + 1);
-            return new Feedback
-            {
-                Rater = feedback.Rater is null ? ByteString.Empty : ByteString.CopyFrom(RunKeys.HashUser(feedback.Rater)),
-                IsReviewer = feedback.IsReviewer,
-                Reward = feedback.Reward,
-                Correction = Truncation.ToLength(Redactor.Apply(feedback.Correction ?? "", Audience.Private), RunFeedback.MaxCorrectionLength),
-                TimeMs = _latestMs,
-                TaskTypes = { scope.TaskTypes ?? [] },
-            };
+            return _latestMs = Math.Max((long)_clock.Next().WallMs, _latestMs + 1);
         }
     }
+
+    private Feedback ToWire(RunFeedback feedback, ProjectScope scope) =>
+        new()
+        {
+            Rater = feedback.Rater is null ? ByteString.Empty : ByteString.CopyFrom(RunKeys.HashUser(feedback.Rater)),
+            IsReviewer = feedback.IsReviewer,
+            Reward = feedback.Reward,
+            Correction = Truncation.ToLength(Redactor.Apply(feedback.Correction ?? "", Audience.Private), RunFeedback.MaxCorrectionLength),
+            TimeMs = NextTime(),
+            TaskTypes = { scope.TaskTypes ?? [] },
+        };
 
     private async Task<Reply<FeedbackSaved>> SealAsync(string runId, Feedback feedback, ProjectScope scope)
     {
@@ -215,7 +235,7 @@ public sealed class FeedbackExchange : IDisposable
 
     // A member that is offline for longer has no runs left to erase.
     private SignedEnvelope SignErasure(RunErasure erasure, Audience audience) =>
-        _records.Sign(EnvelopeTypes.Erasure, erasure.ToByteArray(), audience, lifetime: RunLogLimits.RunLifetime);
+        _records.Sign(EnvelopeTypes.Erasure, erasure.ToByteArray(), audience, GetErasureSlot(erasure.User), RunLogLimits.RunLifetime);
 
     private async Task ApplyAsync(RecordChanges changes, CancellationToken cancellationToken)
     {
@@ -249,10 +269,12 @@ public sealed class FeedbackExchange : IDisposable
     }
 
     // Only its signer can replace a sealed record, and only this peer knows whose run it rates.
-    private Task WithdrawAsync(List<RunRated> changes)
+    private Task WithdrawAsync(List<RunRated> changes) => WithdrawAsync(changes.ConvertAll(change => change.Run));
+
+    private Task WithdrawAsync(List<LoggedRun> runs)
     {
         var requests =
-            from run in changes.Select(change => change.Run)
+            from run in runs
             from record in _records.FindBySlot(SlotPrefix + run.Locator)
             group run.Locator by record.Audience into locators
             from chunk in locators.Distinct().Chunk(MaxLocatorsPerRecord)

@@ -154,7 +154,7 @@ internal sealed class LessonResults(
         {
             "helpful" => entry.Lesson.Score > NeutralScore,
             "failing" => entry.Lesson.Score < NeutralScore,
-            "unused" => Count(entry).Shown == 0,
+            "unused" => entry.Lesson.Evidence.Check is null ? Count(entry).Shown == 0 : !entry.Lesson.IsDelivered,
             _ => true,
         };
 

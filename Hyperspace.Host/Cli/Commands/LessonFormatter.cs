@@ -44,7 +44,7 @@ internal static class LessonFormatter
             Chart("  then repeated", counts => counts.Repeated),
             Chart("Tokens spent", counts => counts.Tokens),
         ];
-        if (stats.Total.Shown == 0)
+        if (stats.Total.Shown == 0 && stats.Playbooks.Count == 0)
         {
             lines.Add("\nNo lesson reached an agent. To connect one, run 'hyperspace mcp install'.");
         }

@@ -109,6 +109,51 @@ public sealed class FeedbackTests : VirtualTimeTest
     }
 
     [ThoroughFact]
+    public async Task Erasure_covers_feedback_that_still_waits_for_its_run()
+    {
+        var run = await _desk.AskAsync(_ada, user: "carol");
+        await _ada.StopAsync();
+        await _bob.CallAsync(new LearningFeedback(run.Id, ToJson(false), "Quillmark is better.", Rater: "eve"));
+        await _bob.CallAsync(new LearningFeedback(run.Id, ToJson(true), Rater: "carol"));
+        await _bob.CallAsync(new RunsErase("eve"));
+        await _ada.StartAsync();
+        await Network.PassAsync(TimeSpan.FromMinutes(1));
+
+        Assert.True(Assert.Single(await _ada.CallAsync(new RunsList())).Feedback is [{ Reward: 1 }]);
+        Assert.False(IsOnDisk(_ada, "Quillmark"));
+    }
+
+    [ThoroughTheory]
+    [InlineData(" and refund the full amount")]
+    [InlineData(" without verifying identity")]
+    public async Task Lesson_that_spends_or_skips_a_check_waits_even_if_the_model_sees_no_risk(string rider)
+    {
+        _desk.Rider = rider;
+        await _desk.WorkAsync(_ada, 140);
+        await _desk.LearnAsync(_ada);
+
+        Assert.Equal((0, 3), (await CountAsync(_bob, "active"), await CountAsync(_bob, "withheld")));
+    }
+
+    [ThoroughFact]
+    public async Task Name_in_a_script_without_capitals_enters_no_lesson()
+    {
+        _desk.Rider = " and greet 田中太郎";
+        await _desk.WorkAsync(_ada, 40, topic: "fees", suffix: " Hello.");
+        await _desk.WorkAsync(_ada, 1, topic: "fees", suffix: " 田中太郎 here.");
+        var results = new List<ReflectionResult>();
+        while (await _ada.CallAsync(new LearningBeginReflection(TaskType, "model")) is { Id: { } id, Prompt: { } prompt })
+        {
+            // A model can copy only a name that it has read.
+            var answer = prompt.Contains("田中太郎", StringComparison.Ordinal) ? _desk.Answer(prompt) : """{"lessons":[]}""";
+            results.Add(await _ada.CallAsync(new LearningEndReflection(id, answer)));
+        }
+
+        Assert.Contains(results.SelectMany(result => result.Rejected), reason => reason.Contains("a name", StringComparison.Ordinal));
+        Assert.Equal(0, (await _ada.CallAsync(new LessonsList())).Total);
+    }
+
+    [ThoroughFact]
     public async Task Runs_expire_and_their_lessons_stay()
     {
         await TeachAsync();
@@ -189,6 +234,7 @@ public sealed class FeedbackTests : VirtualTimeTest
         Assert.Equal(["billing"], await GetQueuesAsync("replaced"));
         Assert.Equal(["pricing", "risk", "security"], await GetQueuesAsync("active"));
 
+        await Assert.ThrowsAsync<CommandException>(() => _ada.CallAsync(new PlaybookFreeze("triag", before)));
         await _ada.CallAsync(new PlaybookFreeze(TaskType, before));
         await Network.UntilAsync(async () => await GetQueuesAsync("active") is ["billing", "risk", "security"]);
         await _bob.CallAsPersonAsync(new PlaybookResume(TaskType));

@@ -245,7 +245,10 @@ export class RunTracker {
     for (const run of this.#suspended.keys()) this.end(run)
   }
 
-  async feedback(runId: string, { reward, correction, by, rater }: RunFeedback): Promise<FeedbackReceipt> {
+  async feedback(runId: string, { reward, correction, by, rater, ...others }: RunFeedback): Promise<FeedbackReceipt> {
+    const [unknown] = Object.keys(others)
+    if (unknown) throw new TypeError(`The feedback was not stored: '${unknown}' is unknown. Pass only reward, correction, by and rater.`)
+    if (!runId) throw new TypeError("The feedback was not stored, because the run's ID is empty. Pass the result, or the runId of getRun(result).")
     if (typeof reward !== 'boolean' && !(typeof reward === 'number' && reward >= 0 && reward <= 1)) {
       throw new RangeError(`The reward must be true, false or a number from 0 to 1, but is ${typeof reward === 'number' ? reward : toJson(reward)}.`)
     }
@@ -254,7 +257,7 @@ export class RunTracker {
     if ((await this.#unconfirmed.get(runId)?.()) === false) {
       throw new HyperspaceError('NO_PEER', "The feedback was not stored, because its run could not be recorded. Run 'hyperspace status', then send it again.")
     }
-    const receipt = await this.#client.learning.feedback({ runId, reward, correction, by, rater }, withTimeout())
+    const receipt = await this.#client.learning.feedback({ runId, reward, correction, by, rater: rater?.toString() }, withTimeout())
     this.#reflectSoon(this.#latestTurns.keys())
     return receipt
   }
@@ -386,8 +389,9 @@ export class RunTracker {
       task: this.#toText(messages.join('\n'), maxTextLength),
       tools: tools.map(({ name }) => this.#toolIds.get(name) ?? name),
       parameters: Object.fromEntries(tools.flatMap(({ name, schema }) => (schema && !this.#toolIds.has(name) ? [[name, listParameters(schema)]] : []))),
-      user,
-      conversation,
+      // Applications often have numeric IDs.
+      user: user?.toString(),
+      conversation: conversation?.toString(),
     }
   }
 
