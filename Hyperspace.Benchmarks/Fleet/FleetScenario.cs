@@ -124,6 +124,10 @@ internal sealed class FleetScenario(FleetSettings settings, string home, Action<
             {
                 RatioAtMost = 0.3,
             },
+            Compare("written per rated run, 64 agents", "kB", costs => costs.Many.WrittenKilobytes) with
+            {
+                RatioAtMost = 0.3,
+            },
             Compare("commits per rated run, 64 agents", "", costs => costs.Many.Commits) with
             {
                 RatioAtMost = 0.3,
