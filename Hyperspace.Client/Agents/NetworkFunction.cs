@@ -26,13 +26,13 @@ internal sealed class NetworkFunction(Tool tool, IHyperspaceApi api, PeerReporte
         {
             // A session holds a limited number of calls, so free calls use a series of sessions without money.
             var series = Interlocked.Increment(ref _calls) / CallsPerFreeSession;
-            return await CallAsync(new($"{_id}-{series}"), arguments, cancellationToken).ConfigureAwait(false);
+            return ToContent(await CallAsync(new($"{_id}-{series}"), arguments, cancellationToken).ConfigureAwait(false));
         }
 
         using var reservation = await peer.Meter.ReservePriceAsync(tool.Price, cancellationToken).ConfigureAwait(false);
         try
         {
-            return await CallAsync(peer.Meter.GetUsage(), arguments, cancellationToken).ConfigureAwait(false);
+            return ToContent(await CallAsync(peer.Meter.GetUsage(), arguments, cancellationToken).ConfigureAwait(false));
         }
         finally
         {
@@ -41,12 +41,16 @@ internal sealed class NetworkFunction(Tool tool, IHyperspaceApi api, PeerReporte
         }
     }
 
-    private async Task<object> CallAsync(AgentUsage? usage, AIFunctionArguments arguments, CancellationToken cancellationToken)
+    private async Task<ToolResult> CallAsync(AgentUsage? usage, AIFunctionArguments arguments, CancellationToken cancellationToken)
     {
         var guidance = await peer.CallAsync(new AgentStep(Usage: usage)).ConfigureAwait(false);
         var session = guidance.SessionId ?? throw new HyperspaceException(string.Join(' ', guidance.Warnings), "SESSION_NOT_FOUND");
         var parameters = JsonSerializer.SerializeToElement(arguments, AIJsonUtilities.DefaultOptions);
-        var result = await api.CallAsync(new ToolInvoke(tool.Id, session, parameters, tool.Price), cancellationToken).ConfigureAwait(false);
+        return await api.CallAsync(new ToolInvoke(tool.Id, session, parameters, tool.Price), cancellationToken).ConfigureAwait(false);
+    }
+
+    private object ToContent(ToolResult result)
+    {
         if (!result.Ok)
         {
             // By default, a model does not receive the message of an exception.
