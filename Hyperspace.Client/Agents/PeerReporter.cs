@@ -122,6 +122,11 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
         {
             await Task.Run(work).ConfigureAwait(false);
         }
+        catch (HyperspaceException e) when (e.Code is null or "TIMEOUT")
+        {
+            // One outage gives one warning, whichever request meets it first.
+            Warn($"The agent continues without the peer. {e.Message}", PeerTopic);
+        }
         catch (Exception e)
         {
             Warn($"Learning from a run failed. {e.Message}", BackgroundTopic);
