@@ -500,6 +500,14 @@ class RunTracker:
         return future
 
 
+def read_run_options(options: Dict[str, Any]) -> Dict[str, Any]:
+    """Returns a call's options. A misspelled user would put the run beyond the reach of erasure, so unknown options raise a TypeError."""
+    unknown = options.keys() - {"user", "conversation"}
+    if unknown:
+        raise TypeError(f"The Hyperspace option '{min(unknown)}' is unknown. Pass only user and conversation.")
+    return options
+
+
 def estimate_tokens(content: object) -> int:
     """Estimate the tokens of a text, or of the texts in lists and dictionaries. The size of a file says little about its tokens."""
     if isinstance(content, dict):

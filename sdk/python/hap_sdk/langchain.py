@@ -20,7 +20,7 @@ from . import api
 from ._calls import ToolCall
 from ._middleware import Middleware, for_reflection
 from ._rpc import to_recordable
-from ._runs import ModelCall, Reply, RunInfo, Turn
+from ._runs import ModelCall, Reply, RunInfo, Turn, read_run_options
 from .errors import HAPError
 from .files import File
 
@@ -133,7 +133,7 @@ def _set_result(call: ToolCall, result: Any) -> Any:
 def _read_turn(request: ModelRequest) -> Turn:
     model = request.model
     configurable = get_config().get("configurable", {})
-    options = configurable.get("hyperspace", {})
+    options = read_run_options(configurable.get("hyperspace", {}))
     return Turn(
         model=str(getattr(model, "model_name", None) or getattr(model, "model", None) or type(model).__name__),
         messages=[str(message.text) for message in request.messages if isinstance(message, HumanMessage)],

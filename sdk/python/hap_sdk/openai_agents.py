@@ -15,7 +15,7 @@ from agents.mcp import MCPServer
 
 from ._calls import ToolCall, parse_input
 from ._middleware import Middleware, for_reflection
-from ._runs import ModelCall, Reply, RunInfo, RunTracker, Turn, estimate_tokens
+from ._runs import ModelCall, Reply, RunInfo, RunTracker, Turn, estimate_tokens, read_run_options
 
 __all__ = ["HyperspaceMiddleware", "RunInfo"]
 
@@ -148,7 +148,7 @@ class _LearningModel(Model):
     ) -> tuple[ModelCall, Any, ModelSettings]:
         loop = self._middleware._loop = asyncio.get_running_loop()
         extra_args = dict(settings.extra_args or {})
-        options = extra_args.pop("hyperspace", {})
+        options = read_run_options(extra_args.pop("hyperspace", {}))
         settings = replace(settings, extra_args=extra_args or None)
         items = ItemHelpers.input_to_new_input_list(input)
         functions = [tool for tool in tools if isinstance(tool, FunctionTool)]

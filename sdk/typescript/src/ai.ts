@@ -2,7 +2,7 @@ import { type LanguageModelMiddleware, type ProviderMetadata, type ToolSet, dyna
 import { type RequestedCall, type ToolCall, parseInput } from './calls.js'
 import type { ToolOutput } from './tool-output.js'
 import { Middleware, forReflection } from './middleware.js'
-import { type MiddlewareOptions, type ModelCall, type Reply, type RunInfo, type RunOptions, RunTracker, type Turn } from './runs.js'
+import { type MiddlewareOptions, type ModelCall, type Reply, type RunInfo, RunTracker, type Turn, readRunOptions } from './runs.js'
 
 export type { MiddlewareOptions, RunFeedback, RunInfo, RunOptions } from './middleware.js'
 
@@ -166,7 +166,7 @@ function toModelOutput(output: string | ToolOutput, hasFileParts: boolean) {
 }
 
 function readTurn(model: Model, { prompt, tools = [], providerOptions = {}, headers }: Request): Turn {
-  const { user, conversation } = (providerOptions.hyperspace ?? {}) as RunOptions
+  const { user, conversation } = readRunOptions(providerOptions.hyperspace)
   const options = forReflection({ providerOptions, ...(headers && { headers }) })
   return {
     model: model.modelId,

@@ -1,7 +1,7 @@
 // The types of the Claude Agent SDK are declared by their shapes, so that the package needs no copy of it.
 import type { RequestedCall, ToolCall } from './calls.js'
 import { Middleware } from './middleware.js'
-import { type MiddlewareOptions as AllOptions, type Reply, type Run, type RunOptions, RunTracker, describeRun } from './runs.js'
+import { type MiddlewareOptions as AllOptions, type Reply, type Run, type RunOptions, RunTracker, describeRun, readRunOptions } from './runs.js'
 
 export type { RunFeedback, RunInfo, RunOptions } from './middleware.js'
 
@@ -65,7 +65,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
 
   /** Returns the function `query` with this middleware. A call passes its `RunOptions` in `hyperspace`, beside `prompt`. */
   wrap<Params extends { prompt: unknown }, Result>(query: (params: Params) => Result): (params: Params & { hyperspace?: RunOptions }) => Result {
-    return ({ hyperspace = {}, ...params }) => new Session(this.runs, query as unknown as StartQuery, params as never, hyperspace).query as Result
+    return ({ hyperspace, ...params }) => new Session(this.runs, query as unknown as StartQuery, params as never, readRunOptions(hyperspace)).query as Result
   }
 
   protected readRun(result: AgentResult): unknown {

@@ -1,7 +1,7 @@
 // LangChain's types are declared by their shapes, so that the package needs no copy of LangChain.
 import type { ToolCall } from './calls.js'
 import { Middleware, forReflection } from './middleware.js'
-import { type MiddlewareOptions, type Reply, type RunOptions, RunTracker, type Turn } from './runs.js'
+import { type MiddlewareOptions, type Reply, type RunOptions, RunTracker, type Turn, readRunOptions } from './runs.js'
 
 export type { MiddlewareOptions, RunFeedback, RunInfo, RunOptions } from './middleware.js'
 
@@ -95,7 +95,7 @@ function readTurn(model: Model, { messages, tools, modelSettings, runtime: { con
     model: String(model.model ?? model.modelName ?? model.constructor.name),
     ...readConversation(messages),
     tools: tools.flatMap(({ name, schema }) => (name ? { name, schema } : [])),
-    user: configurable?.hyperspace?.user,
+    user: readRunOptions(configurable?.hyperspace).user,
     conversation: configurable?.hyperspace?.conversation ?? configurable?.thread_id?.toString(),
     async complete(prompt, maxTokens) {
       // By default, a call inherits the callbacks and the signal of the run in whose context it starts, and its tokens would enter that run's stream.

@@ -1,7 +1,7 @@
 // The types of OpenAI Agents are declared by their shapes, so that the package needs no copy of it.
 import { type ToolCall, parseInput } from './calls.js'
 import { Middleware, forReflection } from './middleware.js'
-import { type MiddlewareOptions, type ModelCall, type Reply, type RunInfo, type RunOptions, RunTracker, type Turn } from './runs.js'
+import { type MiddlewareOptions, type ModelCall, type Reply, type RunInfo, type RunOptions, RunTracker, type Turn, readRunOptions } from './runs.js'
 
 export type { MiddlewareOptions, RunFeedback, RunInfo, RunOptions } from './middleware.js'
 
@@ -198,7 +198,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
       messages: items.filter(item => item.role === 'user').map(item => textOf(item.content)),
       tools: tools.map(({ name, parameters }) => ({ name, schema: parameters })),
       calls: this.#readCalls(items),
-      user: hyperspace?.user,
+      user: readRunOptions(hyperspace).user,
       conversation: hyperspace?.conversation ?? request.conversationId,
       complete: (prompt, maxTokens) => complete(model, prompt, { ...forReflection({ ...settings }), maxTokens }),
     }

@@ -27,6 +27,14 @@ export interface RunOptions {
   conversation?: string | undefined
 }
 
+/** Returns a call's options. A misspelled `user` would put the run beyond the reach of erasure, so unknown options throw a TypeError. */
+export function readRunOptions(options: unknown): RunOptions {
+  const { user, conversation, ...others } = (options ?? {}) as RunOptions
+  const [unknown] = Object.keys(others)
+  if (unknown) throw new TypeError(`The Hyperspace option '${unknown}' is unknown. Pass only user and conversation.`)
+  return { user, conversation }
+}
+
 /** The description of a run in its result. */
 export type RunInfo = {
   /** The ID for later feedback. Anyone who has it and can reach the circle can rate the run. */

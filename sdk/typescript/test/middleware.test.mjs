@@ -46,6 +46,15 @@ test('a reward that is not a boolean or from 0 to 1 is rejected', async () => {
   assert.deepEqual(peer.feedback, [])
 })
 
+test('a numeric user is recorded, and misspelled options are rejected', async () => {
+  const { peer, hyperspace, run } = createAgent()
+  await assert.rejects(run({ providerOptions: { hyperspace: { userId: '4711' } } }), /'userId' is unknown/)
+  const result = await run({ providerOptions: { hyperspace: { user: 4711 } } })
+  await assert.rejects(hyperspace.feedback(result, { reward: false, corection: 'Use billing.' }), /'corection' is unknown/)
+  await hyperspace.flush()
+  assert.deepEqual([peer.runs.map(({ user }) => user), peer.feedback], [['4711'], []])
+})
+
 test('feedback fails during an outage, and records its run afterward', async () => {
   const { peer, hyperspace, run } = createAgent()
   peer.isUp = false
