@@ -165,7 +165,8 @@ function toModelOutput(output: string | ToolOutput, hasFileParts: boolean) {
   return { type: 'content' as const, value: [{ type: 'text' as const, text: output.text }, ...files] }
 }
 
-function readTurn(model: Model, { prompt, tools = [], providerOptions = {}, headers }: Request): Turn {
+function readTurn(model: Model, request: Request): Turn {
+  const { prompt, tools = [], providerOptions = {}, headers } = request
   const { user, conversation } = readRunOptions(providerOptions.hyperspace)
   const options = forReflection({ providerOptions, ...(headers && { headers }) })
   return {
@@ -175,7 +176,7 @@ function readTurn(model: Model, { prompt, tools = [], providerOptions = {}, head
     calls: readCalls(prompt),
     user,
     conversation,
-    reasoning: readThinkingBudget(providerOptions),
+    reasoning: readThinkingBudget(providerOptions) || boundDerivedBudget(model, request),
     complete: async (text, maxOutputTokens) =>
       Output.of(await model.doGenerate({ ...options, prompt: [{ role: 'user', content: [{ type: 'text', text }] }], maxOutputTokens })),
   }
@@ -185,6 +186,12 @@ function readTurn(model: Model, { prompt, tools = [], providerOptions = {}, head
 function readThinkingBudget(providerOptions: NonNullable<Request['providerOptions']>): number {
   const budgets = Object.values(providerOptions).map(options => ((options?.thinking ?? options?.reasoningConfig) as { budgetTokens?: number })?.budgetTokens)
   return budgets.find(Boolean) ?? 0
+}
+
+// For Claude models before 4.6, the providers derive such a budget from the portable option. It is below those models' largest output.
+function boundDerivedBudget({ modelId }: Model, request: Request): number {
+  const { reasoning = 'none' } = request as { reasoning?: string }
+  return /claude-(3|[a-z]+-4(-[015])?(?!-\d\b))/.test(modelId) && !['none', 'provider-default'].includes(reasoning) ? 64_000 : 0
 }
 
 function readCalls(prompt: Prompt): ToolCall[] {

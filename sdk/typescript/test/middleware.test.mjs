@@ -8,7 +8,7 @@ import { HyperspaceMiddleware } from '../dist/esm/ai.js'
 const inputSchema = jsonSchema({ type: 'object', properties: {} })
 
 /** Returns an agent whose model calls the tool `find` a number of times, and then answers. */
-function createAgent(callCount = 0, guidance = {}) {
+function createAgent(callCount = 0, guidance = {}, { modelId = 'scripted', ...options } = {}) {
   const peer = { isUp: true, steps: [], runs: [], feedback: [], polls: 0, warnings: [] }
   const client = {
     agent: {
@@ -25,11 +25,11 @@ function createAgent(callCount = 0, guidance = {}) {
       beginReflection: async () => ({ count: peer.polls++ }),
     },
   }
-  const hyperspace = new HyperspaceMiddleware({ client, taskType: 'triage', onWarning: warning => peer.warnings.push(warning) })
+  const hyperspace = new HyperspaceMiddleware({ client, taskType: 'triage', onWarning: warning => peer.warnings.push(warning), ...options })
   const model = hyperspace.wrap({
     specificationVersion: 'v4',
     provider: 'test',
-    modelId: 'scripted',
+    modelId,
     async doGenerate() {
       const call = { type: 'tool-call', toolCallId: crypto.randomUUID(), toolName: 'find', input: '{}' }
       const [part, unified] = callCount-- > 0 ? [call, 'tool-calls'] : [{ type: 'text', text: 'Done.' }, 'stop']
@@ -53,6 +53,15 @@ test('a numeric user is recorded, and misspelled options are rejected', async ()
   await assert.rejects(hyperspace.feedback(result, { reward: false, corection: 'Use billing.' }), /'corection' is unknown/)
   await hyperspace.flush()
   assert.deepEqual([peer.runs.map(({ user }) => user), peer.feedback], [['4711'], []])
+})
+
+test('a limit covers the thinking budget that a provider derives from the reasoning option', async () => {
+  const run = (modelId, reasoning) => createAgent(0, {}, { modelId, maxTokens: 10_000 }).run({ reasoning, maxOutputTokens: 100 })
+  for (const modelId of ['claude-sonnet-4-5', 'claude-opus-4-20250514', 'claude-3-7-sonnet-latest']) {
+    await assert.rejects(run(modelId, 'high'), /budget is spent/)
+  }
+  await run('claude-sonnet-4-5', 'none')
+  await run('claude-opus-4-6', 'high')
 })
 
 test('feedback fails during an outage, and records its run afterward', async () => {
