@@ -26,9 +26,9 @@ internal static class ChatTranscript
     public static List<string> ReadUserMessages(IEnumerable<ChatMessage> messages) => [.. messages.Where(IsFromUser).Select(message => message.Text)];
 
     /// <summary>Returns the calls since the user's last message. A call without a result is pending, and a result without a call has no name.</summary>
-    public static List<ToolCall> ReadCalls(IEnumerable<ChatMessage> messages)
+    public static List<ObservedCall> ReadCalls(IEnumerable<ChatMessage> messages)
     {
-        List<ToolCall> calls = [];
+        List<ObservedCall> calls = [];
         foreach (var content in messages.Reverse().TakeWhile(message => !IsFromUser(message)).Reverse().SelectMany(message => message.Contents))
         {
             if (content is FunctionCallContent request)
@@ -60,7 +60,7 @@ internal static class ChatTranscript
     }
 
     /// <summary>Returns a call with the value that its function returned, without files.</summary>
-    public static ToolCall WithOutput(ToolCall call, object? result) =>
+    public static ObservedCall WithOutput(ObservedCall call, object? result) =>
         result switch
         {
             ErrorContent error => call with { Output = error.Message, Status = CallStatus.Failed },
@@ -71,7 +71,7 @@ internal static class ChatTranscript
     private static bool IsFromUser(ChatMessage message) =>
         message.Role == ChatRole.User && !message.Contents.Any(content => content is ToolApprovalResponseContent);
 
-    private static ToolCall WithResult(ToolCall call, FunctionResultContent result)
+    private static ObservedCall WithResult(ObservedCall call, FunctionResultContent result)
     {
         // By default, the result of a failed call is a fixed text without the cause.
         if (result.Exception is { } error)

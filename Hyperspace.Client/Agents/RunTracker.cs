@@ -19,7 +19,7 @@ internal sealed record Turn(
     string Model,
     IReadOnlyList<string> Messages,
     IReadOnlyList<AITool> Tools,
-    IReadOnlyList<ToolCall> Calls,
+    IReadOnlyList<ObservedCall> Calls,
     RunOptions Options,
     string? StoredId,
     Func<string, int, Task<(string Answer, long Tokens)>> Complete
@@ -35,13 +35,13 @@ internal sealed class TrackedRun(Turn first)
 
     public Turn Last { get; set; } = first;
 
-    public List<ToolCall> Calls { get; } = [];
+    public List<ObservedCall> Calls { get; } = [];
 
     /// <summary>The last calls that the model requested, whose results resume the run.</summary>
-    public List<ToolCall> Requested { get; set; } = [.. first.Calls.TakeLast(1)];
+    public List<ObservedCall> Requested { get; set; } = [.. first.Calls.TakeLast(1)];
 
     /// <summary>Those of them whose results are not in <see cref="Calls"/> yet.</summary>
-    public List<ToolCall> Awaited { get; set; } = [];
+    public List<ObservedCall> Awaited { get; set; } = [];
 
     /// <summary>The lessons, or null if the peer has not returned them.</summary>
     public string? Instructions { get; set; }
@@ -69,7 +69,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     private readonly ConcurrentDictionary<string, string> _toolIds = new();
     private readonly ReflectionPoller _reflection = new(peer, options);
 
-    public CallLog Log { get; } = new();
+    public ObservedCallLog Log { get; } = new();
 
     public void AddTool(Tool tool) => _toolIds[tool.Name] = tool.Id;
 
@@ -100,7 +100,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     }
 
     /// <summary>Ends a run with a model's answer, or keeps it until a model call has the results of the requested calls.</summary>
-    public void Finish(TrackedRun run, string text, List<ToolCall> calls, string? storedId)
+    public void Finish(TrackedRun run, string text, List<ObservedCall> calls, string? storedId)
     {
         run.Calls.AddRange(calls.Where(call => call.Status != CallStatus.Pending));
         var requested = calls.FindAll(call => call.Status == CallStatus.Pending);
@@ -199,7 +199,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         return run;
     }
 
-    private ToolCall Verify(ToolCall call) => (call.Status == CallStatus.Denied ? null : Log.Take(call)) ?? call;
+    private ObservedCall Verify(ObservedCall call) => (call.Status == CallStatus.Denied ? null : Log.Take(call)) ?? call;
 
     private TrackedRun? Resume(Turn next)
     {
@@ -248,8 +248,8 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         lock (_gate)
         {
             _suspended.Remove(run);
-            answer ??= run.Awaited.Count > 0 ? ToolCall.Describe(run.Requested) : null;
-            var results = run.Awaited.Select(Log.Take).OfType<ToolCall>().ToList();
+            answer ??= run.Awaited.Count > 0 ? ObservedCall.Describe(run.Requested) : null;
+            var results = run.Awaited.Select(Log.Take).OfType<ObservedCall>().ToList();
             run.Calls.AddRange(results);
             run.Awaited.RemoveAll(call => results.Exists(result => result.Id == call.Id));
             if (run.IsRecorded || (answer is null && run.Calls.Count == 0))
@@ -293,7 +293,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         }
     }
 
-    private async Task LearnAsync(AgentStep step, List<ToolCall> denied)
+    private async Task LearnAsync(AgentStep step, List<ObservedCall> denied)
     {
         if (!await RecordAsync(step).ConfigureAwait(false))
         {
@@ -303,7 +303,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         // A denial is not an error of the tool, which never ran. It is the feedback of a person whom the application has not vouched for.
         if (denied.Count > 0 && options.TaskType != "general")
         {
-            var correction = string.Join('\n', denied.Select(call => $"{call.Output} (denied call: {ToolCall.Describe([call])})"));
+            var correction = string.Join('\n', denied.Select(call => $"{call.Output} (denied call: {ObservedCall.Describe([call])})"));
             await SendAsync(step.Run!.Id!, new(false) { Correction = Shorten(correction, MaxCorrectionLength), Rater = "approval" }).ConfigureAwait(false);
         }
 

@@ -38,7 +38,7 @@ public sealed record RunsList(
     [AllowedValues("accepted", "failed", "unrated", null)] string? Verdict = null,
     [Range(1, 200)] int Limit = 50,
     [Range(0, 1_000_000)] int Offset = 0
-) : IRequest<IReadOnlyList<AgentRun>>;
+) : IRequest<IReadOnlyList<MiddlewareRun>>;
 
 /// <summary>Deletes an end user's runs and feedback at every member of the circle. A member that is offline deletes them when it returns.</summary>
 /// <param name="User">The ID with which the runs named their user, or the feedback its rater.</param>
@@ -82,7 +82,7 @@ public sealed record FeedbackReceipt(string Status, string? Hint = null);
 /// <param name="Exposure">The lessons that the run received.</param>
 /// <param name="Verdict">"accepted", "failed" or "unrated". Reviewers overrule end users, and rewards that average 0.5 decide nothing.</param>
 /// <param name="Feedback">The latest feedback of each rater, newest first.</param>
-public sealed record AgentRun(
+public sealed record MiddlewareRun(
     string RunId,
     string TaskType,
     DateTimeOffset RecordedAt,

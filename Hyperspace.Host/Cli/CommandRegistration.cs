@@ -32,7 +32,6 @@ internal static class CommandRegistration
                 "Learning",
                 new("lessons", LessonsCommand.Create, IsCommon: true),
                 new("runs", RunsCommand.Create, IsCommon: true),
-                new("playbook", PlaybookCommand.Create),
                 new("notes", NotesCommand.Create, IsCommon: true),
                 new("skills", SkillsCommand.Create, IsCommon: true),
                 new("practice", PracticeCommand.Create)

@@ -40,7 +40,7 @@ internal sealed class FeedbackMethods(
             ),
         };
 
-    private static Dto.AgentRun ToApi(ListedRun listed) =>
+    private static Dto.MiddlewareRun ToApi(ListedRun listed) =>
         new(
             listed.Id,
             listed.Run.TaskType,
@@ -81,7 +81,7 @@ internal sealed class FeedbackMethods(
             : new("recorded");
     }
 
-    private async Task<IReadOnlyList<Dto.AgentRun>> ListAsync(Dto.RunsList request, CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<Dto.MiddlewareRun>> ListAsync(Dto.RunsList request, CancellationToken cancellationToken)
     {
         var scope = actors.Scope;
         var lesson = request.Lesson is null ? null : await lessons.ResolveAsync(request.Lesson, cancellationToken);

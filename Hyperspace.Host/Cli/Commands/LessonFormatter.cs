@@ -52,7 +52,7 @@ internal static class LessonFormatter
         if (stats.Playbooks.Count > 0)
         {
             lines.Add("\nLearned from feedback:");
-            lines.AddRange(stats.Playbooks.Select(PlaybookCommand.Format));
+            lines.AddRange(stats.Playbooks.Select(PlaybookCommands.Format));
         }
 
         if (stats.MostUseful.Count > 0)

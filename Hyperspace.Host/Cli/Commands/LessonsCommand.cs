@@ -60,6 +60,10 @@ internal static class LessonsCommand
             new ApiCommand<LessonsStats>("stats", "Show the effect of feedback, deliveries, stopped actions, and recurring errors without a lesson.")
                 .With(r => r.Days)
                 .Shows(LessonFormatter.FormatStats),
+            PlaybookCommands.Effect(),
+            PlaybookCommands.Freeze(),
+            PlaybookCommands.Resume(),
+            PlaybookCommands.Copy(),
             new ApiCommand<LessonsPublish>("publish", "Send your lesson to the public, after a confirmation, or to a circle.") { preview, yes }
                 .Option(r => r.Audience, initial: Public)
                 .Runs(PublishAsync),

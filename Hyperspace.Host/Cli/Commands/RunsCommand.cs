@@ -14,7 +14,7 @@ internal static class RunsCommand
     private const string IdHelp = "The run's ID, as shown by 'hyperspace runs list'.";
 
     public static Command Create() =>
-        new("runs", "Record, rate and inspect runs: the steps that agents took for a task.")
+        new("runs", "Record, rate and inspect runs: agents' steps for a task.")
         {
             new ApiCommand<RunsList>("recent", "List the runs that this peer's agents made through the middleware, with their feedback.")
                 .Argument(r => r.TaskType)
@@ -92,10 +92,10 @@ internal static class RunsCommand
             _ => text,
         };
 
-    private static string FormatRecent(IReadOnlyList<AgentRun> runs) =>
+    private static string FormatRecent(IReadOnlyList<MiddlewareRun> runs) =>
         runs.Count == 0 ? "No runs were found. Agents record them through the middleware." : string.Join("\n\n", runs.Select(FormatRecent));
 
-    private static string FormatRecent(AgentRun run)
+    private static string FormatRecent(MiddlewareRun run)
     {
         var lessons = run.Exposure.Lessons.Select(LessonFormatter.Shorten).Concat(run.Exposure.HeldOut ? ["(held out)"] : []).DefaultIfEmpty("none");
         string[] lines =

@@ -1,7 +1,5 @@
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
-using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
 
 namespace Hyperspace.Host.Cli.Demo;
@@ -46,13 +44,13 @@ internal sealed class TriageDemo(CancellationToken cancellationToken)
 
     private static string Complete(string prompt)
     {
-        var lines = prompt.Split("\n\n")[^1].Split('\n').Select(line => StrictJson.ParseNode(line)!).ToList();
-        var lessons = lines.FindAll(line => line["lesson"] is not null);
-        var runs = lines.FindAll(line => line["run"] is not null);
+        var lines = prompt.Split("\n\n")[^1].Split('\n').Select(line => JsonSerializer.Deserialize<PromptLine>(line, JsonSerializerOptions.Web)!).ToList();
+        var lessons = lines.FindAll(line => line.Lesson > 0);
+        var runs = lines.FindAll(line => line.Run > 0);
         var proposals =
             from run in runs
-            where run["correction"] is not null && !lessons.Exists(lesson => Changes(lesson, run))
-            group (int)run["run"]! by (Topic: GetTopic(run), Correction: $"{run["correction"]}") into same
+            where run.Correction is not null && !lessons.Exists(lesson => Changes(lesson, run))
+            group run.Run by (Topic: GetTopic(run), run.Correction) into same
             select new
             {
                 when = $"a question is about {same.Key.Topic}",
@@ -63,16 +61,19 @@ internal sealed class TriageDemo(CancellationToken cancellationToken)
             from lesson in lessons
             select new
             {
-                lesson = (int)lesson["lesson"]!,
+                lesson = lesson.Lesson,
                 finding = "none",
-                runs = runs.Where(run => Changes(lesson, run)).Select(run => (int)run["run"]!),
+                runs = runs.Where(run => Changes(lesson, run)).Select(run => run.Run),
             };
 
         // Only a reflection sees the verdicts. An audit and a check judge the lessons.
-        IEnumerable<object> entries = runs.Exists(run => run["verdict"] is not null) ? proposals : judgements;
+        IEnumerable<object> entries = runs.Exists(run => run.Verdict is not null) ? proposals : judgements;
         return JsonSerializer.Serialize(new { lessons = entries });
 
-        static string GetTopic(JsonNode run) => $"{run["task"]}".Split(' ')[^1];
-        static bool Changes(JsonNode lesson, JsonNode run) => FindQueue($"{lesson["text"]}", GetTopic(run)) is { } queue && queue != $"{run["answer"]}";
+        static string GetTopic(PromptLine run) => run.Task.Split(' ')[^1];
+        static bool Changes(PromptLine lesson, PromptLine run) => FindQueue(lesson.Text, GetTopic(run)) is { } queue && queue != run.Answer;
     }
+
+    /// <summary>A numbered lesson or run in a prompt.</summary>
+    private sealed record PromptLine(int Lesson, int Run, string? Verdict, string? Correction, string Text = "", string Task = "", string Answer = "");
 }

@@ -32,7 +32,7 @@ internal sealed class PracticeCommand
     };
 
     public static Command Create() =>
-        new PracticeCommand().Build(new("practice", "Run your agent on tasks in copies of this folder, and learn from a check's verdicts."));
+        new PracticeCommand().Build(new("practice", "Run your agent on tasks in copies of this folder. It learns from a check's verdicts."));
 
     private static string Format(PracticeReport report)
     {

@@ -64,8 +64,8 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
         await TextAsync("runs", "rate", id, "false", "--correction", "Use billing.");
         Assert.Matches(@"triage, failed(.|\n)*reviewer +0 Use billing\.", await TextAsync("runs", "recent", "triage"));
         Assert.Contains("triage: Nothing is known yet", await TextAsync("lessons", "stats"), StringComparison.Ordinal);
-        Assert.Contains("Frozen at", await TextAsync("playbook", "freeze", "triage", "--at", "2h"), StringComparison.Ordinal);
-        Assert.Contains("playbook resume triage", await TextAsync("status"), StringComparison.Ordinal);
+        Assert.Contains("Frozen at", await TextAsync("lessons", "freeze", "triage", "--at", "2h"), StringComparison.Ordinal);
+        Assert.Contains("lessons resume triage", await TextAsync("status"), StringComparison.Ordinal);
         Assert.Equal(1, (await JsonAsync("runs", "erase", "ann"))["runs"]!.GetValue<int>());
     }
 

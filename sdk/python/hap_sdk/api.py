@@ -266,29 +266,6 @@ class AgentGuidance(Record):
     """The lessons in the instructions, or null if none were requested. Pass it back with the run."""
 
 
-class AgentRun(Record):
-    """A run that an agent recorded on this peer."""
-
-    run_id: str
-    """The run's ID."""
-    task_type: str
-    """The task type."""
-    recorded_at: str
-    """The time at which the run was recorded."""
-    task: str
-    """The end user's messages."""
-    calls: List[AgentCall]
-    """The tool calls."""
-    answer: str
-    """The agent's answer, or an empty string."""
-    exposure: LessonExposure
-    """The lessons that the run received."""
-    verdict: str
-    """"accepted", "failed" or "unrated". Reviewers overrule end users, and rewards that average 0.5 decide nothing."""
-    feedback: List[RunFeedback]
-    """The latest feedback of each rater, newest first."""
-
-
 class AkkaListener(Record):
     """The listener for other actor systems."""
 
@@ -1422,6 +1399,29 @@ class MemoryState(Record):
     """The number of vnodes (partitions) for which this peer stores records, out of 750."""
     holders: int
     """The number of storage peers in this peer's replica ring, at most 8."""
+
+
+class MiddlewareRun(Record):
+    """A run that an agent recorded on this peer."""
+
+    run_id: str
+    """The run's ID."""
+    task_type: str
+    """The task type."""
+    recorded_at: str
+    """The time at which the run was recorded."""
+    task: str
+    """The end user's messages."""
+    calls: List[AgentCall]
+    """The tool calls."""
+    answer: str
+    """The agent's answer, or an empty string."""
+    exposure: LessonExposure
+    """The lessons that the run received."""
+    verdict: str
+    """"accepted", "failed" or "unrated". Reviewers overrule end users, and rewards that average 0.5 decide nothing."""
+    feedback: List[RunFeedback]
+    """The latest feedback of each rater, newest first."""
 
 
 class ModelCatalog(Record):
@@ -2902,7 +2902,6 @@ TaskStep._records = {"budget": BudgetTerms}
 AccountBalances._records = {"balances": AccountBalance}
 AccountStatement._records = {"lines": StatementLine}
 AgentGuidance._records = {"exposure": LessonExposure}
-AgentRun._records = {"calls": AgentCall, "exposure": LessonExposure, "feedback": RunFeedback}
 Audit._records = {"skipped": SkippedEvents}
 CreatedToken._records = {"token": TokenInfo}
 DailyComparison._records = {"with": RatedRuns, "without": RatedRuns}
@@ -2918,6 +2917,7 @@ Lesson._records = {"ratings": PeerRating, "evidence": EvidenceCounts, "trend": E
 LessonPage._records = {"lessons": Lesson}
 LessonStatistics._records = {"total": EvidenceCounts, "days": DailyEvidence, "mostUseful": Lesson, "failures": RecurringFailure, "playbooks": PlaybookStatus}
 ListedSession._records = {"budget": Budget}
+MiddlewareRun._records = {"calls": AgentCall, "exposure": LessonExposure, "feedback": RunFeedback}
 ModelCatalog._records = {"sold": OfferedModel, "available": AvailableModel}
 NetworkStatus._records = {"steps": NetworkStep}
 PeerEvents._records = {"events": PeerEvent}

@@ -493,7 +493,7 @@ export interface Api {
     /** Deletes an end user's runs and feedback at every member of the circle. A member that is offline deletes them when it returns. */
     erase(params: RunsEraseParams, options?: CallOptions): Promise<ErasedRuns>
     /** Lists the runs that agents recorded on this peer in the last 30 days, newest first. They hold end users' words. */
-    list(params?: RunsListParams, options?: CallOptions): Promise<AgentRun[]>
+    list(params?: RunsListParams, options?: CallOptions): Promise<MiddlewareRun[]>
   }
   selfImproving: {
     /** Suggests goals (task inputs) for the agent to practice next, most valuable first. A goal is suggested if runs with that goal sometimes succeed and sometimes fail. */
@@ -2289,28 +2289,6 @@ export interface AgentGuidance {
   exposure?: LessonExposure | null
 }
 
-/** A run that an agent recorded on this peer. */
-export interface AgentRun {
-  /** The run's ID. */
-  runId: string
-  /** The task type. */
-  taskType: string
-  /** The time at which the run was recorded. */
-  recordedAt: string
-  /** The end user's messages. */
-  task: string
-  /** The tool calls. */
-  calls: AgentCall[]
-  /** The agent's answer, or an empty string. */
-  answer: string
-  /** The lessons that the run received. */
-  exposure: LessonExposure
-  /** "accepted", "failed" or "unrated". Reviewers overrule end users, and rewards that average 0.5 decide nothing. */
-  verdict: string
-  /** The latest feedback of each rater, newest first. */
-  feedback: RunFeedback[]
-}
-
 /** The listener for other actor systems. */
 export interface AkkaListener {
   /** The address that clients use. */
@@ -3363,6 +3341,28 @@ export interface MemoryState {
   vnodes: number
   /** The number of storage peers in this peer's replica ring, at most 8. */
   holders: number
+}
+
+/** A run that an agent recorded on this peer. */
+export interface MiddlewareRun {
+  /** The run's ID. */
+  runId: string
+  /** The task type. */
+  taskType: string
+  /** The time at which the run was recorded. */
+  recordedAt: string
+  /** The end user's messages. */
+  task: string
+  /** The tool calls. */
+  calls: AgentCall[]
+  /** The agent's answer, or an empty string. */
+  answer: string
+  /** The lessons that the run received. */
+  exposure: LessonExposure
+  /** "accepted", "failed" or "unrated". Reviewers overrule end users, and rewards that average 0.5 decide nothing. */
+  verdict: string
+  /** The latest feedback of each rater, newest first. */
+  feedback: RunFeedback[]
 }
 
 /** The models that a peer sells and can use. */

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { AgentRun, RunsListParams } from '../../../../sdk/typescript/src/api'
+import type { MiddlewareRun, RunsListParams } from '../../../../sdk/typescript/src/api'
 import { Card, Dialog, type DialogProps, Empty, Field, Form, QueryResult, Status, When } from '../components'
 import { useQuery } from '../data'
 import { count, toolName } from '../format'
@@ -25,7 +25,7 @@ export function Feedback({ rest: [chosen] }: { rest: string[] }) {
 export function AgentRuns({ title, filter }: { title: string; filter: Pick<RunsListParams, 'taskType' | 'lesson'> }) {
   const [verdict, setVerdict] = useState<RunsListParams['verdict']>(null)
   const [offset, setOffset] = useState(0)
-  const [rated, setRated] = useState<AgentRun>()
+  const [rated, setRated] = useState<MiddlewareRun>()
 
   // The extra run reveals whether there is a next page.
   const params = { ...filter, verdict, offset, limit: pageSize + 1 }
@@ -74,7 +74,7 @@ export function AgentRuns({ title, filter }: { title: string; filter: Pick<RunsL
   )
 }
 
-function Rate({ run, onClose, onDone }: DialogProps & { run: AgentRun }) {
+function Rate({ run, onClose, onDone }: DialogProps & { run: MiddlewareRun }) {
   const [verdict, setVerdict] = useState(run.verdict === 'unrated' ? '' : run.verdict)
 
   // Never an end user's correction, which would gain a reviewer's trust with one click.

@@ -4,7 +4,6 @@ using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Endpoints.Mcp;
 using ModelContextProtocol.Protocol;
-using AgentRun = Hyperspace.Host.Endpoints.Mcp.AgentRun;
 
 namespace Hyperspace.Tests.Host.Mcp;
 

@@ -1821,7 +1821,7 @@ class RunsMethods(Methods):
         verdict: Optional[Literal["accepted", "failed", "unrated", None]] = None,
         limit: Optional[int] = None,
         offset: Optional[int] = None,
-    ) -> List[api.AgentRun]:
+    ) -> List[api.MiddlewareRun]:
         """Lists the runs that agents recorded on this peer in the last 30 days, newest first. They hold end users' words.
 
         task_type: Selects the runs of this task type.
@@ -1832,7 +1832,7 @@ class RunsMethods(Methods):
         offset: The number of runs to skip. Default: 0.
         """
         params = {"taskType": task_type, "id": id, "lesson": lesson, "verdict": verdict, "limit": limit, "offset": offset}
-        return self._caller.call("runs.list", params, api.AgentRun)
+        return self._caller.call("runs.list", params, api.MiddlewareRun)
 
 
 class SelfImprovingMethods(Methods):

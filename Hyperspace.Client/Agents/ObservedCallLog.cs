@@ -11,22 +11,22 @@ internal enum CallStatus
 }
 
 /// <summary>A tool call. Its output is the result, the error of a failed call, or a person's reason for a denial.</summary>
-internal sealed record ToolCall(string Id, string Name, string Input, string? Output = null, CallStatus Status = CallStatus.Pending)
+internal sealed record ObservedCall(string Id, string Name, string Input, string? Output = null, CallStatus Status = CallStatus.Pending)
 {
     private const int MinUniqueIdLength = 16;
 
     /// <summary>Whether the ID is random. Some servers number the calls of every conversation from 0.</summary>
     public bool HasUniqueId => Id.Length >= MinUniqueIdLength;
 
-    public static string Describe(IEnumerable<ToolCall> calls) => string.Join('\n', calls.Select(call => $"{call.Name}({call.Input})"));
+    public static string Describe(IEnumerable<ObservedCall> calls) => string.Join('\n', calls.Select(call => $"{call.Name}({call.Input})"));
 }
 
 /// <summary>Holds the results of wrapped tools until their runs read them. A function does not receive its call's ID. This type is thread-safe.</summary>
-internal sealed class CallLog
+internal sealed class ObservedCallLog
 {
     private const int MaxEntries = 1000;
     private readonly Lock _gate = new();
-    private readonly List<ToolCall> _entries = [];
+    private readonly List<ObservedCall> _entries = [];
 
     /// <summary>Whether the agent has wrapped tools.</summary>
     public bool IsUsed { get; private set; }
@@ -37,7 +37,7 @@ internal sealed class CallLog
         return tool is AIFunction function ? new ObservedFunction(function, this) : tool;
     }
 
-    public bool IsRunning(ToolCall call)
+    public bool IsRunning(ObservedCall call)
     {
         lock (_gate)
         {
@@ -46,7 +46,7 @@ internal sealed class CallLog
     }
 
     /// <summary>Removes and returns the result of a call, if a wrapped tool has completed it.</summary>
-    public ToolCall? Take(ToolCall call)
+    public ObservedCall? Take(ObservedCall call)
     {
         lock (_gate)
         {
@@ -55,9 +55,9 @@ internal sealed class CallLog
         }
     }
 
-    private static bool Matches(ToolCall entry, ToolCall call) => entry.Name == call.Name && entry.Input == call.Input;
+    private static bool Matches(ObservedCall entry, ObservedCall call) => entry.Name == call.Name && entry.Input == call.Input;
 
-    private void Add(ToolCall entry, ToolCall? replaced = null)
+    private void Add(ObservedCall entry, ObservedCall? replaced = null)
     {
         lock (_gate)
         {
@@ -67,11 +67,11 @@ internal sealed class CallLog
         }
     }
 
-    private sealed class ObservedFunction(AIFunction inner, CallLog log) : DelegatingAIFunction(inner)
+    private sealed class ObservedFunction(AIFunction inner, ObservedCallLog log) : DelegatingAIFunction(inner)
     {
         protected override async ValueTask<object?> InvokeCoreAsync(AIFunctionArguments arguments, CancellationToken cancellationToken)
         {
-            var call = new ToolCall("", Name, ChatTranscript.ToText(arguments));
+            var call = new ObservedCall("", Name, ChatTranscript.ToText(arguments));
             log.Add(call);
             try
             {
