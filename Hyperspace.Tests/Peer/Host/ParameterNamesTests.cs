@@ -143,7 +143,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
             ({ } record, false) => Sample(record),
             _ when member.AllowedValues is { } allowed => JsonSerializer.SerializeToNode(allowed[0]),
             _ when member.Type == typeof(string) => member.Pattern is null ? "x"
-            : member.Name == "trajectoryId" ? new string('0', 64)
+            : member.Name is "trajectoryId" or "runId" or "id" ? new string('0', 64)
             : "USDC",
             _ when member.Type == typeof(bool) => false,
             _ when member.Type == typeof(byte[]) => "eA==",
@@ -151,6 +151,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
             _ when member.Type == typeof(JsonElement) || member.Type == typeof(IReadOnlyDictionary<string, string>) => new JsonObject(),
             _ when member.Type == typeof(IReadOnlyList<string>) => new JsonArray("x"),
             _ when member.Type == typeof(IReadOnlyList<JsonElement>) => new JsonArray(new JsonObject()),
+            _ when member.Range is { Maximum: double and < 1.0 } => 0,
             _ => 1,
         };
 

@@ -51,7 +51,6 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
             ["a session"] = n => AskAsync<ActorKeys.Sessions>(new SessionCommands.Begin(new SessionId($"session-{n}"), null, Amount.MicroUsdc(100), null)),
             ["a followed task type"] = n => AskAsync<ActorKeys.Learning>(new TrajectoryCommands.Follow($"task-{n}")),
             ["an insight"] = n => AskAsync<ActorKeys.Learning>(new TrajectoryCommands.Reflect("insights", null, [$"Insight number {n} is this one."])),
-            ["a context"] = _ => AskAsync<ActorKeys.Learning>(new TrajectoryCommands.GetContext("contexts", null, 3)),
             ["a token transfer"] = n =>
                 AskAsync<ActorKeys.TokenTransfers>(
                     new TokenTransferActor.Prepared(new(new($"send-{n}", 1, "0x01", (ulong)n), "0x02", Currency.Usdc, "0x03", 0, 0), null, IsManual: true)
