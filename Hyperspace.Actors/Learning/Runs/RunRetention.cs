@@ -12,6 +12,9 @@ internal sealed class RunRetention(ExperienceLimits limits, Func<string, bool> i
 {
     // A run's rows in the tables and indexes. Its envelope is counted twice, because a row can leave half of a page empty.
     private const int RowOverheadBytes = 640;
+
+    // The first page of each table and index.
+    private const int FileOverheadBytes = 64 * 1024;
     private const int MaxCounters = 4096;
     private const string IsCached = "audience IS NULL";
     private const string IsOwn = "(audience = '' OR audience LIKE 'private%')";
@@ -49,7 +52,7 @@ internal sealed class RunRetention(ExperienceLimits limits, Func<string, bool> i
             const string Strangers = """
                 SELECT id, author, size FROM runs WHERE is_stranger ORDER BY row_number() OVER (PARTITION BY author ORDER BY place DESC), place DESC
                 """;
-            var left = quota - (quota / 8);
+            var left = quota - (quota / 8) - FileOverheadBytes;
             var runs = file.Query(Strangers, row => (Id: ExperienceFile.ToId(row), Author: row.GetString(1), Bytes: (2 * row.GetInt64(2)) + RowOverheadBytes));
             var evicted = new List<string>();
             foreach (var cached in runs.Where(row => !isTrusted(row.Author)))
