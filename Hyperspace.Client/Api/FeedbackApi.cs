@@ -53,7 +53,7 @@ public sealed record PlaybookList(string? TaskType = null) : IRequest<IReadOnlyL
 /// <summary>Copies the active lessons of one task type to another, where they count as approved. Requires a person.</summary>
 /// <param name="From">The task type to copy from.</param>
 /// <param name="To">The task type to copy to.</param>
-[Method("playbook.copy", Allow.Dashboard, ResultText.Trusted), Repeatable]
+[Method("playbook.copy", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record PlaybookCopy([MaxLength(256)] string From, [MaxLength(256)] string To) : IRequest<CopiedPlaybook>;
 
 /// <summary>Keeps a task type's playbook unchanged at every member, until playbook.resume. Later lessons wait.</summary>
