@@ -23,12 +23,12 @@ public sealed record RunRating(double Reward)
     public RunRating(bool isRight)
         : this(isRight ? 1 : 0) { }
 
-    /// <summary>What the agent should have done.</summary>
+    /// <summary>A description of the right outcome.</summary>
     public string? Correction { get; init; }
 
     /// <summary>"user", the default, or "reviewer" for your own staff or checks. Lessons that rest on end users' feedback wait for a person.</summary>
     public string By { get; init; } = "user";
 
-    /// <summary>Who rated. A rater's later feedback on a run replaces their earlier one.</summary>
+    /// <summary>The rater's ID. A rater's later feedback on a run replaces their earlier one.</summary>
     public string? Rater { get; init; }
 }

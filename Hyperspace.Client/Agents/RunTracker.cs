@@ -215,7 +215,8 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
 
         if (run.IsRecorded)
         {
-            (run.Id, run.IsRecorded) = (TrackedRun.CreateId(), false);
+            run.Id = TrackedRun.CreateId();
+            run.IsRecorded = false;
             if (!Log.IsUsed)
             {
                 peer.Warn("A run continued after FlushAsync, so it is recorded twice. Wrap the tools, so that FlushAsync leaves their runs alone.");

@@ -68,9 +68,9 @@ class Middleware:
 
         run: The agent's result, or the run_id from get_run.
         reward: Whether the run was right, or a number from 0 (failed) to 1 (succeeded).
-        correction: What the agent should have done.
+        correction: A description of the right outcome.
         by: Pass "reviewer" only for your own staff or checks. Lessons that rest on end users' feedback wait for a person.
-        rater: Who rated. A rater's later feedback on a run replaces their earlier one.
+        rater: The rater's ID. A rater's later feedback on a run replaces their earlier one.
         """
         run_id = run if isinstance(run, str) else self.get_run(run).run_id
         return self._runs.feedback(run_id, reward, {"correction": correction, "by": by, "rater": rater})

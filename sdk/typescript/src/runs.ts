@@ -49,11 +49,11 @@ export type RunInfo = {
 export interface RunFeedback {
   /** Whether the run was right, or a number from 0 (failed) to 1 (succeeded). */
   reward: boolean | number
-  /** What the agent should have done. */
+  /** A description of the right outcome. */
   correction?: string | undefined
   /** Pass "reviewer" only for your own staff or checks. Lessons that rest on end users' feedback wait for a person. Default: "user". */
   by?: 'user' | 'reviewer' | undefined
-  /** Who rated. A rater's later feedback on a run replaces their earlier one. */
+  /** The rater's ID. A rater's later feedback on a run replaces their earlier one. */
   rater?: string | undefined
 }
 
