@@ -8,6 +8,8 @@ const [link, buyer, buyerToken, sellerToken, socketPath] = process.argv.slice(2)
 const screenshots = process.env.SCREENSHOTS
 const sizes = { phone: [390, 844], tablet: [820, 1180], desktop: [1440, 900] }
 const timeoutMs = 30_000
+const getUtcDay = () => new Date().toISOString().slice(0, 10)
+const firstDay = getUtcDay()
 
 const buy = (method, params) => call(buyer, buyerToken, method, params)
 const sell = (method, params) => call(link, sellerToken, method, params)
@@ -168,7 +170,12 @@ try {
   await page.getByRole('row', { name: /Answer ticket 4711 draft on buyer .*1 failed attempt .* 0\.03/ }).waitFor()
   await page.locator('.attempt', { hasText: 'broken on buyer' }).locator('.error').waitFor()
   await page.getByRole('link', { name: 'Overview' }).click()
-  for (const figure of [/Earned today\s*0\.02/, /Spent today\s*0\.03/, /You owe\s*0\.01/]) await page.locator('.figures > div', { hasText: figure }).waitFor()
+  const figure = hasText => page.locator('.figures > div', { hasText })
+  await figure(/You owe\s*0\.01/).waitFor()
+  // A day's figures begin again at midnight UTC, which can fall between a payment and this page.
+  for (const [title, amount] of [['Earned today', '0\\.02'], ['Spent today', '0\\.03']]) {
+    await until(title, () => figure(new RegExp(`${title}\\s*${getUtcDay() === firstDay ? amount : '\\d'}`)).isVisible())
+  }
   await page.getByText('No lesson reached an agent').waitFor()
 
   // Delete one of two notes.
