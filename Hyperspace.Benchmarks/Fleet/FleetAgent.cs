@@ -101,6 +101,21 @@ internal sealed class FleetAgent(ApiClient api)
         await StepAsync(number, run);
     }
 
+    /// <summary>Records a run without calls or lessons, and sends a late reward.</summary>
+    public async Task RunBrieflyAsync()
+    {
+        var number = NextRun();
+        var step = new JsonObject
+        {
+            ["taskType"] = TaskType,
+            ["model"] = "model",
+            ["task"] = GetTask(number),
+            ["run"] = new JsonObject { ["calls"] = new JsonArray(), ["answer"] = "Done." },
+        };
+        var runId = (string)(await api.CallAsync("agent.step", step))!["runId"]!;
+        await api.CallAsync("learning.feedback", new() { ["runId"] = runId, ["reward"] = number % 7 == 0 ? 0 : 1 });
+    }
+
     private static string GetProse(int number) => LessonData.Lessons[number % LessonData.Lessons.Count].Text;
 
     private static string GetTool(int number) => $"tool_{number}";

@@ -20,12 +20,17 @@ internal static class FleetSoakCommand
     public static Command Create(Option<bool> json)
     {
         var runs = new Option<int>("--runs") { Description = "The number of rated runs in the year.", DefaultValueFactory = _ => 1_000_000 };
-        var command = new Command("soak", "Record and rate runs over a simulated year. Exit with code 1 if disk, memory or quota use grows.") { runs };
+        var whole = new Option<double>("--whole")
+        {
+            Description = "The share of runs that have lessons, five calls and a poll. The others are only a task, an answer and a reward, which is faster.",
+            DefaultValueFactory = _ => 1,
+        };
+        var command = new Command("soak", "Record and rate runs over a simulated year. Exit with code 1 if disk, memory or quota use grows.") { runs, whole };
         command.SetAction(
             async (parsed, cancellationToken) =>
             {
                 Action<string> print = parsed.GetValue(json) ? _ => { } : Console.Out.WriteLine;
-                var months = await RunAsync(parsed.GetValue(runs), print, cancellationToken);
+                var months = await RunAsync(parsed.GetValue(runs), parsed.GetValue(whole), print, cancellationToken);
                 var isFlat =
                     SoakCommand.IsFlat(months, month => month.DiskMegabytes)
                     && SoakCommand.IsFlat(months, month => month.HeapMegabytes)
@@ -38,7 +43,7 @@ internal static class FleetSoakCommand
         return command;
     }
 
-    private static async Task<List<SoakMonth>> RunAsync(int runs, Action<string> print, CancellationToken cancellationToken)
+    private static async Task<List<SoakMonth>> RunAsync(int runs, double whole, Action<string> print, CancellationToken cancellationToken)
     {
         await using var network = TestNetwork.OnRealTime();
         var peer = await network.StartAsync("fleet");
@@ -51,7 +56,7 @@ internal static class FleetSoakCommand
         for (var step = 1; step <= Months * StepsPerMonth; step++)
         {
             var due = (int)((long)runs * step / (Months * StepsPerMonth));
-            await Parallel.ForAsync(made, due, parallel, async (_, _) => await agent.RunAsync());
+            await Parallel.ForAsync(made, due, parallel, async (i, _) => await (i % 100 < 100 * whole ? agent.RunAsync() : agent.RunBrieflyAsync()));
             made = due;
 
             // Skipped time fires no timer, so the hourly sweeps are started here.
