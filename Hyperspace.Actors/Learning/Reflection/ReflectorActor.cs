@@ -218,6 +218,9 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         }
 
         var tokens = end.Tokens is > 0 and var reported ? reported : open.PromptTokens + TokenCounter.Count(end.Answer ?? "");
+
+        // The daily tokens also limit what a tenant can write into the circle, so its word alone does not lower them.
+        tokens = open.LentTo?.Tenant is null ? tokens : Math.Max(tokens, open.PromptTokens);
         if (await _budget.For(open.LentTo?.Tenant).AddAsync((long)tokens - open.ReservedTokens, open.BegunAt).ConfigureAwait(false) is { } refusal)
         {
             return refusal;
