@@ -82,6 +82,23 @@ public sealed class FleetStorageTests : VirtualTimeTest
         Assert.Empty(peer.Get<RecordStore>().List([EnvelopeTypes.Feedback]));
     }
 
+    [Fact]
+    public async Task Full_log_loses_only_runs_of_the_largest_task_type()
+    {
+        var peer = await Network.StartAsync("peer");
+        await peer.CallAsync(new AgentStep("quiet", Task: "Hello.", Run: new([], "Hello.")));
+        for (var i = 0; i < 100; i++)
+        {
+            await peer.CallAsync(new AgentStep("flood", Task: "Hello.", Run: new([], string.Concat(Enumerable.Repeat("Hello. ", 1000)))));
+        }
+
+        using var log = new RunLog(peer.DataDirectory, peer.Clock) { MaxBytes = 400_000 };
+
+        Assert.True(await log.ExpireAsync());
+        Assert.Single(await peer.CallAsync(new RunsList("quiet")));
+        Assert.Empty(await peer.CallAsync(new RunsList("flood")));
+    }
+
     [Theory]
     [InlineData("read")]
     [InlineData("stop")]
