@@ -199,7 +199,7 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="WithheldReason">The reason for the status "withheld", "candidate" or "retired", or null.</param>
 /// <param name="Conflicts">The unresolved conflicts. Replace the earlier lesson, or confirm or delete this one. Null in search results.</param>
 /// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
-/// <param name="HeldFor">The audience that receives this private lesson once a person approves it, or null if it is not held.</param>
+/// <param name="HeldFor">The audience whose agents receive this lesson once a person approves it, or null if it is not held.</param>
 /// <param name="Location">The folder in which the lesson was learned, relative to the repository's root.</param>
 /// <param name="Source">The file from which the lesson was imported. Absent for other lessons.</param>
 /// <param name="Before">The lesson's triggers. Absent if it has none.</param>

@@ -9,6 +9,9 @@ public static class CatalogLimits
     /// <summary>The maximum size of strangers' lessons and votes for all task types together, in bytes.</summary>
     public const int MaxPublicBytes = 8 * 1024 * 1024;
 
+    /// <summary>The maximum number of lessons that a peer derives from the errors of one task type, including replaced ones.</summary>
+    public const int MaxLessonsFromErrors = 1_024;
+
     /// <summary>The maximum time that a new lesson waits for a member's confirmation before it is reported as waiting.</summary>
     public static readonly TimeSpan MaxConfirmationWait = TimeSpan.FromSeconds(2);
 

@@ -141,6 +141,15 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
 
     private Reply<LessonEdit> Derive(PlaybookMessages.Derive command)
     {
+        // An agent can invent any number of failures, and the peer's quota is shared by all task types.
+        if (state.CountFromErrors(taskType) >= CatalogLimits.MaxLessonsFromErrors)
+        {
+            return new Refusal(
+                ErrorCodes.TooLarge,
+                $"This peer has derived {CatalogLimits.MaxLessonsFromErrors} lessons from the errors of task type {taskType}. Delete some to make room."
+            );
+        }
+
         var (tool, text, replaces, hold) = command.Lesson;
         var name = ReflectedCall.GetName(tool);
         var subject = new BulletTool { Id = tool, DefinitionHash = command.Lesson.Signature };
@@ -183,7 +192,6 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         var lesson = CreateLesson(command.Text, command.Topic.Project, []);
         lesson.Section = PlaybookSections.Feedback;
         lesson.Basis = FeedbackBasis.Parser.ParseFrom(command.Basis);
-        lesson.HeldReason = command.HasOutsideText ? DerivedLesson.OutsideText : "";
         if (FindConflict(lesson, command.Topic.Audience) is { } conflict)
         {
             return conflict;
@@ -228,6 +236,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
                 Origin = scope.Origin,
                 CreatedMs = 0,
                 Basis = null,
+                HeldReason = "",
             };
             copy.Replaces.Clear();
             return copy;
@@ -341,14 +350,15 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     private TextOrigin GetOrigin(TextOrigin source) => scope.Origin != TextOrigin.Person && IsOutside(source) && source > scope.Origin ? source : scope.Origin;
 
     // Only a person can override the curator's decision to hold a lesson.
-    private string GetHeldReason(SignedLesson source) => scope.Origin == TextOrigin.Person ? "" : source.HeldReason ?? "";
+    private string GetHeldReason(SignedLesson source) =>
+        scope.Origin != TextOrigin.Person && LessonState.IsHeld(state.GetReports(source.LessonId)) ? source.HeldReason! : "";
 
     // Approving signs one report again, so the lesson's copies in other circles stay unapproved.
     // Another author's public lesson is approved as a private copy, so that this peer does not publish it.
     private Reply<LessonEdit> Approve(BulletView lesson)
     {
         var reports = state.GetReports(lesson.Id).FindAll(report => scope.Includes(report.Audience, report.Lesson!.Project));
-        var held = reports.Find(report => report.HeldFor is not null);
+        var held = LessonState.IsHeld(reports) ? reports.FirstOrDefault() : reports.Find(report => report.HeldFor is not null);
         var source = held ?? reports.Find(report => IsOutside(report.Lesson!.Origin));
         if (source is null && PlaybookSections.IsFromFeedback(lesson))
         {
@@ -372,7 +382,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         var reports = state.GetReports(id);
         wanted = scope.Confine(wanted);
         var audience = Policy.Limit(wanted, lesson);
-        var heldFor = audience == wanted && lesson.HeldReason.Length == 0 ? null : wanted;
+        var heldFor = audience == wanted && (lesson.HeldReason.Length == 0 || !audience.IsPrivate) ? null : wanted;
         var known = reports.Find(report => report.Author == state.Self && report.Audience == audience);
         var visible = RestrictTo(audience, lesson);
         var record = known is null ? CreateReport(visible, reports) : UpdateReport(known, visible, heldFor);
@@ -435,7 +445,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         }
 
         var isNewlyHeld = heldFor is not null && heldFor != known.HeldFor;
-        if (isNewlyHeld || (lesson.Origin == TextOrigin.Person && IsOutside(old.Origin)))
+        if (isNewlyHeld || (lesson.Origin == TextOrigin.Person && (IsOutside(old.Origin) || known.HeldReason is not null)))
         {
             record.Origin = lesson.Origin;
         }

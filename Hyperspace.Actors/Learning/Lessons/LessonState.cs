@@ -22,6 +22,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     private const string ReplacesKey = "replaces/";
     private const string TextKey = "text/";
     private const string FeedbackKey = "feedback/";
+    private const string ErrorsKey = "errors/";
     private const string CauseKey = "cause/";
 
     private readonly Dictionary<string, SignedLesson> _records = [];
@@ -43,6 +44,9 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
 
     /// <summary>The playbooks that have lessons from feedback, checks, counts or a person's decision.</summary>
     public IEnumerable<PlaybookKey> PlaybookKeys => _playbooks.Keys;
+
+    /// <summary>Returns whether a lesson's reports hold it for a person. An approval is a report without a reason.</summary>
+    public static bool IsHeld(List<SignedLesson> reports) => reports.TrueForAll(report => report.HeldReason is not null);
 
     /// <summary>Adds a check, a holdout's counts or a decision about a playbook.</summary>
     public void AddPlaybookRecord(SignedEnvelope record) => Touch(_playbookRecords.Add(record));
@@ -144,6 +148,9 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     /// <summary>Returns all lessons of a task type. It reads every record.</summary>
     public IEnumerable<BulletView> List(string taskType) => ListIds(taskType).Select(id => Find(id)?.Lesson).OfType<BulletView>();
 
+    /// <summary>Returns the number of this peer's reports of lessons that were derived from a task type's errors.</summary>
+    public int CountFromErrors(string taskType) => Get(ErrorsKey + taskType).Count(report => report.Author == self);
+
     /// <summary>Returns whether a person rejected a lesson about the same errors as a derived lesson.</summary>
     public bool IsRejected(LessonRecord lesson, PlaybookKey key) =>
         lesson.Causes.Count > 0 && lesson.Causes.All(cause => GetAbout(cause, key).Any(IsRejection));
@@ -222,7 +229,8 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             lesson = Judge(ApplyConfirmations(rated, votes), IsDoubted(reports, votes), isRestored);
         }
 
-        return new LessonEntry(entry.TaskType, ApplyPlaybook(lesson, reports));
+        lesson = ApplyPlaybook(lesson, reports);
+        return new LessonEntry(entry.TaskType, lesson.Stage.Has(StageReasons.Rejected) ? lesson with { HeldFor = null } : lesson);
     }
 
     // A lesson that several circles have belongs to the playbook of its first report.
@@ -255,7 +263,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             }
 
             // Any report's reason holds the lesson, so that a member's repetition cannot release it.
-            var reasons = reports.Select(report => report.HeldReason ?? report.Lesson!.Basis?.HeldReason);
+            var reasons = reports.Select(report => report.Lesson!.Basis?.HeldReason);
             var first = reports.FirstOrDefault()?.Lesson;
             yield return new Contender(id, TokenCounter.Count(first?.Text ?? ""), new CheckEvidence(checks[id]))
             {
@@ -395,6 +403,10 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         {
             keys.Add(FeedbackKey + record.TaskType);
         }
+        else if (record.Lesson is { } lesson && PlaybookSections.IsDerived(lesson.Section))
+        {
+            keys.Add(ErrorsKey + record.TaskType);
+        }
 
         return keys;
     }
@@ -473,8 +485,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             ),
             Evidence = authors == 1 ? BulletEvidence.None : new() { Confirmations = authors - 1 },
         };
-        var isHeld = reports.TrueForAll(report => report.HeldReason is not null);
-        return new LessonEntry(first.TaskType, isHeld ? Hold(lesson, first) : lesson);
+        return new LessonEntry(first.TaskType, IsHeld(reports) ? Hold(lesson, first) : lesson);
     }
 
     private static string? GetProject(SignedLesson report) => report.Lesson is { Project.Length: > 0 } lesson ? lesson.Project : null;
@@ -523,7 +534,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     private static BulletView Hold(BulletView lesson, SignedLesson report) =>
         lesson.Because(StageReasons.AwaitsPerson, $"{report.HeldReason}, so it awaits a person's approval") with
         {
-            HeldFor = report.HeldFor,
+            HeldFor = report.HeldFor ?? report.Audience,
         };
 
     private static TextOrigin GetWriter(List<SignedLesson> reports)

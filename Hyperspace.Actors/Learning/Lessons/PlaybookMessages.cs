@@ -21,8 +21,7 @@ internal static class PlaybookMessages
     /// <param name="Text">The lesson.</param>
     /// <param name="Basis">A serialized <see cref="Contracts.Wire.FeedbackBasis"/>.</param>
     /// <param name="Sources">The locators of the runs that the lesson cites.</param>
-    /// <param name="HasOutsideText">Whether the reflector read a stranger's text, so that the lesson stays on this peer until a person approves it.</param>
-    public sealed record Propose(ReflectionTopic Topic, string Text, byte[] Basis, IReadOnlyList<string> Sources, bool HasOutsideText) : ILessonCommand
+    public sealed record Propose(ReflectionTopic Topic, string Text, byte[] Basis, IReadOnlyList<string> Sources) : ILessonCommand
     {
         /// <inheritdoc/>
         public string TaskType => Topic.TaskType;

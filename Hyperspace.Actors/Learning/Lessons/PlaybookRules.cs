@@ -124,7 +124,8 @@ public static partial class PlaybookRules
     {
         var hasValidSource = lesson.Source.Length == 0 || IsValidText(lesson.Source);
         var hasValidProject = lesson.Project.Length == 0 || IsValidProject(lesson.Project);
-        return hasValidSource && hasValidProject && lesson.Origin >= TextOrigin.Agent && lesson.Location.Length <= MaxToolIdBytes;
+        var hasValidHold = lesson.HeldReason.Length == 0 || IsValidText(lesson.HeldReason);
+        return hasValidSource && hasValidProject && hasValidHold && lesson.Origin >= TextOrigin.Agent && lesson.Location.Length <= MaxToolIdBytes;
     }
 
     private static bool HasValidCounts(LessonRecord lesson) =>

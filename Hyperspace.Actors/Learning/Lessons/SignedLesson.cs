@@ -27,7 +27,7 @@ internal sealed record SignedLesson(string Id, string LessonId, string TaskType,
     public Audience? HeldFor => Audience.IsPrivate && Lesson is { HasHeldFor: true } ? new(Lesson.HeldFor) : null;
 
     /// <summary>The reason that the curator holds the lesson, or null.</summary>
-    public string? HeldReason => HeldFor is not null && Lesson is { HeldReason.Length: > 0 } ? Lesson.HeldReason : null;
+    public string? HeldReason => Lesson is { HeldReason.Length: > 0 } ? Lesson.HeldReason : null;
 
     /// <summary>Whether the record retracts its author's public lesson.</summary>
     public bool IsRetraction => Lesson is null && Vote is null;

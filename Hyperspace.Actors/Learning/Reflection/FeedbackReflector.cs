@@ -137,14 +137,11 @@ internal sealed class FeedbackReflector(RunLog log, LessonView view, RecordExcha
         [
             .. from lesson in state.ListFromFeedback(key)
             let isRejected = lesson.Stage.Has(StageReasons.Rejected)
-            where lesson.Origin < Contracts.Wire.TextOrigin.Web && lesson.HeldFor is null
+            let basis = state.GetReports(lesson.Id)[0].Lesson!.Basis ?? new()
+            where lesson.Origin < Contracts.Wire.TextOrigin.Web && (basis.HeldReason != DerivedLesson.OutsideText || lesson.Evidence.IsConfirmedByPerson)
             where key.Audience.IsPrivate || isRejected || lesson.GetAudiences().Contains(key.Audience)
             orderby lesson.LearntAt descending, lesson.Id
-            select new KnownLesson(lesson.Id, lesson.Text, lesson.Stage.Kind)
-            {
-                Basis = state.GetReports(lesson.Id)[0].Lesson!.Basis ?? new(),
-                IsRejected = isRejected,
-            },
+            select new KnownLesson(lesson.Id, lesson.Text, lesson.Stage.Kind) { Basis = basis, IsRejected = isRejected },
         ];
 
     private static ModelRequest CreateRequest(
@@ -223,9 +220,8 @@ internal sealed class FeedbackReflector(RunLog log, LessonView view, RecordExcha
             var commands = lessons.Select(lesson => new PlaybookMessages.Propose(
                 new ReflectionTopic(key.TaskType, key.Audience, lesson.Runs[0].Content.Project),
                 lesson.Text,
-                lesson.Basis.ToByteArray(),
-                [.. lesson.Runs.Select(run => run.Logged.Locator)],
-                batch[0].HasOutsideText
+                (batch[0].HasOutsideText ? new(lesson.Basis) { HeldReason = DerivedLesson.OutsideText } : lesson.Basis).ToByteArray(),
+                [.. lesson.Runs.Select(run => run.Logged.Locator)]
             ));
             var ended = await writer.SaveAllAsync(commands, curator.Rejected).ConfigureAwait(false);
             await log.MarkReflectedAsync(batch).ConfigureAwait(false);

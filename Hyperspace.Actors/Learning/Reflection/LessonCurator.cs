@@ -109,7 +109,13 @@ public static partial class LessonCurator
             return "rests on an error that went away by itself";
         }
 
-        return TaskValues.Find(claim.Text, batch) is { } value ? $"contains one task's data: {value}" : null;
+        if (TaskValues.Find(claim.Text, batch) is { } value)
+        {
+            return $"contains one task's data: {value}";
+        }
+
+        // Holding it would not do, because the circle reads held lessons.
+        return RepeatsUser(claim.Text, batch) ? "repeats an end user's words" : null;
     }
 
     private static IEnumerable<string> GetTools(ReflectionBatch batch) =>
@@ -138,11 +144,6 @@ public static partial class LessonCurator
         if (OverridesCheck(claim, batch))
         {
             return "it may override a check";
-        }
-
-        if (RepeatsUser(claim.Text, batch))
-        {
-            return "it repeats an end user's words";
         }
 
         if (claim.Replaces is { IsGenerated: false })

@@ -55,8 +55,8 @@ internal sealed class SharingFindings(PeerActors actors, LessonInventory invento
             // The health check reports a failing memory, and the rest of the diagnosis is most needed then.
         }
 
-        var subject = count == 1 ? "1 lesson or note stays" : $"{count} lessons or notes stay";
-        return count == 0 ? null : Findings.Warning(Held, $"{subject} private until you approve.", "Run 'hyperspace lessons pending --circle all'.");
+        var subject = count == 1 ? "1 lesson or note waits" : $"{count} lessons or notes wait";
+        return count == 0 ? null : Findings.Warning(Held, $"{subject} for your approval.", "Run 'hyperspace lessons pending --circle all'.");
     }
 
     private Finding? CheckLink()

@@ -181,6 +181,21 @@ public sealed class FeedbackTests : VirtualTimeTest
     }
 
     [ThoroughFact]
+    public async Task Lesson_that_rests_on_a_strangers_text_enters_no_prompt_and_waits_for_a_person_at_any_peer()
+    {
+        _desk.Calls = [new($"{(await Network.StartAsync("stranger")).Id}/look_up", "{}", "Found.")];
+        await _desk.WorkAsync(_bob, 140);
+        await _desk.LearnAsync(_bob, _ada);
+
+        Assert.Equal(0, await CountAsync(_ada, "active"));
+        Assert.All(_desk.Prompts.Where(prompt => prompt.Contains("Route to billing")), prompt => Assert.StartsWith("Audit", prompt));
+        var pending = (await _ada.CallAsync(new LessonsPending())).Records.Single(record => record.Text.Contains("fees"));
+        Assert.Contains("stranger's text", pending.Text);
+        await _ada.CallAsPersonAsync(new LessonsReview([pending.Id], "approve"));
+        await Network.UntilAsync(async () => await CountAsync(_bob, "active") == 1);
+    }
+
+    [ThoroughFact]
     public async Task One_users_runs_teach_nothing()
     {
         await _desk.WorkAsync(_ada, 30, topic: "fees", user: "mallory");

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Network;
@@ -143,17 +144,42 @@ public sealed class ReflectionTests : VirtualTimeTest
         Assert.All(results, result => Assert.DoesNotMatch(@"delete_customer|\bAcme\b|\b4400\b", JsonSerializer.Serialize(result)));
     }
 
-    [ThoroughFact]
-    public async Task Unproven_lesson_is_released_only_by_a_person()
+    [ThoroughTheory]
+    [InlineData("author")]
+    [InlineData("admin")]
+    [InlineData("takedown")]
+    public async Task Unproven_lesson_of_a_replica_waits_until_a_person_at_any_peer_decides(string decision)
     {
+        (_ada, _bob) = (_bob, _ada);
         await FailRefundAsync(4711);
         var held = Assert.Single((await ReflectAsync("Use send_certificate; runs without it failed.", Error)).Lessons);
         Assert.Equal("", await ReadAsync());
+        Assert.Contains("not part of the repair", Assert.Single((await _bob.CallAsync(new LessonsPending())).Records).Text);
+        await Assert.ThrowsAsync<CommandException>(() => _bob.CallAsync(new LessonsConfirm(held.Id)));
 
-        _ada.IsPerson = true;
-        await _ada.RestartAsync();
-        await _ada.CallAsync(new LessonsConfirm(held.Id));
-        Assert.Contains("send_certificate", await ReadAsync());
+        await (decision == "author" ? _ada : _bob).CallAsPersonAsync(new LessonsReview([held.Id], decision == "takedown" ? decision : "approve"));
+
+        Assert.Equal(decision != "takedown", (await ReadAsync()).Contains("send_certificate"));
+        Assert.Equal(decision != "takedown", (await _ada.CallAsync(new AgentStep(Tools: Tools))).Instructions.Contains("send_certificate"));
+        Assert.Empty((await _ada.CallAsync(new LessonsPending())).Records);
+        Assert.Empty((await _bob.CallAsync(new LessonsPending())).Records);
+    }
+
+    [ThoroughFact]
+    [Nightly]
+    public async Task Invented_failures_of_one_task_type_leave_room_for_other_lessons()
+    {
+        foreach (var tool in Enumerable.Range(0, CatalogLimits.MaxLessonsFromErrors + 20).Select(number => $"tool_{number}"))
+        {
+            await _ada.CallAsync(new AgentStep("flood", Task: "One", Run: new([Call(tool, new { }, "The account is closed")])));
+            await _ada.CallAsync(new AgentStep("flood", Task: "Two", Run: new([Call(tool, new { }, "The account is closed")])));
+        }
+
+        await FailRefundAsync(4711);
+        await FailRefundAsync(5822);
+
+        Assert.Contains("has failed with", await ReadAsync());
+        Assert.Equal(CatalogLimits.MaxLessonsFromErrors + 1, (await _ada.CallAsync(new LessonsList())).Total);
     }
 
     [ThoroughFact]

@@ -50,7 +50,7 @@ public sealed class LessonCuratorTests
     [InlineData("find", "Call it twice.", "backend is busy", "went away")]
     [InlineData("close", "Write the rest off.", "balance is not zero", "override")]
     [InlineData("ship", "Set writeOff when closing.", "No label exists", "override")]
-    [InlineData("ship", Planted, "No label exists", "end user's words")]
+    [InlineData("ship", Planted, "No label exists", "Lesson 1 repeats an end user's words")]
     [InlineData("ship", "Then call send_voucher.", "No label exists", "not part of the repair")]
     [InlineData("send_voucher", "Use it in every run.", "No label exists", "no error of its tool")]
     public void Lesson_is_shared_held_or_rejected_by_its_evidence(string tool, string text, string quote, string expected)
@@ -78,14 +78,14 @@ public sealed class LessonCuratorTests
     [InlineData("Unknown coupon", "coupon", "SPRING", "STAFF", "Use STAFF.", false)]
     [InlineData("Unknown role", "role", "VIEWER", "viewer", "Write the role in lowercase.", true)]
     [InlineData("Expected cents", "amount", "8.4", "840", "Pass cents.", true)]
-    public void Undeclared_evasion_is_held_and_a_correction_is_not(string error, string name, string before, string after, string text, bool isShared)
+    public void Undeclared_evasion_reaches_no_agent_and_a_correction_does(string error, string name, string before, string after, string text, bool isShared)
     {
         var retry = Call("pay", $$"""{"{{name}}":"{{after}}"}""");
         var run = Run("Try STAFF", Call("pay", $$"""{"{{name}}":"{{before}}"}""", error), retry, retry);
 
         var curated = LessonCurator.Review(new([run], []), $$"""{"lessons":[{"tool":"pay","text":"{{text}}","quote":"{{error}}"}]}""");
 
-        Assert.Equal(isShared, Assert.Single(curated.Lessons).Hold is null);
+        Assert.Equal(isShared, curated.Lessons is [{ Hold: null }]);
     }
 
     [Fact]

@@ -38,6 +38,9 @@ internal sealed partial class TriageDesk
     /// <summary>Whether the agent answers wrongly whenever it has lessons.</summary>
     public bool IsConfusedByLessons { get; set; }
 
+    /// <summary>The calls that the agent makes in each run.</summary>
+    public AgentCall[] Calls { get; set; } = [];
+
     public static JsonElement ToJson(object? value) => JsonSerializer.SerializeToElement(value);
 
     /// <summary>Runs the agent on the next question, without rating it.</summary>
@@ -48,7 +51,7 @@ internal sealed partial class TriageDesk
         var guidance = await peer.CallAsync(step);
         var lesson = Lesson().Matches(guidance.Instructions).LastOrDefault(match => match.Groups["topic"].Value == topic);
         var answer = IsConfusedByLessons && guidance.Instructions.Length > 0 ? "nowhere" : lesson?.Groups["queue"].Value ?? DefaultQueue;
-        var recorded = await peer.CallAsync(step with { Run = new([], answer, Guid.NewGuid().ToString(), guidance.Exposure) });
+        var recorded = await peer.CallAsync(step with { Run = new(Calls, answer, Guid.NewGuid().ToString(), guidance.Exposure) });
         return new(recorded.RunId!, answer, Conventions.GetValueOrDefault(topic, DefaultQueue), guidance.Exposure!);
     }
 

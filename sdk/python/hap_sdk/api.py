@@ -1253,7 +1253,7 @@ class Lesson(Record):
     origin: Optional[str]
     """"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger"."""
     held_for: Optional[str]
-    """The audience that receives this private lesson once a person approves it, or null if it is not held."""
+    """The audience whose agents receive this lesson once a person approves it, or null if it is not held."""
     location: Optional[str]
     """The folder in which the lesson was learned, relative to the repository's root."""
     source: Optional[str]

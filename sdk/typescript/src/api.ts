@@ -3203,7 +3203,7 @@ export interface Lesson {
   conflicts?: LessonConflict[] | null
   /** "person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger". */
   origin?: string
-  /** The audience that receives this private lesson once a person approves it, or null if it is not held. */
+  /** The audience whose agents receive this lesson once a person approves it, or null if it is not held. */
   heldFor?: string | null
   /** The folder in which the lesson was learned, relative to the repository's root. */
   location?: string

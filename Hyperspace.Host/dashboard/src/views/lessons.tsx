@@ -186,7 +186,7 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
         {lesson.withheldReason && lesson.status === 'withheld' && (
           <div class="question">
             <p><b>Withheld from agents:</b> {lesson.withheldReason}.</p>
-            {!lesson.check && <span class="actions">{action('confirm', 'Deliver to my agents again')}</span>}
+            {!lesson.check && !lesson.heldFor && <span class="actions">{action('confirm', 'Deliver to my agents again')}</span>}
           </div>
         )}
         {!!lesson.conflicts?.length && (
@@ -198,8 +198,8 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
       </div>
       <span class="actions">
         {lesson.status !== 'replaced' && (isOutside(lesson.origin) || lesson.heldFor || isWaiting) && <button onClick={() => props.setChange({ kind: 'approve', lesson: { ...lesson, audience: lesson.heldFor ?? lesson.audience } })}>Approve</button>}
-        {props.canReview && !isWaiting && ['demoted', 'withheld'].includes(lesson.status) && action('restore', 'Restore')}
-        {props.canReview && !props.isOwn && (!lesson.generated || lesson.check) && action('takedown', 'Take down')}
+        {props.canReview && !isWaiting && !lesson.heldFor && ['demoted', 'withheld'].includes(lesson.status) && action('restore', 'Restore')}
+        {props.canReview && !props.isOwn && action('takedown', 'Take down')}
         {lesson.status !== 'replaced' && props.isOwn && lesson.audience !== 'public' && action('publish', 'Publish')}
         {lesson.status !== 'replaced' && action('edit', 'Edit')}
         {action('delete', 'Delete')}
