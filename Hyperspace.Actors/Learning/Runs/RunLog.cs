@@ -226,7 +226,8 @@ internal sealed class RunLog(string directory, TimeProvider time, Func<StoreOutb
         // One tenant's flood must not delete another's runs.
         const string Excess = """
             SELECT number FROM runs WHERE task_type =
-                (SELECT task_type FROM runs JOIN contents USING (number) GROUP BY task_type ORDER BY sum(length(bytes)) DESC LIMIT 1)
+                (SELECT task_type FROM runs JOIN contents USING (number) GROUP BY task_type
+                ORDER BY sum(length(bytes) + coalesce(length(feedback), 0)) DESC LIMIT 1)
             ORDER BY number LIMIT $0
             """;
         var cutoff = NowMs - (long)RunLogLimits.RunLifetime.TotalMilliseconds;

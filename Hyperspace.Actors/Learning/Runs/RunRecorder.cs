@@ -97,7 +97,9 @@ public sealed class RunRecorder
             TokenId = command.Scope.TokenId,
             Source = conversation.Source,
             HasOutsideText = command.Steps.Any(step => _access.IsOutside(step.Name, command)),
-            Share = command.Exposure?.Share ?? 0,
+
+            // Each distinct share has its own counts, which outlast the runs.
+            Share = Math.Round(command.Exposure?.Share ?? 0, 3),
             IsHeldOut = command.Exposure?.IsHeldOut ?? false,
         };
         var content = new RunContent
