@@ -1,5 +1,4 @@
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
-using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
@@ -98,8 +97,7 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
             return MayReach(lesson, audience) && !GetCaveats(lesson, scope: null).HasFlag(Held);
         }
 
-        var isOutside = lesson.Origin >= TextOrigin.Web || lesson.Stage.Explanation?.StartsWith(DerivedLesson.OutsideText, StringComparison.Ordinal) == true;
         var wasShared = lesson.HeldFor == audience || (lesson.Stage.Has(StageReasons.Rejected) && lesson.Audience.Owner == audience.Owner);
-        return lesson is { IsGenerated: true, ReplacedBy: null } && !isOutside && (wasShared || MayReach(lesson, audience));
+        return lesson is { IsGenerated: true, ReplacedBy: null, Origin: < TextOrigin.Web } && (wasShared || MayReach(lesson, audience));
     }
 }

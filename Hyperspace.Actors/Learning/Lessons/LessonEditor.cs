@@ -34,13 +34,13 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     public Reply<LessonEdit> Decide(ILessonCommand command) =>
         command switch
         {
-            LessonCommands.Add { Replaces: { } id } add => WithLesson(id, old => Replace(add, old)),
+            LessonCommands.Add { Replaces: { } id } add => WithDecidedLesson(id, old => Replace(add, old)),
             LessonCommands.Add add => Add(add),
             LessonCommands.Rate rate => WithLesson(rate.Id, lesson => Voting.Rate(lesson, rate.IsHelpful)),
             LessonCommands.Confirm confirm => WithLesson(confirm.Id, lesson => Voting.Confirm(lesson)),
             LessonCommands.Approve approve => WithLesson(approve.Id, Approve),
             LessonCommands.Delete delete => WithLesson(delete.Id, lesson => Deletion.Delete(lesson)),
-            LessonCommands.Publish publish => WithLesson(publish.Id, lesson => Publish(lesson, publish.Audience)),
+            LessonCommands.Publish publish => WithDecidedLesson(publish.Id, lesson => Publish(lesson, publish.Audience)),
             LessonCommands.Reject reject => WithLesson(reject.Id, lesson => new LessonEdit([], [], [Voting.Reject(lesson)])),
             LessonCommands.Copy copy => Copy(copy.From),
             PlaybookMessages.Derive derive => Derive(derive),
@@ -68,6 +68,18 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         state.Find(id) is { } entry && entry.TaskType == taskType && entry.Lesson.In(scope) is not null
             ? decide(entry.Lesson)
             : new Refusal(ErrorCodes.NotFound, $"No lesson has the ID {id}. It may have been deleted. Call lessons.list to list the lessons.");
+
+    // An agent's edit or publication would release a derived lesson without its check or approval.
+    private Reply<LessonEdit> WithDecidedLesson(string id, Func<BulletView, Reply<LessonEdit>> decide)
+    {
+        const string Waiting = "Nothing was changed: the lesson is not in use, so only a person can edit or publish it. Ask the user to do so in a terminal.";
+        return WithLesson(id, lesson => IsUndecided(lesson) ? new Refusal(ErrorCodes.OperationDenied, Waiting) : decide(lesson));
+
+        bool IsUndecided(BulletView lesson) =>
+            scope.Origin != TextOrigin.Person
+            && lesson.IsGenerated
+            && (lesson.Stage.Kind is StageKind.Held or StageKind.Candidate || lesson.Stage.Has(StageReasons.Rejected | StageReasons.FailedCheck));
+    }
 
     private Reply<LessonEdit> AddInsights(TrajectoryCommands.Reflect command)
     {
@@ -280,7 +292,6 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         lesson.Value.Replaces.AddRange(inherited.Prepend(old.Id).Union(plain).Take(PlaybookRules.MaxReplaced));
         lesson.Value.Origin = GetOrigin(old.Origin);
         lesson.Value.Location = old.Location;
-        lesson.Value.HeldReason = GetHeldReason(state.GetReports(old.Id)[0]);
         var inheritsHold = scope.Origin != TextOrigin.Person && add.Audience is not { IsPrivate: true };
         return Report(lesson.Value, old.HeldFor is { } held && inheritsHold ? [held] : audiences, add.TrajectoryId);
     }
@@ -319,11 +330,6 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             return denied;
         }
 
-        if (scope.IsAudienceExplicit && lesson.HeldReason.Length > 0)
-        {
-            return new Refusal(ErrorCodes.OperationDenied, "Nothing was shared: the lesson is held. Ask the user to run 'hyperspace lessons pending'.");
-        }
-
         // A lesson has one text and one id, so the widest audience decides. Publishing passes here too.
         var redactor = new Redactor(audiences.Find(audience => audience.IsPublic) ?? audiences[0]);
         lesson.Text = redactor.Redact("text", lesson.Text);
@@ -348,10 +354,6 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
 
     // Only a person can clear an outside origin. An agent's edit or copy keeps it.
     private TextOrigin GetOrigin(TextOrigin source) => scope.Origin != TextOrigin.Person && IsOutside(source) && source > scope.Origin ? source : scope.Origin;
-
-    // Only a person can override the curator's decision to hold a lesson.
-    private string GetHeldReason(SignedLesson source) =>
-        scope.Origin != TextOrigin.Person && LessonState.IsHeld(state.GetReports(source.LessonId)) ? source.HeldReason! : "";
 
     // Approving signs one report again, so the lesson's copies in other circles stay unapproved.
     // Another author's public lesson is approved as a private copy, so that this peer does not publish it.
@@ -494,7 +496,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         {
             CreatedMs = 0,
             Origin = GetOrigin(report.Lesson!.Origin),
-            HeldReason = GetHeldReason(report),
+            HeldReason = "",
         };
         var keepsPhrases = !audience.IsPublic && (report.Audience.Owner.Length == 0 || report.Audience.Owner == audience.Owner);
         SetPhrases(copy, keepsPhrases ? copy.AppliesWhen : []);

@@ -229,9 +229,15 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             lesson = Judge(ApplyConfirmations(rated, votes), IsDoubted(reports, votes), isRestored);
         }
 
-        lesson = ApplyPlaybook(lesson, reports);
+        lesson = ApplyPlaybook(RestsOnOutsideText(lesson, reports) ? lesson with { Origin = TextOrigin.Stranger } : lesson, reports);
         return new LessonEntry(entry.TaskType, lesson.Stage.Has(StageReasons.Rejected) ? lesson with { HeldFor = null } : lesson);
     }
+
+    private static bool RestsOnOutsideText(BulletView lesson, List<SignedLesson> reports) =>
+        IsHeld(reports)
+            ? reports[0].HeldReason == DerivedLesson.OutsideText
+            : reports[0].Lesson!.Basis?.HeldReason == DerivedLesson.OutsideText
+                && lesson is { Origin: not TextOrigin.Person, Evidence.IsConfirmedByPerson: false };
 
     // A lesson that several circles have belongs to the playbook of its first report.
     private static PlaybookKey GetPlaybookKey(SignedLesson record) => new PlaybookKey(record.TaskType, record.Audience).ToOwner();
@@ -286,7 +292,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             return playbook.Apply(lesson);
         }
 
-        if (first.Audience.IsPrivate && reports.TrueForAll(report => report.Audience.IsPrivate) && IsTakenDown(lesson.Id))
+        if (reports.TrueForAll(report => report.Audience.CircleId is null) && IsTakenDown(lesson.Id))
         {
             return lesson.Because(StageReasons.Rejected, "an admin took it down");
         }
@@ -294,6 +300,14 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         if (lesson is { IsGenerated: true, Origin: not TextOrigin.Person } && IsRejected(first.Lesson!, key))
         {
             return lesson.Because(StageReasons.Rejected, "a person rejected a lesson about the same error");
+        }
+
+        if (
+            lesson is { IsGenerated: true, Origin: not TextOrigin.Person }
+            && GetVotes(lesson.Id).Exists(vote => GetPlaybookKey(vote) == key && IsRejection(vote))
+        )
+        {
+            return lesson.Because(StageReasons.Rejected, "a person rejected it");
         }
 
         if (IsAfterFreeze(first))

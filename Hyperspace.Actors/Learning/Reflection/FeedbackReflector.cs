@@ -137,11 +137,14 @@ internal sealed class FeedbackReflector(RunLog log, LessonView view, RecordExcha
         [
             .. from lesson in state.ListFromFeedback(key)
             let isRejected = lesson.Stage.Has(StageReasons.Rejected)
-            let basis = state.GetReports(lesson.Id)[0].Lesson!.Basis ?? new()
-            where lesson.Origin < Contracts.Wire.TextOrigin.Web && (basis.HeldReason != DerivedLesson.OutsideText || lesson.Evidence.IsConfirmedByPerson)
+            where lesson.Origin < Contracts.Wire.TextOrigin.Web
             where key.Audience.IsPrivate || isRejected || lesson.GetAudiences().Contains(key.Audience)
             orderby lesson.LearntAt descending, lesson.Id
-            select new KnownLesson(lesson.Id, lesson.Text, lesson.Stage.Kind) { Basis = basis, IsRejected = isRejected },
+            select new KnownLesson(lesson.Id, lesson.Text, lesson.Stage.Kind)
+            {
+                Basis = state.GetReports(lesson.Id)[0].Lesson!.Basis ?? new(),
+                IsRejected = isRejected,
+            },
         ];
 
     private static ModelRequest CreateRequest(

@@ -80,8 +80,8 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
             .ToLookup(target => target.Circle);
         var isWaiting = false;
 
-        // An approval installs a skill on every follower's machine.
-        if (isApproval)
+        // An approval installs a skill on every follower's machine, and a restoration undoes a person's decision.
+        if (request.Decision != "takedown")
         {
             RequestScope.Caller.RequirePerson();
         }

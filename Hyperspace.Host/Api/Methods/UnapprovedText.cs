@@ -49,7 +49,9 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
     }
 
     private static bool NeedsApproval(BulletView lesson) =>
-        (lesson.Origin >= TextOrigin.Web || lesson.HeldFor is not null || lesson.Stage.Reason == StageReasons.AwaitsPerson) && lesson.ReplacedBy is null;
+        (lesson.Origin >= TextOrigin.Web || lesson.HeldFor is not null || lesson.Stage.Reason == StageReasons.AwaitsPerson)
+        && !lesson.Stage.Has(StageReasons.Rejected)
+        && lesson.ReplacedBy is null;
 
     private Dto.PendingRecord Describe(BulletView lesson)
     {

@@ -62,7 +62,7 @@ public sealed class ReviewTests : VirtualTimeTest
         Assert.DoesNotContain(files, file => File.ReadAllText(file, Encoding.Latin1).Contains("quillfeather", StringComparison.Ordinal));
 
         await _member.StartAsync();
-        await _admin.CallAsync(new LessonsReview([id], "restore"));
+        await _admin.CallAsPersonAsync(new LessonsReview([id], "restore"));
         Assert.Single(await RecallAsync(_member));
     }
 
@@ -119,7 +119,7 @@ public sealed class ReviewTests : VirtualTimeTest
 
         Assert.Empty(await RecallAsync(_member));
         Assert.False(IsTrusted());
-        await _admin.CallAsync(new LessonsReview([id], "restore"));
+        await _admin.CallAsPersonAsync(new LessonsReview([id], "restore"));
         Assert.NotEmpty(await RecallAsync(_member));
         Assert.True(IsTrusted());
     }

@@ -191,6 +191,7 @@ public sealed class FeedbackTests : VirtualTimeTest
         Assert.All(_desk.Prompts.Where(prompt => prompt.Contains("Route to billing")), prompt => Assert.StartsWith("Audit", prompt));
         var pending = (await _ada.CallAsync(new LessonsPending())).Records.Single(record => record.Text.Contains("fees"));
         Assert.Contains("stranger's text", pending.Text);
+        await Assert.ThrowsAsync<CommandException>(() => _bob.CallAsync(new LessonsAdd("Route fees to billing.", TaskType, Replaces: pending.Id)));
         await _ada.CallAsPersonAsync(new LessonsReview([pending.Id], "approve"));
         await Network.UntilAsync(async () => await CountAsync(_bob, "active") == 1);
     }

@@ -70,7 +70,7 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
         await Network.PollAsync(() => peers[0].CallAsync(new LessonsStats()), stats => stats is { Withheld: 1, Total: { Shown: 22, Recurred: 14 } });
         Assert.Empty((await peers[0].CallAsync(new LearningPlaybook("general"))).Bullets);
 
-        await peers[0].CallAsync(new LessonsReview([id], "restore"));
+        await peers[0].CallAsPersonAsync(new LessonsReview([id], "restore"));
         Assert.Equal((1, 0), (await WorkAsync(peers[0], Useless), await WorkAsync(peers[1], Useless)));
         peers[1].Clock.Skip(TimeSpan.FromDays(30));
         Assert.Equal(1, await WorkAsync(peers[1], Useless, "---"));

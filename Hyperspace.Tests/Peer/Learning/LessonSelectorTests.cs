@@ -107,7 +107,7 @@ public sealed class LessonSelectorTests
 
         var held = derived with { Audience = _reader.Scope.Private, HeldFor = _team };
         Assert.Equal("Reflection", await DeliverAsync(held.Because(StageReasons.AwaitsPerson, "it may override a check")));
-        Assert.Equal("", await DeliverAsync(held.Because(StageReasons.AwaitsPerson, DerivedLesson.OutsideText)));
+        Assert.Equal("", await DeliverAsync(held.Because(StageReasons.AwaitsPerson) with { Origin = Contracts.Wire.TextOrigin.Stranger }));
     }
 
     [Fact]
