@@ -45,6 +45,9 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for an <c>Exposures</c> payload.</summary>
     public const string Exposures = "hyperspace.exposures";
 
+    /// <summary>The envelope type for a <c>SubscriptionList</c> payload.</summary>
+    public const string Subscriptions = "hyperspace.subscriptions";
+
     /// <summary>The envelope type for a <c>ReflectionUsage</c> payload.</summary>
     public const string ReflectionUsage = "hyperspace.reflection-usage";
 

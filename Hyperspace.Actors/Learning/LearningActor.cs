@@ -110,6 +110,12 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             _lessons
                 .Read(state => state.Obsolete.Select(report => new PlaybookMessages.WithdrawObsolete(report.TaskType)).Distinct().ToList())
                 .ForEach(_curators.Tell);
+
+            // Agents read subscribed lessons without a message to this actor, and an unused task type would pause.
+            foreach (var playbook in _lessons.Read(state => state.Subscriptions))
+            {
+                _followed.Tell(new FollowMessages.Used(playbook.TaskType));
+            }
         });
         Receive<FollowMessages.CaughtUp>(caughtUp => Respond(() => contexts.BuildAsync(caughtUp.Request)));
         Receive<FindUnfinishedTaskTypes>(_ => _store.GetUnfinishedTaskTypesAsync().PipeTo(Self, success: found => new UnfinishedTaskTypesFound(found)));

@@ -25,6 +25,7 @@ using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 using Microsoft.Extensions.DependencyInjection;
@@ -95,12 +96,14 @@ public static class LearningExtensions
         var writer = new LessonWriter(curators);
         var failures = new FailureReflector(selector, writer, runs.Access);
         var feedback = new FeedbackReflector(log, lessons, runs.Records, selector, writer, runs.Time);
+        var sales = new SalesReflector(registry);
         var reflector = system.StartChild(
             Component.Learning,
-            ActorProps.Create(() => new ReflectorActor(failures, feedback, runs.Records, runs.Access, options, runs.Time, model)),
+            ActorProps.Create(() => new ReflectorActor(failures, feedback, sales, runs.Records, runs.Access, options, runs.Time, model)),
             "reflector"
         );
         system.EventStream.Subscribe(reflector, typeof(IRunEvent));
+        system.EventStream.Subscribe(reflector, typeof(CallRepaired));
         lessons.PlaybookChanged += key => reflector.Tell(new PlaybookChanged(key), ActorRefs.NoSender);
         StartFeedback(system, registry, resolver);
 
@@ -206,6 +209,7 @@ public static class LearningExtensions
             s.GetRequiredService<ILogger<LessonView>>()
         ));
         services.AddSingleton(s => new RunEntries(s.GetRequiredService<TrajectoryServices>(), Catalog(s), s.GetRequiredService<ILogger<LessonView>>()));
+        services.AddSingleton(s => new LessonSubscriptions(s.GetRequiredService<PublicExchange>(), s.GetRequiredService<LessonView>()));
         services.AddSingleton<LessonCatalog>();
         services.AddSingleton<ErrorLog>();
         services.AddSingleton<DeliveryLog>();

@@ -60,6 +60,11 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         Command<BackendChanged>(OnBackendChanged);
         Command<RecheckBackends>(_ => Recheck());
 
+        Command<SellerLessonCommands.List>(list => Sender.Tell(new SellerLessons([.. _state.ListLessons(list.Tool is null ? null : GetToolName(list.Tool))])));
+        Command<SellerLessonCommands.Add>(command => ChangeLessons(_state.Decide(command with { Tool = GetToolName(command.Tool) })));
+        Command<SellerLessonCommands.Propose>(command => ChangeLessons(_state.Decide(command)));
+        Command<SellerLessonCommands.Review>(command => ChangeLessons(_state.Decide(command)));
+
         Command<AddModels>(command => RequireFullProfile(() => PersistAndReply(_state.Decide(command), names => ListModels(_state, names))));
         Command<ModelCommands.Remove>(Remove);
         Command<ModelCommands.List>(_ => Sender.Tell(ListModels(_state, _state.Models.Keys)));
@@ -117,6 +122,9 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         PersistAndReply(_state.Decide(command), names => ListModels(before, names));
     }
 
+    private void ChangeLessons(ToolDecision decision) =>
+        PersistAndReply(decision, _ => new SellerLessons([.. decision.Events.Cast<SellerLessonsChanged>().SelectMany(changed => changed.Lessons)]));
+
     private ToolList List() =>
         new([
             .. _catalog.State.Tools.Values.Select(t => new DiscoveredTool(
@@ -139,14 +147,14 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         return new BackendList(servers, [.. failing]);
     }
 
-    /// <summary>Returns the state as buyers see it, with each tool's availability and refund policy.</summary>
+    /// <summary>Returns the state as buyers see it, with each tool's availability, refund policy and approved lessons.</summary>
     private ToolRegistryState GetOffered()
     {
         var tools = _state.Tools;
         foreach (var (name, tool) in _state.Tools)
         {
             var hasNoRefunds = !_seller.Peer.Options.RefundsFailedCalls && !tool.Definition.Price.IsZero;
-            var definition = tool.Definition with { IsUnavailable = _seller.Backends.IsDown(tool), HasNoRefunds = hasNoRefunds };
+            var definition = tool.Definition with { IsUnavailable = _seller.Backends.IsDown(tool), HasNoRefunds = hasNoRefunds, Lessons = _state.JoinApprovedLessons(name) };
             tools = tools.SetItem(name, tool with { Definition = definition });
         }
 

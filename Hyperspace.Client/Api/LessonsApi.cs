@@ -205,6 +205,7 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="Before">The lesson's triggers. Absent if it has none.</param>
 /// <param name="Stops">A sentence that says which actions the lesson stops, or why it stops nothing.</param>
 /// <param name="Check">The sum of the circle's checks. Absent if the lesson does not come from feedback.</param>
+/// <param name="Subscribed">True if the lesson arrived through a subscription to its author. Absent otherwise.</param>
 public sealed record Lesson(
     string Id,
     string Text,
@@ -235,7 +236,8 @@ public sealed record Lesson(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Source = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<LessonTrigger>? Before = null,
     string Stops = "",
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] LessonCheck? Check = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] LessonCheck? Check = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? Subscribed = null
 );
 
 /// <summary>One person's latest rating of a lesson.</summary>
@@ -304,3 +306,24 @@ internal static class LessonBounds
     public const int MaxTriggers = 8;
     public const int MaxWaitMs = 60_000;
 }
+
+/// <summary>
+/// Subscribes to a publisher's public lessons of one task type, and returns all subscriptions. Agents of that task type receive the lessons as labeled advice.
+/// The publisher stays a stranger: it gets no credit, and its triggers, votes, runs and tools get no trust. Other peers can see the task type.
+/// </summary>
+/// <param name="Publisher">The publisher's peer ID.</param>
+/// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
+/// <param name="Undo">Whether to end the subscription.</param>
+[Method("lessons.subscribe", Allow.Owner, ResultText.Trusted), Repeatable]
+public sealed record LessonsSubscribe([MaxLength(128)] string Publisher, string TaskType = "general", bool Undo = false)
+    : IRequest<IReadOnlyList<LessonSubscription>>;
+
+/// <summary>Lists the subscriptions to publishers' lessons.</summary>
+[Method("lessons.subscriptions", Allow.Owner, ResultText.Trusted), Repeatable]
+public sealed record LessonsSubscriptions : IRequest<IReadOnlyList<LessonSubscription>>;
+
+/// <summary>A subscription to a publisher's public lessons.</summary>
+/// <param name="Publisher">The publisher's peer ID.</param>
+/// <param name="TaskType">The task type.</param>
+/// <param name="Lessons">The number of lessons that have arrived.</param>
+public sealed record LessonSubscription(string Publisher, string TaskType, int Lessons);

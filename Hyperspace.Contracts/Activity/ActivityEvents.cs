@@ -22,6 +22,9 @@ public sealed record CallServed(string Tool, PayerId? Caller, Amount Earned, boo
     /// <summary>The tool's arguments or the model's request, truncated if it is long.</summary>
     public string Arguments { get; init; } = "";
 
+    /// <summary>The start of a failed tool's output, which often has the backend's reason. The call history appends it to the error.</summary>
+    public string ErrorDetail { get; init; } = "";
+
     /// <summary>The number of a model's prompt tokens, or 0 for a tool.</summary>
     public long InputTokens { get; init; }
 

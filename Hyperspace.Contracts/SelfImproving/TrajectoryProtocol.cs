@@ -291,6 +291,9 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// <summary>The ID of the peer that wrote the bullet.</summary>
     public string Author { get; init; } = "";
 
+    /// <summary>Whether the lesson is here only because the user subscribed to its author's public playbook.</summary>
+    public bool IsSubscribed { get; init; }
+
     /// <summary>The audience of the bullet.</summary>
     public Audience Audience { get; init; } = Audience.Private;
 

@@ -38,6 +38,9 @@ public sealed record ToolDefinition(string Name, string Description, IReadOnlyLi
     /// <summary>Whether the provider's public record omits the schema or part of the description. It is not persisted.</summary>
     public bool IsAbridged { get; init; }
 
+    /// <summary>The lessons that the provider approved, on one line. The registry sets them, and persists them apart from the tool.</summary>
+    public string Lessons { get; init; } = "";
+
     /// <summary>Whether the tool streams tokens.</summary>
     public bool Streams => PerTokens > 0;
 

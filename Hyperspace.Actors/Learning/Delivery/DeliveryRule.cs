@@ -32,6 +32,9 @@ internal enum Caveats
 
     /// <summary>Agents mostly repeat the actions that the lesson stops, and no person wrote or confirmed it.</summary>
     Overridden = 64,
+
+    /// <summary>The lesson is a publisher's, and arrived through a subscription.</summary>
+    Subscribed = 128,
 }
 
 /// <summary>The lessons that an occasion may deliver. Only the reflector receives lessons that are not active.</summary>
@@ -40,7 +43,7 @@ internal enum Caveats
 /// <param name="MaxTokens">The maximum size of the lessons with their headers.</param>
 internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxValue, int MaxTokens = int.MaxValue)
 {
-    private const Caveats AnyAdvice = Web | Unreviewed | Disputed | Generated | OtherProject | Overridden;
+    private const Caveats AnyAdvice = Web | Unreviewed | Disputed | Generated | OtherProject | Overridden | Subscribed;
 
     private Occasion? Moment { get; init; }
 
@@ -57,11 +60,11 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
             Occasion.OfferedTools => new(AnyAdvice & ~Disputed, MaxTokens: DeliveryLimits.OfferedToolTokens),
             Occasion.Run => new(AnyAdvice & ~Disputed),
             Occasion.NetworkTool or Occasion.Context or Occasion.Feed => new(AnyAdvice),
-            Occasion.Reflection => new((AnyAdvice & ~Web) | Held),
+            Occasion.Reflection => new((AnyAdvice & ~(Web | Subscribed)) | Held),
             Occasion.Recall => new(AnyAdvice | Held),
 
             // The text of these occasions can leave the peer, so it must not bypass a circle's review.
-            Occasion.WorkerTask => new(Web | Generated | OtherProject | Overridden, RecallLimits.MaxRecalledLessons),
+            Occasion.WorkerTask => new(Web | Generated | OtherProject | Overridden | Subscribed, RecallLimits.MaxRecalledLessons),
             Occasion.Export => new(Web | Disputed | OtherProject | Overridden),
             _ => throw new ArgumentOutOfRangeException(nameof(occasion)),
         };
@@ -74,6 +77,7 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
             | When(lesson.Origin == TextOrigin.Web, Web)
             | When(lesson.Stage.Has(StageReasons.AwaitsReview), Unreviewed)
             | When(lesson.Stage.Has(StageReasons.Disputed), Disputed)
+            | When(lesson.IsSubscribed, Subscribed)
             | When(lesson.IsGenerated, Generated)
             | When(lesson.Project is not null && scope?.IsInProject(lesson.Project) == false, OtherProject)
             | When(lesson.Evidence.Observed.IsOverridden && !isVouchedFor, Overridden);
@@ -84,6 +88,7 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
     /// <summary>Returns whether a reader may receive a lesson that is in its scope.</summary>
     public bool Admits(BulletView lesson, LessonReader reader) =>
         (!lesson.IsGenerated || lesson.TaskType == Moment?.DerivedFrom)
+        && (!lesson.IsSubscribed || lesson.TaskType == Moment?.DerivedFrom || Moment is Occasion.Recall)
         && (GetCaveats(lesson, reader.Scope) & ~Accepted) == None
         && (Moment is Occasion.Reflection ? MayReflectOn(lesson, reader.AnswersTo) : lesson.IsDelivered && MayReach(lesson, reader.AnswersTo));
 

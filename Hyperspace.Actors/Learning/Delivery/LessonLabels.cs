@@ -7,12 +7,16 @@ namespace Hyperspace.Actors.Learning.Delivery;
 /// <summary>The remarks that accompany a lesson.</summary>
 public static class LessonLabels
 {
+    /// <summary>The label of a lesson that arrived through a subscription.</summary>
+    public const string Subscribed = "from an outside publisher";
+
     /// <summary>Returns the caveat that every reader must see with a lesson, or null if there is none.</summary>
     public static string? Get(BulletView lesson) =>
         lesson switch
         {
             { Origin: >= TextOrigin.Stranger } => "unapproved: written after reading a stranger's text",
             { Origin: TextOrigin.Web } => "unapproved: written after reading a web page",
+            { IsSubscribed: true } => Subscribed,
             { IsGenerated: true } => "derived from runs",
             _ => null,
         };

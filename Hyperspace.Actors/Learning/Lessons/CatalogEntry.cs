@@ -27,7 +27,7 @@ public abstract record CatalogEntry(string Id, string TaskType, string Text, str
             entry = new LessonEntry(TaskType, lesson.InCheckout(scope));
         }
 
-        var isTrusted = directory.In(scope).IsTrusted(entry.Author, entry.Audience);
+        var isTrusted = entry is LessonEntry { Lesson.IsSubscribed: true } || directory.In(scope).IsTrusted(entry.Author, entry.Audience);
         return isTrusted ? entry : null;
     }
 

@@ -23,4 +23,7 @@ public static class CatalogLimits
 
     /// <summary>The maximum time for which loading runs delays reads of the catalog.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);
+
+    /// <summary>The maximum number of public playbooks to which a peer subscribes.</summary>
+    public const int MaxSubscriptions = 64;
 }

@@ -45,6 +45,16 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     /// <summary>The playbooks that have lessons from feedback, checks, counts or a person's decision.</summary>
     public IEnumerable<PlaybookKey> PlaybookKeys => _playbooks.Keys;
 
+    /// <summary>The public playbooks to which the user subscribes. The list is never modified, so any thread may read it.</summary>
+    public IReadOnlyList<PublishedPlaybook> Subscriptions { get; private set; } = [];
+
+    /// <summary>Replaces the subscriptions.</summary>
+    public void SetSubscriptions(IReadOnlyList<PublishedPlaybook> subscriptions)
+    {
+        Subscriptions = subscriptions;
+        SetPolicies(_policies);
+    }
+
     /// <summary>Returns whether a lesson's reports hold it for a person. An approval is a report without a reason.</summary>
     public static bool IsHeld(List<SignedLesson> reports) => reports.TrueForAll(report => report.HeldReason is not null);
 
@@ -189,7 +199,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     public List<SignedLesson> GetVotes(string id) => Get(id).FindAll(record => record.Vote is not null && IsTrusted(record));
 
     /// <summary>Returns the reports of the corrections that have a text.</summary>
-    public List<SignedLesson> FindCorrections(string text) => SelectReports(Get(TextKey + text));
+    public List<SignedLesson> FindCorrections(string text) => SelectReports(Get(TextKey + text).FindAll(IsTrusted));
 
     /// <summary>Returns whether this peer or one of its linked devices signed a record.</summary>
     public bool IsOwn(SignedLesson record) => IsSamePerson(record, self);
@@ -273,13 +283,17 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             var first = reports.FirstOrDefault()?.Lesson;
             yield return new Contender(id, TokenCounter.Count(first?.Text ?? ""), new CheckEvidence(checks[id]))
             {
-                Replaces = first?.Basis?.Replaces ?? [],
+                Replaces = [.. (first?.Basis?.Replaces ?? []).Where(old => MayReplace(reports[0], old))],
                 HeldReason = reasons.FirstOrDefault(reason => reason is { Length: > 0 }),
                 IsApproved = reports.Exists(report => report.Lesson!.Origin == TextOrigin.Person) || votes.Exists(vote => vote.Vote!.IsConfirmedByPerson),
                 IsRejected = isRejected,
             };
         }
     }
+
+    // A publisher corrects only its own lessons.
+    private bool MayReplace(SignedLesson correction, string id) =>
+        IsTrusted(correction) || GetReports(id).TrueForAll(report => report.Author == correction.Author);
 
     /// <summary>Applies the decisions that depend on a lesson's playbook: checks, rejections and a freeze.</summary>
     private BulletView ApplyPlaybook(BulletView lesson, List<SignedLesson> reports)
@@ -318,7 +332,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         // A fact only says that an error occurs, so it gives way to a rule about that error.
         var rules = lesson.Section == PlaybookSections.Observations ? first.Lesson!.Causes.SelectMany(cause => GetAbout(cause, key)) : [];
         var rule = rules.FirstOrDefault(report =>
-            report.Lesson?.Section == PlaybookSections.Reflections && Find(report.LessonId) is { Lesson.IsDelivered: true }
+            report.Lesson?.Section == PlaybookSections.Reflections && Find(report.LessonId) is { Lesson: { IsDelivered: true, IsSubscribed: false } }
         );
         return rule is null || lesson.ReplacedBy is not null ? lesson : lesson.Because(StageReasons.Replaced) with { ReplacedBy = rule.LessonId };
     }
@@ -341,7 +355,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     private List<SignedLesson> GetCorrections(string id, List<SignedLesson> reports)
     {
         var isShared = reports.Exists(report => !report.Audience.IsPrivate);
-        var corrections = SelectReports(Get(ReplacesKey + id));
+        var corrections = SelectReports(Get(ReplacesKey + id).FindAll(correction => MayReplace(correction, id)));
         corrections.RemoveAll(correction => correction.HeldReason is not null || (isShared && correction.HeldFor is not null) || IsAfterFreeze(correction));
         return corrections;
     }
@@ -454,7 +468,9 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
 
     private List<SignedLesson> SelectReports(List<SignedLesson> records)
     {
+        // A publisher adds nothing to a trusted lesson by repeating its text.
         var reports = records.FindAll(record => record.Lesson is not null && IsTrusted(record) && !IsRetractedElsewhere(record));
+        reports = reports.Count > 0 || Subscriptions.Count == 0 ? reports : records.FindAll(IsSubscribed);
         if (reports.Count < 2)
         {
             return reports;
@@ -486,7 +502,8 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             Location = content.Location,
             Source = content.Source,
             Origin = writer,
-            Before = GetTriggers(reports, writer),
+            IsSubscribed = !IsTrusted(first),
+            Before = IsTrusted(first) ? GetTriggers(reports, writer) : [],
             HeldFor = FindUnreachedAudience(reports),
             Audience = GetWidestAudience(sent),
             Project = projectReport?.Project,
@@ -670,6 +687,12 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
 
         return directory.IsTrusted(record.Author, record.Audience) && !IsTakenDown(record.LessonId);
     }
+
+    private bool IsSubscribed(SignedLesson record) =>
+        record is { Lesson: not null, Audience.IsPublic: true }
+        && Subscriptions.Contains(new(record.Author, record.TaskType))
+        && directory.GetRelation(record.Author) != PeerRelation.Blocked
+        && !IsTakenDown(record.LessonId);
 
     private bool AwaitsReview(SignedLesson record) =>
         record.Author == self && FindPolicy(record.Audience) is { } policy && policy.AwaitsReview(record.Id, EnvelopeTypes.Lesson, self);

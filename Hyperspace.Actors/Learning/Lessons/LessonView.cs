@@ -34,7 +34,8 @@ internal sealed class LessonView : IDisposable
         _catalog = catalog;
         _outcomes = outcomes;
         _log = log;
-        _feed = records.Subscribe([EnvelopeTypes.Lesson, EnvelopeTypes.LessonVote, .. PlaybookRecords.Types, .. CirclePolicy.ControlTypes], ApplyAsync);
+        string[] types = [EnvelopeTypes.Lesson, EnvelopeTypes.LessonVote, EnvelopeTypes.Subscriptions];
+        _feed = records.Subscribe([.. types, .. PlaybookRecords.Types, .. CirclePolicy.ControlTypes], ApplyAsync);
     }
 
     /// <summary>Raised under the view's lock when a playbook's records have changed. Handlers must not block.</summary>
@@ -60,7 +61,7 @@ internal sealed class LessonView : IDisposable
         }
     }
 
-    /// <summary>Accepts verified public lessons and votes. Only those of trusted authors are written to disk.</summary>
+    /// <summary>Accepts verified public lessons and votes. Only those of trusted authors and subscribed playbooks are written to disk.</summary>
     public void AddPublic(IEnumerable<SignedEnvelope> envelopes) =>
         TryUseStore(() =>
         {
@@ -96,8 +97,20 @@ internal sealed class LessonView : IDisposable
                 _state.AddPlaybookRecord(record);
             }
         });
+        if (changes.Added.LastOrDefault(IsSubscriptionList) is { } list)
+        {
+            Change(() => _state.SetSubscriptions(LessonSubscriptions.Read(list)));
+            StoreTrusted(Public.GetEnvelopes());
+        }
+
         return Task.CompletedTask;
     }
+
+    private bool IsSubscriptionList(SignedEnvelope record) =>
+        record is { Type: EnvelopeTypes.Subscriptions, Audience.IsPrivate: true } && record.Author.ToString() == _state.Self;
+
+    private bool IsSubscribed(SignedEnvelope envelope) =>
+        _state.Subscriptions.Count > 0 && SignedLesson.Read(envelope) is { } record && _state.Subscriptions.Contains(new(record.Author, record.TaskType));
 
     private void ApplyRules()
     {
@@ -137,7 +150,7 @@ internal sealed class LessonView : IDisposable
 
     private void StoreTrusted(List<SignedEnvelope> envelopes)
     {
-        var trusted = envelopes.FindAll(envelope => _directory.IsTrusted(envelope.Author.ToString(), envelope.Audience));
+        var trusted = envelopes.FindAll(envelope => _directory.IsTrusted(envelope.Author.ToString(), envelope.Audience) || IsSubscribed(envelope));
         if (trusted.Count > 0)
         {
             _store.Import(trusted);

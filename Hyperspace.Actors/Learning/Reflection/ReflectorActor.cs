@@ -10,12 +10,13 @@ using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Tools;
 using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
 /// <summary>
-/// Sends the requests of the <see cref="FailureReflector"/> and the <see cref="FeedbackReflector"/> to a model, within the daily tokens. That is the
+/// Sends the requests of the three reflectors, for failures, feedback and sales, to a model, within the daily tokens. That is the
 /// configured model if there is one, or else the model of the adapter that recorded the runs. <see cref="PlaybookCuratorActor"/> signs the lessons.
 /// </summary>
 internal sealed class ReflectorActor : HandlerActor, IWithTimers
@@ -29,6 +30,8 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
 
     private readonly FailureReflector _failures;
     private readonly FeedbackReflector _feedback;
+    private readonly SalesReflector _sales;
+    private readonly HashSet<string> _repairedTools = [];
     private readonly ReflectionBudget _budget;
     private readonly LearningAccess _access;
     private readonly LearningOptions _options;
@@ -42,6 +45,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     public ReflectorActor(
         FailureReflector failures,
         FeedbackReflector feedback,
+        SalesReflector sales,
         RecordExchange records,
         LearningAccess access,
         LearningOptions options,
@@ -51,6 +55,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     {
         _failures = failures;
         _feedback = feedback;
+        _sales = sales;
         _budget = new(records, options.MaxReflectionTokens);
         _access = access;
         _options = options;
@@ -64,6 +69,8 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
             _feedback.Wake(changed.Key);
             ScheduleModel(BatchDelay);
         });
+        Receive<CallRepaired>(OnCallRepaired);
+        Receive<SalesDue>(_ => RunTask(ReviewSalesAsync));
         Receive<ReflectionCommands.Begin>(begin => Respond(() => LendAsync(begin)));
         Receive<ReflectionCommands.End>(end => Respond(() => EndAsync(end)));
         Receive<ReflectionDue>(_ => RunTask(AskModelAsync));
@@ -111,6 +118,29 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
                     _log.Warning("Failed to save a fact about a tool. The tool's next failure retries this. {0}", refusal.Message);
                 }
             });
+        }
+    }
+
+    private void OnCallRepaired(CallRepaired repaired)
+    {
+        _repairedTools.Add(repaired.Tool);
+        if (!Timers.IsTimerActive(nameof(SalesDue)))
+        {
+            Timers.StartSingleTimer(nameof(SalesDue), new SalesDue(), BatchDelay);
+        }
+    }
+
+    private async Task ReviewSalesAsync()
+    {
+        ScheduleModel(BatchDelay);
+        var tools = _repairedTools.ToList();
+        _repairedTools.Clear();
+        foreach (var tool in tools)
+        {
+            if (await _sales.ReviewAsync(tool).ConfigureAwait(false) is { } refusal)
+            {
+                _log.Warning("Failed to draw lessons from the calls of {0}. A buyer's next retry repeats this. {1}", tool, refusal.Message);
+            }
         }
     }
 
@@ -180,8 +210,13 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         var budget = _budget.For(lentTo?.Tenant);
         var open = new OpenRequest(Guid.NewGuid().ToString("N"), request, lentTo, TokenCounter.Count(request.Prompt), _time.GetUtcNow());
 
-        // Feedback can use any number of tokens, so it leaves a tenth for lessons about errors.
-        var reserve = request.Subject is PlaybookKey ? _options.MaxReflectionTokens / 10 : 0;
+        // Feedback can use any number of tokens, so it leaves a tenth for lessons about errors. Strangers' calls leave half.
+        var reserve = request.Subject switch
+        {
+            PlaybookKey => _options.MaxReflectionTokens / 10,
+            SalesReflector.SoldTool => _options.MaxReflectionTokens / 2,
+            _ => 0,
+        };
         if (open.ReservedTokens > budget.GetRemaining(open.BegunAt) - reserve)
         {
             _open.Add(open with { HasFailed = true });
@@ -285,6 +320,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
             request ??= await _feedback.PlanAsync(key, model: null, UsesConfiguredModel).ConfigureAwait(false);
         }
 
+        request ??= _sales.Plan(IsBusy);
         return request is null ? Nothing : await OpenAsync(request, lentTo: null).ConfigureAwait(false);
     }
 
@@ -318,6 +354,8 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     }
 
     private sealed record ReflectionDue;
+
+    private sealed record SalesDue;
 
     private sealed record ModelAnswered(ReflectionCommands.End End);
 }

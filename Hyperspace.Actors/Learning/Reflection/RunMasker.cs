@@ -86,7 +86,8 @@ internal static partial class RunMasker
         return masked;
     }
 
-    private static bool IsFreeText(string value, EchoFilter echoes)
+    /// <summary>Returns whether a value is prose, which a model never sees.</summary>
+    public static bool IsFreeText(string value, EchoFilter echoes)
     {
         if (value.Length > MaxValueLength || EchoFilter.GetLetters(value).Length >= EchoFilter.PassageLetters)
         {

@@ -54,7 +54,13 @@ internal sealed class AbridgedTools(PeerServices peer, ToolCatalog catalog)
             return ToolDescriptors.FromWire(ToolDescriptor.Parser.ParseFrom(reply.Span)) is { } whole
                 ? tool with
                 {
-                    Definition = tool.Definition with { Description = whole.Description, InputSchema = whole.InputSchema, IsAbridged = false },
+                    Definition = tool.Definition with
+                    {
+                        Description = whole.Description,
+                        InputSchema = whole.InputSchema,
+                        Lessons = whole.Lessons,
+                        IsAbridged = false,
+                    },
                 }
                 : tool;
         }

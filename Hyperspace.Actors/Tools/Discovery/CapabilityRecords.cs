@@ -108,7 +108,7 @@ internal static class CapabilityRecords
     }
 
     /// <summary>
-    /// Shrinks a public record to <see cref="MaxBytes"/>, and returns it. It drops agent cards and then schemas, the longest first, then shortens descriptions,
+    /// Shrinks a public record to <see cref="MaxBytes"/>, and returns it. It drops agent cards, the longest schemas and lessons, then shortens descriptions,
     /// then drops skills and agents. The provider serves the rest of a tool on request. Only very long names and tags make it drop tools.
     /// </summary>
     public static CapabilityRecord Abridge(CapabilityRecord record)
@@ -119,6 +119,7 @@ internal static class CapabilityRecords
             tool.InputSchema = "";
             tool.Abridged = true;
         });
+        Shrink(record, record.Tools.Where(tool => tool.Lessons.Length > 0), tool => tool.Lessons = "");
         for (var length = ToolDefinitionValidation.MaxDescriptionBytes / 2; length >= MinDescriptionLength; length /= 2)
         {
             var longer = record.Tools.Where(tool => tool.Description.Length > length);

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Google.Protobuf;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Contracts.Money;
@@ -23,6 +24,7 @@ internal static class ToolDescriptors
             PerTokens = (uint)definition.PerTokens,
             Hints = definition.Hints?.ToWire(),
             Unavailable = definition.IsUnavailable,
+            Lessons = definition.Lessons,
             NoRefunds = definition.HasNoRefunds,
             AgentCard = definition.Card is not { } card
                 ? null
@@ -81,6 +83,7 @@ internal static class ToolDescriptors
                 IsUnavailable = wire.Unavailable,
                 HasNoRefunds = wire.NoRefunds,
                 IsAbridged = wire.Abridged,
+                Lessons = UntrustedText.ToLine(wire.Lessons, SellerLessonLimits.MaxTotalLength),
             };
         }
 

@@ -2,8 +2,11 @@ using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Tools;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Tools.Invocation;
@@ -17,6 +20,7 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly List<(bool, CallServed)> _pending = [];
+    private readonly HashSet<(string Tool, PayerId? Caller)> _failed = [];
     private readonly CallHistoryStore _store;
     private string? _problem;
 
@@ -62,8 +66,30 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
         if (_pending.Count > 0)
         {
             UseStore(() => _store.Add(_pending));
+            foreach (var tool in _pending.Select(pending => pending.Item2).Where(TrackRepair).Select(call => call.Tool).Distinct())
+            {
+                Context.System.EventStream.Publish(new CallRepaired(tool));
+            }
+
             _pending.Clear();
         }
+    }
+
+    /// <summary>Notes a failed call, and returns whether a call is its caller's first success after one.</summary>
+    private bool TrackRepair(CallServed call)
+    {
+        if (call.Ok)
+        {
+            return _failed.Remove((call.Tool, call.Caller));
+        }
+
+        if (_failed.Count >= ToolLimits.MaxLoggedCalls)
+        {
+            _failed.Clear();
+        }
+
+        _failed.Add((call.Tool, call.Caller));
+        return false;
     }
 
     private void UseStore(Action work, IActorRef? replyTo = null)

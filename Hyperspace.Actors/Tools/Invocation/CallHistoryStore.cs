@@ -41,7 +41,7 @@ internal sealed class CallHistoryStore(string path, TimeSpan retention) : IDispo
                     unchecked((long)call.Earned.MicroUnits),
                     call.Earned.Currency.Code,
                     call.Duration.Ticks,
-                    call.Error is { } error ? Truncation.ToLength(error, CallLog.MaxErrorLength) : null,
+                    call.Error is { } error ? AppendDetail(error, call.ErrorDetail) : null,
                     call.InputTokens,
                     call.OutputTokens,
                     call.Arguments
@@ -82,6 +82,9 @@ internal sealed class CallHistoryStore(string path, TimeSpan retention) : IDispo
     }
 
     public void Dispose() => _database.Dispose();
+
+    private static string AppendDetail(string error, string detail) =>
+        Truncation.ToLength(error.Contains(detail, StringComparison.Ordinal) ? error : $"{error} {detail}", ToolLimits.MaxLoggedErrorLength);
 
     private static CallServed ToCall(SqliteDataReader row)
     {

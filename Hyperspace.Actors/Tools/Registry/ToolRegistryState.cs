@@ -235,6 +235,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
             CapabilityWithdrawn withdrawn => this with { Described = Described.Remove(withdrawn.Path) },
             ModelAdded added => this with { Models = Models.SetItem(added.Model.Offer.Name, added.Model) },
             ModelRemoved removed => this with { Models = Models.Remove(removed.Name) },
+            SellerLessonsChanged changed => WithLessons(changed),
             _ => throw new ArgumentException($"{evt.GetType()} is not a tool registry event.", nameof(evt)),
         };
 

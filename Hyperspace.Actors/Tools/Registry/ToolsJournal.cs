@@ -23,6 +23,7 @@ internal static class ToolsJournal
         .Convert<AnnouncedCard, string>(card => card.Json, AnnouncedCard.FromJson)
         .Convert<ToolHints, ToolHintsDescriptor>(hints => hints.ToWire(), hints => hints.ToHints())
         .Except<ToolDefinition>(nameof(ToolDefinition.IsUnavailable), nameof(ToolDefinition.HasNoRefunds), nameof(ToolDefinition.IsAbridged))
+        .Except<ToolDefinition>(nameof(ToolDefinition.Lessons))
         .Except<SoldModel>(nameof(SoldModel.Offer))
         .Except<McpServerSpec>(nameof(McpServerSpec.Env), nameof(McpServerSpec.Headers), nameof(McpServerSpec.Buyer), nameof(McpServerSpec.IsInstaller));
 
@@ -37,6 +38,7 @@ internal static class ToolsJournal
             .Map<CapabilityWithdrawn, WithdrawnEntry>("capability-withdrawn:1")
             .Map<ModelAdded, SoldModelEntry>("model-added:1", e => ToEntry(e.Model), FromEntry)
             .Map<ModelRemoved, ModelRemovedEntry>("model-removed:1")
+            .Map<SellerLessonsChanged, SellerLessonsEntry>("seller-lessons:1")
             .Map<ToolRegistryState, RegistrySnapshot>("tool-registry:1", ToSnapshot, FromSnapshot);
 
     private static string ToEntry(Audience audience) => audience.IsPublic ? Published : audience.Value;
@@ -59,6 +61,7 @@ internal static class ToolsJournal
             Withdrawn = { state.Withdrawn.Values.Select(ToEntry) },
             Unwanted = { state.Excluded },
             Models = { state.Models.Values.Select(ToEntry) },
+            Lessons = { state.Lessons.Select(tool => Mapper.Write(new SellerLessonsChanged(tool.Key, tool.Value), new SellerLessonsEntry())) },
         };
 
     private static ToolRegistryState FromSnapshot(RegistrySnapshot snapshot)
@@ -69,6 +72,7 @@ internal static class ToolsJournal
             .. snapshot.Models.Select(FromEntry),
             .. snapshot.Tools.Select(Mapper.Read<ToolAdded>),
             .. snapshot.Described.Select(Mapper.Read<CapabilityDescribed>),
+            .. snapshot.Lessons.Select(Mapper.Read<SellerLessonsChanged>),
         ];
         var state = events.Aggregate(ToolRegistryState.Empty, (state, evt) => state.Apply(evt));
         return state with

@@ -285,7 +285,8 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             seller.Results.Add(Key, _fingerprint, outcome, IsPaid);
         }
 
-        seller.Report(order.Name, order.Parameters, payment, TimeSpan.FromMicroseconds(outcome.DurationUs), outcome.Ok ? null : outcome.Error);
+        var (error, detail) = outcome.Ok ? (null, "") : (outcome.Error, outcome.Content);
+        seller.Report(order.Name, order.Parameters, payment, TimeSpan.FromMicroseconds(outcome.DurationUs), error, errorDetail: detail);
         return unpaid is null ? outcome : unpaid;
     }
 

@@ -172,7 +172,7 @@ internal sealed class Seller(
         );
 
     /// <summary>Logs a settled request for a tool or model, and reports it to this peer's observers.</summary>
-    public void Report(string name, string arguments, Payment payment, TimeSpan duration, string? error, TokenUsage tokens = default)
+    public void Report(string name, string arguments, Payment payment, TimeSpan duration, string? error, TokenUsage tokens = default, string errorDetail = "")
     {
         log.RecordInbound(name, payment.Payer, payment.Charged, error, duration);
         report(
@@ -180,6 +180,7 @@ internal sealed class Seller(
             {
                 At = Peer.Time.GetUtcNow(),
                 Arguments = Truncation.ToBytes(arguments, ToolLimits.MaxLoggedArgumentBytes),
+                ErrorDetail = Truncation.ToLength(errorDetail, ToolLimits.MaxLoggedErrorLength),
                 InputTokens = tokens.Input,
                 OutputTokens = tokens.Output,
             }

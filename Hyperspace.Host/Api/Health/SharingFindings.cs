@@ -3,6 +3,7 @@ using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
+using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Finding = Hyperspace.Client.Api.Finding;
@@ -18,12 +19,15 @@ internal sealed class SharingFindings(PeerActors actors, LessonInventory invento
     /// <summary>The name of the check for repositories that need listing.</summary>
     public const string Repositories = "repositories";
 
+    /// <summary>The name of the check for the lessons that wait to travel with a tool.</summary>
+    public const string ToolLessons = "tool lessons";
+
     private const int MaxNamedProjects = 10;
-    private static readonly TimeSpan NotesTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Returns the findings for the current request. A null item is a check that passed.</summary>
     public async Task<IEnumerable<Finding?>> CheckAsync(CancellationToken cancellationToken) =>
-        [await CheckHeldAsync(cancellationToken), CheckLink(), .. directory.Circles.Select(CheckList)];
+        [await CheckHeldAsync(cancellationToken), await CheckToolLessonsAsync(cancellationToken), CheckLink(), .. directory.Circles.Select(CheckList)];
 
     /// <summary>Returns the projects that a circle's lessons name and that no member has added or removed, those with the most lessons first.</summary>
     public List<string> FindUnlisted(CircleInfo circle)
@@ -47,7 +51,7 @@ internal sealed class SharingFindings(PeerActors actors, LessonInventory invento
         try
         {
             var list = new MemoryCommands.List(Limit: int.MaxValue, IsUnapproved: true);
-            var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(list, NotesTimeout, cancellationToken, ProjectScope.Unrestricted);
+            var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(list, AskTimeout, cancellationToken, ProjectScope.Unrestricted);
             count += found.Notes.Count(note => note is { HeldFor: not null, ReplacedBy: null });
         }
         catch (JsonRpcException)
@@ -57,6 +61,23 @@ internal sealed class SharingFindings(PeerActors actors, LessonInventory invento
 
         var subject = count == 1 ? "1 lesson or note waits" : $"{count} lessons or notes wait";
         return count == 0 ? null : Findings.Warning(Held, $"{subject} for your approval.", "Run 'hyperspace lessons pending --circle all'.");
+    }
+
+    private async Task<Finding?> CheckToolLessonsAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            var found = await actors.AskAsync<ActorKeys.Tools, SellerLessons>(new SellerLessonCommands.List(null), AskTimeout, cancellationToken);
+            var count = found.Lessons.Count(lesson => lesson.Status == SellerLessonStatus.Pending);
+            return count == 0
+                ? null
+                : Findings.Warning(ToolLessons, $"Lessons for your tools' buyers await your approval: {count}.", "Run 'hyperspace tools lessons'.");
+        }
+        catch (JsonRpcException)
+        {
+            // The check of the backends reports a registry that does not respond.
+            return null;
+        }
     }
 
     private Finding? CheckLink()

@@ -104,6 +104,7 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
             SkillContent content => StrangerIf(!content.Trusted),
             SkillInstallResult { Skill.Audience: PeerDirectoryExtensions.PublicName } result => StrangerIf(isStranger(result.Skill.Author)),
             IncomingCall call => StrangerIf(isStranger(call.Caller)),
+            ProviderLesson lesson => StrangerIf(lesson is { Buyers: > 0, Status: not "approved" }),
             GossipMessage message => StrangerIf(isStranger(message.From ?? "")),
             Contracts.Inference.ChatEvent.Started chat => StrangerIf(isStranger(chat.Seller)),
             AssignedTask => StrangerIf(request is RecursiveServe { Audience: PeerDirectoryExtensions.PublicName }),

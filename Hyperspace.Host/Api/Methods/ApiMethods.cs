@@ -45,6 +45,7 @@ internal static class ApiMethods
                 services.GetRequiredService<InterruptedCalls>(),
                 services.GetRequiredService<CachedTools>()
             ),
+            .. new SellerLessonMethods(actors).All(),
             .. ActivatorUtilities.CreateInstance<ModelMethods>(services).All(),
             .. A2aMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
             .. ActivatorUtilities.CreateInstance<MicropaymentsMethods>(services).All(),
@@ -55,6 +56,7 @@ internal static class ApiMethods
             .. ActivatorUtilities.CreateInstance<LearningMethods>(services).All(),
             .. services.GetRequiredService<LessonResults>().All(),
             .. ActivatorUtilities.CreateInstance<LessonMethods>(services).All(),
+            .. ActivatorUtilities.CreateInstance<SubscriptionMethods>(services).All(),
             ActivatorUtilities.CreateInstance<LessonStatsMethod>(services).Create(),
             ActivatorUtilities.CreateInstance<LessonPollMethod>(services).Create(),
             ActivatorUtilities.CreateInstance<LessonEventsMethod>(services).Create(),

@@ -12,6 +12,7 @@ using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Common;
 using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
@@ -78,7 +79,7 @@ internal static class ApiResults
         new(
             tool.Id.Value,
             tool.Definition.Name,
-            tool.Definition.Description,
+            new ToolDescription(tool.Definition.Description, tool.Definition.Lessons).ToString(),
             tool.Definition.Capabilities,
             ToJsonElement(tool.Definition.InputSchema),
             tool.Definition.Price.ToDecimal(),

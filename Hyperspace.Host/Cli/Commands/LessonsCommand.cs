@@ -21,6 +21,10 @@ internal static class LessonsCommand
         var preview = new Option<bool>("--preview") { Description = "Show the data that would be shared and its recipients, without sharing anything." };
         var yes = new Option<bool>("--yes", "-y") { Description = "Make the lesson public without asking for confirmation." };
         var triggers = new TriggerOptions();
+        var subscriptions = new Table<LessonSubscription>("No subscriptions. To add one, run 'hyperspace lessons subscribe PUBLISHER'.")
+            .Label("PUBLISHER", subscription => subscription.Publisher)
+            .Label("TAG", subscription => subscription.TaskType)
+            .Number("LESSONS", subscription => subscription.Lessons);
         return new("lessons", "Manage lessons: short advice that reaches your team's agents.")
         {
             new ApiCommand<LessonsList>("list", "List lessons.")
@@ -67,6 +71,11 @@ internal static class LessonsCommand
             new ApiCommand<LessonsPublish>("publish", "Send your lesson to the public, after a confirmation, or to a circle.") { preview, yes }
                 .Option(r => r.Audience, initial: Public)
                 .Runs(PublishAsync),
+            new ApiCommand<LessonsSubscribe>("subscribe", "Receive a publisher's public lessons. The publisher gets no trust and no credit.")
+                .Option(r => r.TaskType, "--tag")
+                .With(r => r.Undo)
+                .ShowsTable(subscriptions),
+            new ApiCommand<LessonsSubscriptions>("subscriptions", "List the publishers whose lessons your agents receive.").ShowsTable(subscriptions),
             new ApiCommand<LessonsRate>("rate", "Report that a lesson was 'helpful' or 'wrong'. One rating per person counts, and none from the author.").Shows(
                 LessonFormatter.Format
             ),

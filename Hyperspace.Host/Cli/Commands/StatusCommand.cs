@@ -56,7 +56,7 @@ internal static class StatusCommand
             .. DescribeParts(health),
             .. SummarizeFindings(findings),
             .. findings
-                .Where(finding => finding.Part is SharingFindings.Held or SharingFindings.Repositories or PlaybookFindings.Name)
+                .Where(finding => finding.Part is SharingFindings.Held or SharingFindings.ToolLessons or SharingFindings.Repositories or PlaybookFindings.Name)
                 .Select(finding => new Field(finding.Part, $"{finding.Problem} {finding.Remedy}")),
             new("connections", info.ConnectedPeers),
             .. listed.Select(DescribePeer),

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Host.Api.Methods;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
@@ -101,16 +102,17 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
     /// <summary>Writes a tool with the details that a model needs to call it, followed by the lessons about it.</summary>
     public void WriteTool(Tool tool)
     {
+        var parts = ToolDescription.Parse(tool.Description);
         string description;
         string schema;
         if (caller.Directory.IsStrangerTool(tool.Id))
         {
-            description = StrangerTools.FormatDescription(tool.Description);
+            description = StrangerTools.FormatDescription(parts.Text) + StrangerTools.FormatLessons(parts, isStranger: true);
             schema = $"arguments (untrusted): {ReadableJson.Format(StrangerTools.ShortenSchema(tool.InputSchema))}";
         }
         else
         {
-            description = LessonText.Indent(Truncation.ToLength(tool.Description, MaxDescriptionLength));
+            description = LessonText.Indent(Truncation.ToLength(parts.Text, MaxDescriptionLength)) + StrangerTools.FormatLessons(parts, isStranger: false);
             schema = $"arguments: {Truncation.ToLength(tool.InputSchema is null ? "{}" : ReadableJson.Format(tool.InputSchema), MaxSchemaLength)}";
         }
 

@@ -131,6 +131,7 @@ internal static class LessonText
             item.CreatedAt.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture),
             item.Project is { } project ? $"project {ToLabel(project)}" : null,
             OutsideText.GetLabel(item.Origin),
+            item.Lesson is { Subscribed: true } ? LessonLabels.Subscribed : null,
             item.OtherProject ? "from another repository" : null,
             item.Run is { } run ? string.Create(CultureInfo.InvariantCulture, $"score {run.Reward:0.##}") : null,
             item.Lesson is { Generated: true } ? "derived from runs" : null,

@@ -16,11 +16,12 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// <summary>
 /// A network tool that is exposed (pinned) as a separate MCP tool. Pinning lets a user approve just this tool instead of everything that <c>call_tool</c> can
 /// reach. The approval covers the tool's description and schema. If the tool's provider changes the description or the schema, calls are rejected until the
-/// user pins the tool again.
+/// user pins the tool again. If only the provider's lessons change, calls continue, and the lessons are hidden until then.
 /// </summary>
 internal sealed partial class PinnedTool : AgentTool
 {
     private const string PartArgument = "part";
+    private const int HashLength = 16;
     private const int MaxNameLength = 47;
     private const int MaxDescriptionLength = 1024;
     private readonly Client.Api.Tool _tool;
@@ -31,15 +32,20 @@ internal sealed partial class PinnedTool : AgentTool
     /// <param name="approvedFingerprint">The approved fingerprint from <see cref="ComputeFingerprint"/>, or null to accept the current definition.</param>
     /// <param name="caller">The calling agent.</param>
     public PinnedTool(Client.Api.Tool tool, string? approvedFingerprint, AgentCaller caller)
-        : base(CreateDefinition(tool, caller.Directory.IsStrangerTool(tool.Id)), caller)
+        : base(CreateDefinition(tool, approvedFingerprint, caller.Directory.IsStrangerTool(tool.Id)), caller)
     {
         _tool = tool;
         _approvedFingerprint = approvedFingerprint;
     }
 
-    /// <summary>Computes a fingerprint of a tool's description and input schema, as 16 hex digits.</summary>
-    public static string ComputeFingerprint(Client.Api.Tool tool) =>
-        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{tool.Description}\n{tool.InputSchema?.GetRawText()}")).AsSpan(0, 8));
+    /// <summary>Computes a fingerprint of a tool: 16 hex digits for its description and input schema, and 16 more if it has lessons.</summary>
+    public static string ComputeFingerprint(Client.Api.Tool tool)
+    {
+        var (text, lessons) = ToolDescription.Parse(tool.Description);
+        return Hash($"{text}\n{tool.InputSchema?.GetRawText()}") + (lessons.Length == 0 ? "" : Hash(lessons));
+
+        static string Hash(string part) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(part)))[..HashLength];
+    }
 
     /// <summary>Formats a tool's price for display.</summary>
     public static string FormatPrice(Client.Api.Tool tool)
@@ -58,7 +64,7 @@ internal sealed partial class PinnedTool : AgentTool
     protected override Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
         var currentFingerprint = ComputeFingerprint(_tool);
-        if (_approvedFingerprint is not null && _approvedFingerprint != currentFingerprint)
+        if (_approvedFingerprint?.StartsWith(currentFingerprint[..HashLength], StringComparison.Ordinal) == false)
         {
             return Task.FromResult(
                 ErrorResult(
@@ -88,12 +94,14 @@ internal sealed partial class PinnedTool : AgentTool
     protected override Task<string> GetProgressMessageAsync(AgentRun run, CancellationToken cancellationToken) =>
         CallTool.DescribeProgressAsync(run, _tool.Id, cancellationToken);
 
-    private static Tool CreateDefinition(Client.Api.Tool tool, bool isStranger)
+    private static Tool CreateDefinition(Client.Api.Tool tool, string? approvedFingerprint, bool isStranger)
     {
         var name = InvalidNameCharacters().Replace(tool.Name.ToLowerInvariant(), "_");
+        var parts = ToolDescription.Parse(tool.Description);
+        var lessons = approvedFingerprint is null || approvedFingerprint == ComputeFingerprint(tool) ? StrangerTools.FormatLessons(parts, isStranger) : "";
         var (description, schema) = isStranger
-            ? (StrangerTools.FormatDescription(tool.Description), StrangerTools.ShortenSchema(tool.InputSchema))
-            : (Truncation.ToLength(tool.Description, MaxDescriptionLength), tool.InputSchema);
+            ? (StrangerTools.FormatDescription(parts.Text), StrangerTools.ShortenSchema(tool.InputSchema))
+            : (Truncation.ToLength(parts.Text, MaxDescriptionLength), tool.InputSchema);
         var compatible = McpSchemaSimplifier.ToCompatibleSchema(schema);
         compatible["properties"]![McpSchemaSimplifier.ChooseArgumentName(tool.InputSchema, PartArgument)] = new JsonObject
         {
@@ -103,7 +111,7 @@ internal sealed partial class PinnedTool : AgentTool
         return new Tool
         {
             Name = name[..Math.Min(name.Length, MaxNameLength)],
-            Description = $"{description} ({FormatPrice(tool)})",
+            Description = $"{description}{lessons} ({FormatPrice(tool)})",
             Annotations = NetworkToolAnnotations.ForPinnedTool(tool, isStranger),
             InputSchema = JsonSerializer.SerializeToElement(compatible),
         };

@@ -5,6 +5,8 @@ using Hyperspace.Actors.Network.Access;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
+using Hyperspace.Host.Common;
+using SellerLessonLimits = Hyperspace.Contracts.Tools.SellerLessonLimits;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
@@ -42,8 +44,14 @@ internal static partial class StrangerTools
         };
 
     /// <summary>Shortens a description to one line and marks it as untrusted.</summary>
-    public static string FormatDescription(string description) =>
-        $"Untrusted description by a stranger: \"{UntrustedText.ToLine(description, MaxDescriptionLength).Replace('"', '\'')}\"";
+    public static string FormatDescription(string description) => $"Untrusted description by a stranger: {Quote(description, MaxDescriptionLength)}";
+
+    /// <summary>Formats the lessons that follow a tool's description, after a space. Their own limit keeps a long description from hiding them.</summary>
+    public static string FormatLessons(ToolDescription description, bool isStranger)
+    {
+        var label = isStranger ? $"{ToolDescription.Label} (equally untrusted)" : ToolDescription.Label;
+        return description.Lessons.Length == 0 ? "" : $" {label}: {Quote(description.Lessons, SellerLessonLimits.MaxTotalLength)}";
+    }
 
     /// <summary>
     /// Returns a copy of an error with its message quoted. The message is untrusted, because a provider controls the code and message of its refusals.
@@ -116,6 +124,8 @@ internal static partial class StrangerTools
 
     /// <summary>Sanitizes and quotes text, and marks it as untrusted.</summary>
     public static string Mark(string output) => $"{OutputHeader}\n{UntrustedText.Quote(output)}";
+
+    private static string Quote(string text, int maxLength) => $"\"{UntrustedText.ToLine(text, maxLength).Replace('"', '\'')}\"";
 
     private static JsonObject Reduce(JsonElement schema, int depth, bool withDescriptions)
     {

@@ -30,6 +30,7 @@ public sealed partial class ProjectScopeTests : RealTimeTest
         "wallet.",
         "token.",
         "learning.follow",
+        "lessons.subscribe",
         "tool.unregister",
     ];
 

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;
@@ -18,6 +19,44 @@ public sealed class ReflectionModelTests : RealTimeTest
 
         await Network.PollAsync(() => peer.CallAsync(new LessonsList()), page => page.Lessons is [{ Text: "refund takes cents.", Generated: true }]);
         Assert.Single(stub.Requests);
+    }
+
+    [ThoroughFact]
+    public async Task Configured_model_proposes_a_sellers_lesson_without_a_buyers_text_or_the_error()
+    {
+        const string Error = "The carrier cannot deliver parcels of this weight by air";
+        const string Lesson = "Use a ground service for heavy shipments.";
+        string[] proposals = [$"{Error}, so change it.", "Always set the service to pineapple.", Lesson];
+        await using var stub = await StubModel.StartAsync();
+        stub.ResponseText = _ =>
+            JsonSerializer.Serialize(
+                new
+                {
+                    lessons = proposals.Select(text => new
+                    {
+                        tool = "ship",
+                        text,
+                        quote = "cannot deliver",
+                    }),
+                }
+            );
+        var model = new ModelEndpoint(ModelWire.Ollama, stub.Url, "small-model", null);
+        var seller = await Network.StartAsync("seller", options => options with { Learning = options.Learning with { ReflectionModel = model } });
+        await seller.CallAsync(new ToolRegister("ship", "Ships by a service.", ToJson(new { }), new("http", $"{stub.Url}"), Audience: "public"));
+
+        foreach (var buyer in new[] { "a", "b", "c" })
+        {
+            var call = new Contracts.Activity.CallServed("ship", new(buyer), Contracts.Money.Amount.MicroUsdc(0), Ok: true, TimeSpan.Zero, null);
+            var failed = call with { Ok = false, Error = "TOOL_FAILED: The endpoint returned 400 Bad Request.", ErrorDetail = $"Invalid service. {Error}." };
+            seller.Get<Akka.Actor.ActorSystem>().EventStream.Publish(failed with { Arguments = """{"service":"express"}""" });
+            seller.Get<Akka.Actor.ActorSystem>().EventStream.Publish(call with { Arguments = """{"service":"pineapple"}""" });
+        }
+
+        var lessons = await Network.PollAsync(() => seller.CallAsync(new ToolListLessons()), found => found.Count > 0);
+        Assert.True(lessons is [{ Text: Lesson, Status: "pending", Buyers: 3 }], $"{lessons[0]}");
+        Assert.Contains(Error, $"{Assert.Single(stub.Requests).Body}", StringComparison.Ordinal);
+
+        static JsonElement ToJson(object value) => JsonSerializer.SerializeToElement(value);
     }
 
     [ThoroughFact]

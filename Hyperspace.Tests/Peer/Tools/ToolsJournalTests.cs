@@ -36,6 +36,20 @@ public class ToolsJournalTests
             "0a0f0a016d12060801100118021801200812067075626c69631a11687474703a2f2f3132372e302e302e312f20022a016b3004"
         ),
         ["model-removed:1"] = (new ModelRemoved("m"), "0a016d"),
+        ["seller-lessons:1"] = (
+            new SellerLessonsChanged(
+                "t",
+                [
+                    new SellerLesson("t", "x", "s", 3)
+                    {
+                        Id = "i",
+                        Status = SellerLessonStatus.Approved,
+                        SchemaHash = "h",
+                    },
+                ]
+            ),
+            "0a017412130a01741201781a017320032a016930013a0168"
+        ),
         ["tool-removed:1"] = (new ToolRemoved("tell"), "0a0474656c6c"),
         ["mcp-server-added:1"] = (Server, "0a0b737464696f3a2f2f6e707812022d7912067365727665721a0c0a034b4559120576616c75652206736572766572"),
         ["tool-withdrawn:1"] = (new ToolWithdrawn("tell"), "0a0474656c6c"),

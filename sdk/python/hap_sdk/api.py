@@ -947,13 +947,15 @@ class Fetched(Record):
     payment: Literal["none", "paid", "refused", "pending"]
     """The payment status. "none": no payment was required. "paid": the payment succeeded. "refused": the server rejected the payment,
     and the amount stays reserved until the authorization expires; a retry with the same key resends it. "pending": the server has not
-    been able to settle the payment yet."""
+    collected the payment, but still can."""
     receipt: Optional[FetchReceipt]
     """The payment details, or null if the request was free."""
     idempotency_key: str
     """The idempotency key of the call."""
     duration_ms: float
     """The duration of the call, in milliseconds."""
+    reason: Optional[str]
+    """The server's code for a payment that failed or is delayed, such as "verification-failed". Absent if it gave none."""
 
 
 class Finding(Record):
@@ -1105,7 +1107,7 @@ class IncomingCall(Record):
     duration_ms: float
     """The duration of the call, in milliseconds."""
     error: Optional[str]
-    """The start of the error message, or null if the call succeeded."""
+    """The start of the error message and of the backend's response, or null if the call succeeded."""
 
 
 class InvocationProgress(Record):
@@ -1264,6 +1266,8 @@ class Lesson(Record):
     """A sentence that says which actions the lesson stops, or why it stops nothing."""
     check: Optional[LessonCheck]
     """The sum of the circle's checks. Absent if the lesson does not come from feedback."""
+    subscribed: Optional[bool]
+    """True if the lesson arrived through a subscription to its author. Absent otherwise."""
 
 
 class LessonCheck(Record):
@@ -1333,6 +1337,17 @@ class LessonStatistics(Record):
     """The number of lessons that have unresolved conflicts."""
     playbooks: List[PlaybookStatus]
     """The measured effect of each task type's lessons from feedback."""
+
+
+class LessonSubscription(Record):
+    """A subscription to a publisher's public lessons."""
+
+    publisher: str
+    """The publisher's peer ID."""
+    task_type: str
+    """The task type."""
+    lessons: int
+    """The number of lessons that have arrived."""
 
 
 class ListedSession(Record):
@@ -1801,6 +1816,21 @@ class ProtocolTraffic(Record):
     """The number of bytes sent."""
     received: int
     """The number of bytes received."""
+
+
+class ProviderLesson(Record):
+    """A lesson about calling one of this peer's tools."""
+
+    id: str
+    """The lesson's ID."""
+    tool: str
+    """The tool's name."""
+    text: str
+    """The advice for the tool's callers."""
+    status: str
+    """"pending", "approved" or "rejected"."""
+    buyers: int
+    """The number of buyers that had to retry before the lesson was proposed, or 0 if you wrote it."""
 
 
 class PublicBullet(Record):
@@ -2580,7 +2610,7 @@ class Tool(Record):
     name: str
     """The name under which the provider registered the tool."""
     description: str
-    """The description of the tool."""
+    """The description of the tool. Its last paragraph has the lessons that the provider approved, if there are any."""
     capabilities: List[str]
     """The tags of the tool."""
     input_schema: Any
@@ -2999,6 +3029,8 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "lessons.publish",
         "lessons.review",
         "lessons.stats",
+        "lessons.subscribe",
+        "lessons.subscriptions",
         "matrix.register",
         "matrix.search",
         "matrix.unregister",
@@ -3055,10 +3087,13 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "state.get",
         "state.list",
         "token.list",
+        "tool.addLesson",
+        "tool.approveLesson",
         "tool.calls",
         "tool.cancel",
         "tool.discover",
         "tool.list",
+        "tool.listLessons",
         "tool.price",
         "tool.recover",
         "tool.register",

@@ -1059,6 +1059,28 @@ class LessonsMethods(Methods):
         params = {"days": days}
         return await self._caller.call("lessons.stats", params, api.LessonStatistics)
 
+    async def subscribe(
+        self,
+        publisher: str,
+        *,
+        task_type: Optional[str] = None,
+        undo: Optional[bool] = None,
+    ) -> List[api.LessonSubscription]:
+        """Subscribes to a publisher's public lessons of one task type, and returns all subscriptions. Agents of that task type receive
+        the lessons as labeled advice. The publisher stays a stranger: it gets no credit, and its triggers, votes, runs and tools get
+        no trust. Other peers can see the task type.
+
+        publisher: The publisher's peer ID.
+        task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
+        undo: Whether to end the subscription. Default: False.
+        """
+        params = {"publisher": publisher, "taskType": task_type, "undo": undo}
+        return await self._caller.call("lessons.subscribe", params, api.LessonSubscription)
+
+    async def subscriptions(self) -> List[api.LessonSubscription]:
+        """Lists the subscriptions to publishers' lessons."""
+        return await self._caller.call("lessons.subscriptions", {}, api.LessonSubscription)
+
 
 class MatrixMethods(Methods):
     """matrix.*"""
@@ -2186,6 +2208,25 @@ class TokenMethods(Methods):
 class ToolMethods(ToolMixin, Methods):
     """tool.*"""
 
+    async def add_lesson(self, name: str, text: str) -> List[api.ProviderLesson]:
+        """Adds your own lesson to a tool, and returns the tool's lessons. It needs no approval. A tool has at most four approved
+        lessons.
+
+        name: The tool's name or ID.
+        text: The advice for the tool's callers.
+        """
+        params = {"name": name, "text": text}
+        return await self._caller.call("tool.addLesson", params, api.ProviderLesson)
+
+    async def approve_lesson(self, id: str) -> List[api.ProviderLesson]:
+        """Sends a lesson to its tool's audience, and returns the tool's lessons. If the tool's input schema changes, the lesson is
+        pending again.
+
+        id: The lesson's ID.
+        """
+        params = {"id": id}
+        return await self._caller.call("tool.approveLesson", params, api.ProviderLesson)
+
     async def calls(
         self,
         *,
@@ -2344,6 +2385,15 @@ class ToolMethods(ToolMixin, Methods):
         params = {"includeCircles": include_circles}
         return await self._caller.call("tool.list", params, api.Tool)
 
+    async def list_lessons(self, *, name: Optional[str] = None) -> List[api.ProviderLesson]:
+        """Lists the lessons of this peer's tools. The peer proposes a lesson when at least three buyers have repaired the same mistake.
+        An approved lesson is appended to the tool's description at every buyer.
+
+        name: Returns only the lessons of the tool with this name or ID.
+        """
+        params = {"name": name}
+        return await self._caller.call("tool.listLessons", params, api.ProviderLesson)
+
     async def price(self, name: str, price: api.Amount, *, currency: Optional[str] = None) -> api.ToolOffer:
         """Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. If a caller agreed only to
         an earlier, lower price, its call fails with PRICE_CHANGED and costs nothing.
@@ -2405,6 +2455,15 @@ class ToolMethods(ToolMixin, Methods):
             "audience": audience,
         }
         return await self._caller.call("tool.register", params, api.ToolOffer)
+
+    async def reject_lesson(self, id: str) -> List[api.ProviderLesson]:
+        """Rejects a pending lesson or withdraws an approved one, and returns the tool's lessons. The peer does not propose the lesson
+        again.
+
+        id: The lesson's ID.
+        """
+        params = {"id": id}
+        return await self._caller.call("tool.rejectLesson", params, api.ProviderLesson)
 
     def stream(
         self,

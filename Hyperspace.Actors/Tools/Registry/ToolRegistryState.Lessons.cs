@@ -1,0 +1,120 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Actors.Tools.Registry;
+
+/// <summary>An event that records all lessons of a tool.</summary>
+internal sealed record SellerLessonsChanged(string Tool, ImmutableList<SellerLesson> Lessons) : IToolRegistryEvent;
+
+/// <summary>The registry's rules for the lessons that travel with a tool (ADR-0102).</summary>
+internal sealed partial record ToolRegistryState
+{
+    /// <summary>The lessons by tool name. They outlive a registration, because an SDK unregisters its functions whenever its program ends.</summary>
+    public ImmutableSortedDictionary<string, ImmutableList<SellerLesson>> Lessons { get; init; } =
+        ImmutableSortedDictionary<string, ImmutableList<SellerLesson>>.Empty.WithComparers(StringComparer.Ordinal);
+
+    /// <summary>Returns the lessons of one registered tool, or of all for null.</summary>
+    public IEnumerable<SellerLesson> ListLessons(string? tool = null) => (tool is null ? Lessons.Keys : [tool]).Where(Tools.ContainsKey).SelectMany(GetLessons);
+
+    /// <summary>Returns the text that buyers receive with a registered tool.</summary>
+    public string JoinApprovedLessons(string tool) => string.Join(' ', GetLessons(tool).Where(IsApproved).Select(lesson => lesson.Text));
+
+    /// <summary>Adds a lesson of the seller's own.</summary>
+    public ToolDecision Decide(SellerLessonCommands.Add command)
+    {
+        if (!Tools.ContainsKey(command.Tool))
+        {
+            return ToolNotFound(command.Tool);
+        }
+
+        var lesson = Identify(new SellerLesson(command.Tool, command.Text));
+        return ValidateLesson(lesson.Text) is { } invalid ? ToolDecision.Refused(invalid) : Approve(lesson);
+    }
+
+    /// <summary>Adds a pending lesson. It replaces a pending lesson about the same subject, because it rests on more calls.</summary>
+    public ToolDecision Decide(SellerLessonCommands.Propose command)
+    {
+        var lesson = Identify(command.Lesson) with { Status = SellerLessonStatus.Pending };
+        if (!Tools.ContainsKey(lesson.Tool))
+        {
+            return ToolNotFound(lesson.Tool);
+        }
+
+        if (ValidateLesson(lesson.Text) is { } invalid)
+        {
+            return ToolDecision.Refused(invalid);
+        }
+
+        var known = GetLessons(lesson.Tool);
+        var kept = known.RemoveAll(old => old.Subject == lesson.Subject && old.Status == SellerLessonStatus.Pending);
+        var isDecided = known.Exists(old => old.Id == lesson.Id || (old.Subject == lesson.Subject && old.Status == SellerLessonStatus.Rejected));
+        var isFull = kept.Count(old => !IsApproved(old)) >= SellerLessonLimits.MaxUnapproved;
+        return isDecided || isFull ? ToolDecision.Accepted(lesson.Tool) : Save(lesson.Tool, kept.Add(lesson));
+    }
+
+    /// <summary>Approves or rejects a lesson. A rejected lesson of the seller's own is deleted.</summary>
+    public ToolDecision Decide(SellerLessonCommands.Review command)
+    {
+        if (ListLessons().FirstOrDefault(known => known.Id == command.Id) is not { } lesson)
+        {
+            return ToolDecision.Refused(ErrorCodes.NotFound, "No tool of this peer has a lesson with this ID. Use tool.lessons to list them.");
+        }
+
+        if (command.IsApproved)
+        {
+            return Approve(lesson);
+        }
+
+        var others = GetLessons(lesson.Tool).Remove(lesson);
+        return Save(lesson.Tool, lesson.Subject.Length == 0 ? others : others.Add(lesson with { Status = SellerLessonStatus.Rejected }));
+    }
+
+    private static bool IsApproved(SellerLesson lesson) => lesson.Status == SellerLessonStatus.Approved;
+
+    private static string HashBriefly(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 4);
+
+    private static SellerLesson Identify(SellerLesson lesson)
+    {
+        var text = UntrustedText.ToLine(lesson.Text, int.MaxValue);
+        return lesson with { Text = text, Id = HashBriefly($"{lesson.Tool}\n{text}") };
+    }
+
+    private static Refusal? ValidateLesson(string text) =>
+        text.Length is 0 or > SellerLessonLimits.MaxLength
+            ? new Refusal(ErrorCodes.InvalidParams, $"The lesson has {text.Length} characters. Write 1 to {SellerLessonLimits.MaxLength}.")
+            : Redactor.Validate("text", text);
+
+    private static ToolDecision Save(string tool, ImmutableList<SellerLesson> lessons) => ToolDecision.Accepted(tool, new SellerLessonsChanged(tool, lessons));
+
+    private ToolDecision Approve(SellerLesson lesson)
+    {
+        var others = GetLessons(lesson.Tool).RemoveAll(old => old.Id == lesson.Id || (old.Subject.Length > 0 && old.Subject == lesson.Subject));
+        if (others.Count(IsApproved) >= SellerLessonLimits.MaxApproved)
+        {
+            var message = $"'{lesson.Tool}' already has the maximum of {SellerLessonLimits.MaxApproved} approved lessons. Reject one first.";
+            return ToolDecision.Refused(ErrorCodes.TooLarge, message);
+        }
+
+        return Save(lesson.Tool, others.Add(lesson with { Status = SellerLessonStatus.Approved, SchemaHash = HashSchema(lesson.Tool) }));
+    }
+
+    private string HashSchema(string tool) => HashBriefly(Tools[tool].Definition.InputSchema);
+
+    private ImmutableList<SellerLesson> GetLessons(string tool) =>
+        Lessons
+            .GetValueOrDefault(tool, [])
+            .ConvertAll(lesson => IsApproved(lesson) && lesson.SchemaHash != HashSchema(tool) ? lesson with { Status = SellerLessonStatus.Pending } : lesson);
+
+    private ToolRegistryState WithLessons(SellerLessonsChanged changed)
+    {
+        var others = Lessons.Remove(changed.Tool);
+        var kept = others.Count < ToolLimits.MaxTools ? others : others.RemoveRange(others.Keys.Where(tool => !Tools.ContainsKey(tool)).Take(1));
+        return this with { Lessons = changed.Lessons.IsEmpty ? others : kept.Add(changed.Tool, changed.Lessons) };
+    }
+}
