@@ -45,6 +45,9 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for an <c>Exposures</c> payload.</summary>
     public const string Exposures = "hyperspace.exposures";
 
+    /// <summary>The envelope type of <c>peer.echo</c>. The payload is a random ID of the running process and a nonce, of 16 bytes each.</summary>
+    public const string Instance = "hyperspace.instance";
+
     /// <summary>The envelope type for a <c>SubscriptionList</c> payload.</summary>
     public const string Subscriptions = "hyperspace.subscriptions";
 

@@ -126,6 +126,9 @@ public static class RpcMethods
     /// <summary>Returns the manifest or a file of the callee's public skill. Unary: <c>SkillRequest</c> → <c>Envelope</c> or the file's bytes.</summary>
     public const string SkillsGet = "skills.get";
 
+    /// <summary>Calls the caller's peer ID back, to detect a copy of its identity. Unary: <c>Envelope</c> → <c>Envelope</c>.</summary>
+    public const string PeerEcho = "peer.echo";
+
     /// <summary>Bids on an offered task. Unary: <c>TaskBid</c> → empty.</summary>
     public const string TaskBid = "task.bid";
 

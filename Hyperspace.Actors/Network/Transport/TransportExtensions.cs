@@ -73,6 +73,8 @@ public static class TransportExtensions
         services.AddSingleton<IIndex>(s => s.GetRequiredService<IndexService>());
         services.AddHostedService(s => s.GetRequiredService<IndexService>());
         services.AddHostedService<NetworkRoleService>();
+        services.AddSingleton<IdentityProbe>();
+        services.AddHostedService(s => s.GetRequiredService<IdentityProbe>());
         services.AddSingleton<PublicRendezvous>();
         services.AddSingleton<IRendezvous>(s => s.GetRequiredService<PublicRendezvous>());
         services.AddHostedService(s => s.GetRequiredService<PublicRendezvous>());

@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Network.Circles;
+using Hyperspace.Actors.Network.Transport;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
@@ -26,6 +27,7 @@ internal sealed class PeerDiagnosis(
     ISwitch neighbours,
     NetworkMonitor monitor,
     MemberProbe members,
+    IdentityProbe copies,
     PeerActors actors,
     PeerHealth health,
     SharingFindings sharing,
@@ -60,6 +62,7 @@ internal sealed class PeerDiagnosis(
         var unshared = sharing.CheckAsync(cancellationToken);
         var notes = CheckNotesAsync(cancellationToken);
         var circles = CheckCirclesAsync(cancellationToken);
+        var hasCopy = copies.HasCopyAsync();
         var chains = ChainFindings.CheckAsync(options with { Chains = chainSettings.All }, identity.Wallet.Address, cancellationToken);
         var channels = CheckChannelsAsync(cancellationToken);
         var clocks = network.GetClockSkews();
@@ -101,6 +104,7 @@ internal sealed class PeerDiagnosis(
                 DirectoryFindings.CheckLostKeys(options.DataDirectory, stores),
                 .. DirectoryFindings.CheckDatabases(options.DataDirectory, stores, isStopped: false),
                 await notes,
+                await hasCopy ? Findings.Broken("keys", IdentityProbe.Problem, IdentityProbe.Remedy) : null,
                 CheckBuild(),
                 .. failing.Select(found => ToFinding(found.Component, found.Fault, isStoreFailing)),
                 NetworkFindings.CheckClockSkew([.. clocks.Values]),
