@@ -196,11 +196,12 @@ public sealed record ChannelPayment(string ChannelId, string RequestId, string O
 /// <param name="IsCut">Whether the body was truncated.</param>
 /// <param name="Payment">
 /// The payment status. "none": no payment was required. "paid": the payment succeeded. "refused": the server rejected the payment, and the amount stays
-/// reserved until the authorization expires; a retry with the same key resends it. "pending": the server has not been able to settle the payment yet.
+/// reserved until the authorization expires; a retry with the same key resends it. "pending": the server has not collected the payment, but still can.
 /// </param>
 /// <param name="Receipt">The payment details, or null if the request was free.</param>
 /// <param name="IdempotencyKey">The idempotency key of the call.</param>
 /// <param name="DurationMs">The duration of the call, in milliseconds.</param>
+/// <param name="Reason">The server's code for a payment that failed or is delayed, such as "verification-failed". Absent if it gave none.</param>
 public sealed record Fetched(
     int Status,
     IReadOnlyDictionary<string, string> Headers,
@@ -210,7 +211,8 @@ public sealed record Fetched(
     [AllowedValues("none", "paid", "refused", "pending")] string Payment,
     FetchReceipt? Receipt,
     string IdempotencyKey,
-    double DurationMs
+    double DurationMs,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Reason = null
 );
 
 /// <summary>The details of an on-chain or card payment for an HTTP request.</summary>

@@ -73,7 +73,7 @@ public enum FetchPayment
     Refused,
 
     /// <summary>
-    /// The server served the request but reported that it could not settle the payment. The amount stays reserved until the outcome is known.
+    /// The server responded, but has not settled the payment and still can. The amount stays reserved until the outcome is known.
     /// </summary>
     Pending,
 }
@@ -98,7 +98,11 @@ public sealed record FetchResponse(
     FetchReceipt? Receipt,
     string IdempotencyKey,
     TimeSpan Duration
-);
+)
+{
+    /// <summary>The server's code for a payment that failed or is delayed, or null.</summary>
+    public string? Reason { get; init; }
+}
 
 /// <summary>The details of a payment authorization that was sent to a server.</summary>
 /// <param name="Wire">The payment protocol: <c>mpp</c>, <c>x402</c> or <c>stripe</c>.</param>

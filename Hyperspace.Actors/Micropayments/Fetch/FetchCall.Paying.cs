@@ -140,7 +140,8 @@ internal sealed partial class FetchCall
             await CommitAsync(GetReservation(signed), cost, response).ConfigureAwait(false);
         }
 
-        return CreatePaidReply(known, response, failure);
+        var reply = CreatePaidReply(known, response, verdict, failure);
+        return reply.Value is { } answered ? answered with { Reason = verdict?.Reason } : reply;
     }
 
     // Returns the updated authorization, or the given one if there is no outcome or it was not recorded.
@@ -155,12 +156,19 @@ internal sealed partial class FetchCall
         return recorded.Value ?? authorization;
     }
 
-    private Reply<FetchResponse> CreatePaidReply(Authorization known, BufferedHttpResponse? response, string? failure) =>
+    private Reply<FetchResponse> CreatePaidReply(Authorization known, BufferedHttpResponse? response, PaymentVerdict? verdict, string? failure) =>
         (known.Outcome, response) switch
         {
             (FetchOutcome.Paid, { IsSuccess: true } or { Status: not 402 }) when response is not null => CreateResponse(response, FetchPayment.Paid, known),
             (FetchOutcome.Refused or FetchOutcome.Unused, not null) => CreateResponse(response, FetchPayment.Refused, known),
             (FetchOutcome.Unknown, { IsSuccess: true }) => CreateResponse(response, FetchPayment.Pending, known),
+
+            // The resource's own error tells the caller what to change. An x402 server then settles nothing, but keeps the authorization.
+            (FetchOutcome.Unknown, { Status: not 402 and <= 500, Body.Length: > 0 }) when verdict is { Reason: null } => CreateResponse(
+                response,
+                FetchPayment.Pending,
+                known
+            ),
             (FetchOutcome.Paid, _) => new Refusal(
                 ErrorCodes.AlreadyServed,
                 $"This call was already paid ({known.Amount}), but the server did not resend its response{FormatCause(response, failure)}."

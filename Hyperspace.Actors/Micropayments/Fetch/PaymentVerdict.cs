@@ -2,6 +2,8 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.X402;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
@@ -10,10 +12,11 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 /// <param name="IsRefused">
 /// Whether the payment was rejected, as shown by a 402 or by an error response whose receipt reports no charge, unless a transaction is pending.
 /// </param>
-/// <param name="Reference">The receipt's payment reference, such as a transaction hash.</param>
+/// <param name="Reference">The receipt's payment reference, or the hash of a transaction that is unconfirmed or has failed.</param>
 internal sealed partial record PaymentVerdict(bool IsPaid, bool IsRefused, string? Reference)
 {
     private const int MaxReferenceLength = 256;
+    private const int MaxProblemBytes = 16 * 1024;
     private const string SettlementPending = "settlement_pending";
 
     /// <summary>
@@ -22,8 +25,11 @@ internal sealed partial record PaymentVerdict(bool IsPaid, bool IsRefused, strin
     /// </summary>
     public bool IsRefunded { get; init; }
 
-    /// <summary>The reason and the transaction that a failed receipt names, each after a comma, or an empty string.</summary>
-    public string Explanation { get; init; } = "";
+    /// <summary>The server's code for a payment that failed or is delayed, or null.</summary>
+    public string? Reason { get; init; }
+
+    /// <summary>The reason and the transaction that the server names, each after a comma, or an empty string.</summary>
+    public string Explanation => (Reason is null ? "" : $", reason {Reason}") + (Reference is null ? "" : $", transaction {Reference}");
 
     /// <summary>Determines the outcome from the <c>Payment-Receipt</c> (MPP) and <c>PAYMENT-RESPONSE</c> (x402) headers and the status code.</summary>
     public static PaymentVerdict FromResponse(BufferedHttpResponse response)
@@ -40,19 +46,36 @@ internal sealed partial record PaymentVerdict(bool IsPaid, bool IsRefused, strin
             return new PaymentVerdict(IsPaid: true, IsRefused: false, reference);
         }
 
-        var reportsNoCharge = settled is false;
-        var reason = GetString(x402, "errorReason");
+        return FromFailure(response, x402, reportsNoCharge: settled is false);
+    }
 
-        // x402 also answers 402 when it has submitted the transfer, and the chain confirms late.
-        var isRefused = reason != SettlementPending && (response.Status == 402 || (reportsNoCharge && !response.IsSuccess));
-        return new PaymentVerdict(IsPaid: false, isRefused, Reference: null)
+    private static PaymentVerdict FromFailure(BufferedHttpResponse response, JsonObject? x402, bool reportsNoCharge)
+    {
+        // x402 names a failed settlement in its receipt, and a failed verification in a new offer. MPP names both in a problem document.
+        var problem = ReadProblem(response);
+        var offer = response.Headers.GetValueOrDefault("payment-required") is { } required ? CanonicalJson.FromBase64(required) : null;
+        var detail = JsonObjectMembers.GetString(problem ?? [], "detail") ?? "";
+        var reason = AsCode(GetString(x402, "errorReason")) ?? AsCode(GetString(problem, "type")?[PaymentProblem.TypePrefix.Length..]);
+        var mentioned = TransactionHash().Match(detail);
+
+        // Both protocols also answer 402 when the transfer was submitted, and the chain confirms late. MPP then has only the facilitator's words.
+        var isSubmitted = reason == SettlementPending || mentioned.Success || detail.Contains(SettlementPending, StringComparison.Ordinal);
+        var isRefused = !isSubmitted && (response.Status == 402 || (reportsNoCharge && !response.IsSuccess));
+        return new PaymentVerdict(IsPaid: false, isRefused, mentioned.Success ? mentioned.Value : AsCode(GetString(x402, "transaction")))
         {
             IsRefunded = reportsNoCharge && reason == X402Settled.ToolFailed,
-            Explanation = Quote("reason", reason) + Quote("transaction", GetString(x402, "transaction")),
+            Reason = reason ?? AsCode(GetString(offer, "error")),
         };
 
         // Errors carry no mark of untrusted text, so only codes are quoted.
-        static string Quote(string name, string? code) => code is not null && Code().IsMatch(code) ? $", {name} {code}" : "";
+        static string? AsCode(string? text) => text is not null && Code().IsMatch(text) ? text : null;
+    }
+
+    private static JsonObject? ReadProblem(BufferedHttpResponse response)
+    {
+        var json = response.Body.Length <= MaxProblemBytes && response.DecodeText() is { } text ? UntrustedJson.Sanitize(text) : null;
+        var problem = json is null ? null : StrictJson.ParseNode(json) as JsonObject;
+        return GetString(problem, "type")?.StartsWith(PaymentProblem.TypePrefix, StringComparison.Ordinal) == true ? problem : null;
     }
 
     private static bool? GetBoolean(JsonObject? json, string name) => json?[name] is JsonValue value && value.TryGetValue<bool>(out var flag) ? flag : null;
@@ -60,6 +83,10 @@ internal sealed partial record PaymentVerdict(bool IsPaid, bool IsRefused, strin
     private static string? GetString(JsonObject? json, string name) =>
         JsonObjectMembers.GetString(json ?? [], name) is { Length: > 0 and <= MaxReferenceLength } text ? text : null;
 
-    [GeneratedRegex(@"^[a-zA-Z0-9_]{1,80}\z")]
+    // A failed simulation also prints hashes, such as the nonce.
+    [GeneratedRegex(@"(?<=transaction (?:with )?hash\W{1,3})0x[0-9a-fA-F]{64}\b")]
+    private static partial Regex TransactionHash();
+
+    [GeneratedRegex(@"^[a-zA-Z0-9_-]{1,80}\z")]
     private static partial Regex Code();
 }

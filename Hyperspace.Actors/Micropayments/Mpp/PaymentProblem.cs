@@ -12,7 +12,8 @@ internal sealed record PaymentProblem(string Kind, string Title, int Status, str
     /// <summary>The content type of a problem details response.</summary>
     public const string ContentType = "application/problem+json";
 
-    private const string TypePrefix = "https://paymentauth.org/problems/";
+    /// <summary>The start of the type of every problem that MPP defines.</summary>
+    public const string TypePrefix = "https://paymentauth.org/problems/";
 
     /// <summary>The x402 error code that clients compare, or null to send <see cref="Detail"/> as the x402 error.</summary>
     public string? X402Error { get; init; }

@@ -132,7 +132,8 @@ internal static class FetchMethods
             ApiResults.FormatEnum(response.Payment),
             response.Receipt is { } receipt ? ToApi(receipt) : null,
             response.IdempotencyKey,
-            ApiResults.ToMilliseconds(response.Duration)
+            ApiResults.ToMilliseconds(response.Duration),
+            response.Reason
         );
 
     private static Dto.FetchReceipt ToApi(FetchReceipt receipt) =>

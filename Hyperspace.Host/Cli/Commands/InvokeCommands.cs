@@ -223,7 +223,7 @@ internal static class InvokeCommands
             Print.Notices("The response was truncated.");
         }
 
-        Print.Notices($"{result.Status} in {result.DurationMs} ms{paid}");
+        Print.Notices($"{result.Status} in {result.DurationMs} ms{paid}{(result.Reason is null ? "" : $" ({result.Reason})")}");
     }
 
     private static void PrintSession(Session session)

@@ -59,13 +59,65 @@ public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFix
         Task<object> FetchAsync(string key) => FetchFromAsync(engine, server, key);
     }
 
-    [ThoroughFact]
+    [ThoroughTheory]
+    [InlineData("x402-server.mjs", "", 0x70, FetchPayment.Pending, 0)]
+    [InlineData("x402-server.mjs", "upfront", 0x71, FetchPayment.Paid, 1000)]
+    [InlineData("mppx-server.mjs", "mppx", 0x72, FetchPayment.Paid, 1000)]
     [Partner("x402 and mppx servers")]
-    public async Task Retry_pays_nothing_more_while_the_chain_confirms_late()
+    public async Task Buyer_reads_the_error_of_a_failed_handler_and_whether_it_paid(string script, string variant, byte seed, FetchPayment payment, ulong cost)
     {
         var chain = await anvil.ChainAsync(808080);
-        await using var server = await PayServerPartner.StartAsync("x402-server.mjs", chain, "impatient");
-        var payer = ChannelPair.Identity(0x60);
+        await using var server = await PayServerPartner.StartAsync(script, chain, variant);
+        var payer = ChannelPair.Identity(seed);
+        await chain.FundAsync(payer.Wallet.Address, Funds);
+        await using var engine = await StartBuyerAsync(payer, chain);
+
+        var failed = Assert.IsType<FetchResponse>(await FetchFromAsync(engine, server, "failing", "?fail"));
+        await FetchFromAsync(engine, server, "failing", "?fail");
+
+        Assert.Equal((400, "No such report.", payment), (failed.Status, failed.Body, failed.Payment));
+        Assert.Equal(Funds - cost, await chain.TokensOfAsync(payer.Wallet.Address));
+    }
+
+    [ThoroughTheory]
+    [InlineData("x402-server.mjs", "", "invalid_exact_evm_transaction_simulation_failed")]
+    [InlineData("mppx-server.mjs", "mppx facilitator", "verification-failed")]
+    [Partner("x402 and mppx servers")]
+    public async Task Buyer_without_funds_reads_the_reason_for_the_refusal(string script, string variant, string reason)
+    {
+        var chain = await anvil.ChainAsync(808080);
+        await using var server = await PayServerPartner.StartAsync(script, chain, variant);
+        await using var engine = await StartBuyerAsync(ChannelPair.Identity(0x7f), chain);
+
+        var refused = Assert.IsType<FetchResponse>(await FetchFromAsync(engine, server, "poor"));
+
+        Assert.Equal((402, FetchPayment.Refused, reason), (refused.Status, refused.Payment, refused.Reason));
+    }
+
+    [ThoroughFact]
+    [Partner("x402 and mppx servers")]
+    public async Task Route_that_wants_only_a_sign_in_gets_no_signature()
+    {
+        var chain = await anvil.ChainAsync(808080);
+        await using var server = await PayServerPartner.StartAsync("x402-server.mjs", chain, "");
+        await using var engine = await StartBuyerAsync(ChannelPair.Identity(0x7f), chain);
+
+        var refusal = Assert.IsType<Refusal>(await FetchFromAsync(engine, server, "sign-in", "/members"));
+
+        Assert.Matches("asks for a sign-in.*Nothing was signed", refusal.Message);
+    }
+
+    [ThoroughTheory]
+    [InlineData("x402-server.mjs", "impatient", 0x60, "reason settlement_pending, transaction 0x")]
+    [InlineData("x402-server.mjs", "upfront impatient", 0x61, "reason settlement_pending, transaction 0x")]
+    [InlineData("mppx-server.mjs", "mppx impatient", 0x62, "HTTP 500, reason internal-payment-error")]
+    [InlineData("mppx-server.mjs", "mppx facilitator impatient", 0x63, "HTTP 402, reason verification-failed, transaction 0x")]
+    [Partner("x402 and mppx servers")]
+    public async Task Retry_pays_nothing_more_while_the_chain_confirms_late(string script, string variant, byte seed, string reason)
+    {
+        var chain = await anvil.ChainAsync(808080);
+        await using var server = await PayServerPartner.StartAsync(script, chain, variant);
+        var payer = ChannelPair.Identity(seed);
         await chain.FundAsync(payer.Wallet.Address, Funds);
         await using var engine = await StartBuyerAsync(payer, chain);
 
@@ -74,7 +126,7 @@ public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFix
         {
             var pending = Assert.IsType<Refusal>(await FetchFromAsync(engine, server, "late"));
             Assert.Equal(ErrorCodes.PaymentPending, pending.Code);
-            Assert.Contains("reason settlement_pending, transaction 0x", pending.Message, StringComparison.Ordinal);
+            Assert.Contains(reason, pending.Message, StringComparison.Ordinal);
             Assert.Equal(ErrorCodes.PaymentPending, Assert.IsType<Refusal>(await FetchFromAsync(engine, server, "late")).Code);
         }
         finally
@@ -83,7 +135,8 @@ public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFix
         }
 
         await chain.MineAsync();
-        Assert.Equal(ErrorCodes.AlreadyServed, Assert.IsType<Refusal>(await FetchFromAsync(engine, server, "late")).Code);
+        var late = await FetchFromAsync(engine, server, "late");
+        Assert.True(late is Refusal { Code: ErrorCodes.AlreadyServed } or FetchResponse { Payment: FetchPayment.Paid }, $"{late}");
         Assert.Equal(Funds - 1000, await chain.TokensOfAsync(payer.Wallet.Address));
     }
 
@@ -135,12 +188,12 @@ public sealed class PayServersTests(AnvilFixture anvil) : IClassFixture<AnvilFix
         return engine;
     }
 
-    private static Task<object> FetchFromAsync(EngineFixture engine, PayServerPartner server, string key)
+    private static Task<object> FetchFromAsync(EngineFixture engine, PayServerPartner server, string key, string path = "")
     {
         var headers = new Dictionary<string, string>();
         var fetch = new FetchCommands.Fetch(
             new SessionId("ses"),
-            server.Url.ToString(),
+            new Uri(server.Url, path).ToString(),
             "GET",
             headers,
             null,

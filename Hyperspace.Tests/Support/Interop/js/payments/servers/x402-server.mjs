@@ -2,35 +2,30 @@
 import { createServer } from 'node:http'
 import express from 'express'
 import { paymentMiddleware, x402ResourceServer } from '@x402/express'
-import { x402Facilitator } from '@x402/core/facilitator'
-import { toFacilitatorEvmSigner } from '@x402/evm'
-import { ExactEvmScheme as FacilitatorScheme } from '@x402/evm/exact/facilitator'
+import { createSIWxResourceServerExtension, declareSIWxExtension, InMemorySIWxStorage } from '@x402/extensions/sign-in-with-x'
 import { ExactEvmScheme } from '@x402/evm/exact/server'
-import { account, terms, wallet } from './chain.mjs'
+import { terms } from './chain.mjs'
+import { facilitator, network } from './facilitator.mjs'
 import { listening } from './listening.mjs'
 
-const network = `eip155:${terms.chainId}`
-// With the last argument "impatient", the facilitator waits only a second for a block.
-const patience = process.argv.at(-1) === 'impatient' ? { timeout: 1000 } : {}
-const waitForTransactionReceipt = options => wallet.waitForTransactionReceipt({ ...options, ...patience })
-const signer = toFacilitatorEvmSigner({ ...wallet, waitForTransactionReceipt, address: account.address })
-const facilitator = new x402Facilitator().register(network, new FacilitatorScheme(signer))
 const resources = new x402ResourceServer({
   verify: (payload, requirements) => facilitator.verify(payload, requirements),
   settle: (payload, requirements) => facilitator.settle(payload, requirements),
   getSupported: async () => facilitator.getSupported(),
 }).register(network, new ExactEvmScheme())
+const paymentFlow = process.argv.at(-1).startsWith('upfront') ? { paymentFlow: 'upfront' } : {}
 const app = express()
 app.use(paymentMiddleware({
   'GET /paid': {
     accepts: {
-      scheme: 'exact', network, payTo: terms.recipient, maxTimeoutSeconds: 120,
+      scheme: 'exact', network, payTo: terms.recipient, maxTimeoutSeconds: 120, extra: paymentFlow,
       price: { amount: '1000', asset: terms.token, extra: { name: terms.name, version: terms.version } },
     },
     description: 'forty-two',
   },
-}, resources))
-app.get('/paid', (req, res) => res.send('42'))
+  'GET /members': { accepts: [], extensions: declareSIWxExtension({ network }) },
+}, resources.registerExtension(createSIWxResourceServerExtension({ origin: 'http://127.0.0.1', storage: new InMemorySIWxStorage() }))))
+app.get('/paid', (req, res) => 'fail' in req.query ? res.status(400).send('No such report.') : res.send('42'))
 const server = createServer(app)
 listening(server)
 server.listen(0, '127.0.0.1')
