@@ -170,23 +170,33 @@ public partial class ArchitectureTests
     [Fact]
     public void Only_the_exchange_publishes_records_or_subscribes_to_them()
     {
-        using var module = ModuleDefinition.ReadModule(typeof(PeerOptions).Assembly.Location);
-        using var learning = ModuleDefinition.ReadModule(typeof(LearningModule).Assembly.Location);
-        var folders =
-            from type in module.GetTypes().Concat(learning.GetTypes())
-            from method in type.Methods
-            where method.HasBody
-            from called in method.Body.Instructions.Select(instruction => instruction.Operand).OfType<MethodReference>()
-            where
-                (called.DeclaringType.Name, called.Name) is ("IIndex" or "IndexService", "Publish" or "Observe") or ("IPubSub", "PublishAsync" or "Subscribe")
-                || called.DeclaringType.DeclaringType?.Name == nameof(Contracts.Transport.GossipCommands)
-            select string.Join('/', type.FullName.Split('/')[0].Split('.')[2..^1]);
+        var callers = FindCallers(called =>
+            (called.DeclaringType.Name, called.Name) is ("IIndex", "Publish" or "Observe") or ("IGossip", _)
+            || called.DeclaringType.DeclaringType?.Name == nameof(Contracts.Transport.GossipCommands)
+        );
 
-        // Sharing logs the calls, and Transport serves users' own topics. Task offers are requests for bids, which nobody stores.
+        // Sharing logs the calls, and Transport serves them. Task offers are requests for bids, which nobody stores.
         Assert.Equal(
             ["Guard/Sharing", "Network/Records", "Network/Transport", "Recursive/Routing", "Recursive/Workers"],
-            folders.Distinct().Order(StringComparer.Ordinal)
+            callers.Select(type => string.Join('/', type.Split('.')[2..^1])).Distinct().Order(StringComparer.Ordinal)
         );
+    }
+
+    [Fact]
+    public void Only_the_transport_actors_publish_subscribe_and_query_the_DHT()
+    {
+        var callers = FindCallers(called =>
+            (called.DeclaringType.Name, called.Name)
+                is
+                    ("IPubSub" or "GossipSubService", "PublishAsync" or "Subscribe")
+                    or
+                    ("IndexService", "Publish" or "GetAsync" or "SearchAsync" or "FindPeersAsync" or "MaintainAsync")
+                    or
+                    ("IContentRouting", not "get_RoutingTableSize")
+        );
+
+        // The gossip actor's service is decorated for the list of shared data.
+        Assert.Equal(["DhtActor", "GossipActor", "RecordingPubSub"], callers.Select(type => type.Split('.')[^1]).Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -353,4 +363,17 @@ public partial class ArchitectureTests
             [var product, var parent, var child] => Repository.PathOf($"{product}.{parent}/{child}"),
             _ => Repository.PathOf(project),
         };
+
+    /// <summary>Returns the full names of the outermost types of Hyperspace.Actors that call a method.</summary>
+    private static List<string> FindCallers(Func<MethodReference, bool> isTarget)
+    {
+        using var module = ModuleDefinition.ReadModule(typeof(PeerOptions).Assembly.Location);
+        using var learning = ModuleDefinition.ReadModule(typeof(LearningModule).Assembly.Location);
+        var callers =
+            from type in module.GetTypes().Concat(learning.GetTypes())
+            from method in type.Methods
+            where method.HasBody && method.Body.Instructions.Select(instruction => instruction.Operand).OfType<MethodReference>().Any(isTarget)
+            select type.FullName.Split('/')[0];
+        return [.. callers.Distinct()];
+    }
 }

@@ -1,23 +1,20 @@
 using System.Collections.Frozen;
-using System.Collections.Immutable;
 using Google.Protobuf;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Network.Indexing;
 
-/// <summary>Connects the index's state machines to RPC and timers. This type is thread-safe.</summary>
-internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchObserver
+/// <summary>Connects the index's state machines to RPC and timers. Only the transport's DHT actor calls it. This type is thread-safe.</summary>
+internal sealed class IndexService : ISwitchObserver
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
-    private readonly FrozenDictionary<string, IndexKind> _kinds;
     private readonly DhtIndexRouting _routing;
     private readonly IndexNode _node;
     private readonly Publications _publications;
@@ -25,23 +22,20 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
     private readonly IndexClient _client;
     private readonly ISwitch _network;
     private readonly TimeProvider _time;
-    private readonly ILogger _logger;
     private readonly KeyedRateLimiter<object> _requests = new(IndexLimits.RequestsPerMinute, IndexLimits.MaxTrackedCallers);
     private readonly CallerAllowances _allowances = new();
     private readonly WakeSignal _recordsDue = new();
     private readonly WakeSignal _termListsDue = new();
     private readonly WakeSignal _syncDue = new();
-    private ImmutableList<Subscription> _subscriptions = [];
 
     public IndexService(IEnumerable<IndexKind> kinds, DhtIndexRouting routing, IRpc rpc, ISwitch network, TimeProvider time, ILogger<IndexService> logger)
     {
         _routing = routing;
         _network = network;
         _time = time;
-        _logger = logger;
-        _kinds = kinds.ToFrozenDictionary(kind => kind.EnvelopeType, StringComparer.Ordinal);
-        _node = new IndexNode(routing, IndexNode.CreateVerifier(_kinds), (ulong)Random.Shared.NextInt64(1, long.MaxValue));
-        _node.Stored += entry => _subscriptions.FindAll(s => s.Type == entry.Envelope.Type).ForEach(s => s.Handler(entry.Envelope));
+        var byType = kinds.ToFrozenDictionary(kind => kind.EnvelopeType, StringComparer.Ordinal);
+        _node = new IndexNode(routing, IndexNode.CreateVerifier(byType), (ulong)Random.Shared.NextInt64(1, long.MaxValue));
+        _node.Stored += entry => Stored?.Invoke(entry.Envelope);
         _publications = new Publications(_node);
         _sync = new ShardSync(_node);
         _client = new IndexClient(rpc, network, routing.Forget, time, logger);
@@ -51,10 +45,11 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
         }
     }
 
-    public void Publish(SignedEnvelope record)
+    /// <summary>Raised for each record that this peer stores for another peer.</summary>
+    public event Action<SignedEnvelope>? Stored;
+
+    public void Publish(IndexEntry entry)
     {
-        var entry = (_kinds.TryGetValue(record.Type, out var kind) ? IndexEntry.Create(record, kind, _time.GetUtcNow()) : null)
-            ?? throw new ArgumentException($"The index does not accept this {record.Type} record: it is invalid, expired or not public.", nameof(record));
         if (_routing.IsEnabled && Locked(Add))
         {
             var signal = entry.IsTermList ? _termListsDue : _recordsDue;
@@ -97,13 +92,6 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
         return [.. find.Lookup.GetResponders(key).Take(count)];
     }
 
-    public IDisposable Observe(string envelopeType, Action<SignedEnvelope> handler)
-    {
-        var subscription = new Subscription(this, envelopeType, handler);
-        ImmutableInterlocked.Update(ref _subscriptions, list => list.Add(subscription));
-        return subscription;
-    }
-
     void ISwitchObserver.PeerIdentified(PeerRecord peer) => WakeAll();
 
     void ISwitchObserver.PeerUpdated(PeerRecord peer) => WakeAll();
@@ -112,18 +100,19 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
 
     void ISwitchObserver.PeerDisconnected(PeerId peer) { }
 
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    /// <summary>Writes due records and copies this peer's shard until the token is canceled. A step that fails is reported and retried.</summary>
+    public async Task MaintainAsync(Action<Exception> onFailure, CancellationToken stoppingToken)
     {
         using var observation = _network.Observe(this);
         await Task.WhenAll(
-                RunLoopAsync(_recordsDue, () => WriteNextAsync(termLists: false, stoppingToken), stoppingToken),
-                RunLoopAsync(_termListsDue, () => WriteNextAsync(termLists: true, stoppingToken), stoppingToken),
-                RunLoopAsync(_syncDue, () => SyncNextAsync(stoppingToken), stoppingToken)
+                RunLoopAsync(_recordsDue, () => WriteNextAsync(termLists: false, stoppingToken), onFailure, stoppingToken),
+                RunLoopAsync(_termListsDue, () => WriteNextAsync(termLists: true, stoppingToken), onFailure, stoppingToken),
+                RunLoopAsync(_syncDue, () => SyncNextAsync(stoppingToken), onFailure, stoppingToken)
             )
             .ConfigureAwait(false);
     }
 
-    private async Task RunLoopAsync(WakeSignal wake, Func<Task<bool>> runNext, CancellationToken stopping)
+    private async Task RunLoopAsync(WakeSignal wake, Func<Task<bool>> runNext, Action<Exception> onFailure, CancellationToken stopping)
     {
         while (!stopping.IsCancellationRequested)
         {
@@ -136,7 +125,7 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
             }
             catch (Exception e) when (!stopping.IsCancellationRequested)
             {
-                LogFailure(_logger, e);
+                onFailure(e);
             }
 
             var delay = Locked(now => _publications.GetNextDue(now) - now is { } due && due < PollInterval ? due : PollInterval);
@@ -235,17 +224,5 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
         _recordsDue.Set();
         _termListsDue.Set();
         _syncDue.Set();
-    }
-
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Index maintenance failed and will be retried.")]
-    private static partial void LogFailure(ILogger logger, Exception exception);
-
-    private sealed class Subscription(IndexService owner, string type, Action<SignedEnvelope> handler) : IDisposable
-    {
-        public string Type => type;
-
-        public Action<SignedEnvelope> Handler => handler;
-
-        public void Dispose() => ImmutableInterlocked.Update(ref owner._subscriptions, list => list.Remove(this));
     }
 }

@@ -5,8 +5,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Network.Records;
 
 /// <summary>
-/// Runs the background work of the <see cref="PublicExchange"/>, and reports failures of the views and of the index. Records bypass the mailbox, which is
-/// unbounded: strangers control how many arrive.
+/// Runs the background work of the <see cref="PublicExchange"/>, and reports failures of the views and of the index. Records arrive in bounded queues,
+/// and not in this mailbox, because strangers control their number.
 /// </summary>
 internal sealed class ExchangeActor : HandlerActor
 {

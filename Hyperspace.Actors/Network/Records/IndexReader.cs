@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Network.Indexing;
 using Hyperspace.Actors.Network.Replication;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Circles;
 

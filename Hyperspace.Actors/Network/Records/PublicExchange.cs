@@ -160,7 +160,7 @@ internal sealed class PublicExchange : IDisposable
                     return Task.CompletedTask;
                 }
 
-                return _network.PubSub.PublishAsync(topic, record.Bytes, _stopping.Token);
+                return _network.Gossip.PublishAsync(topic, record.Bytes, _stopping.Token);
             });
         }
     }
@@ -222,13 +222,6 @@ internal sealed class PublicExchange : IDisposable
             return Topics is not null && Topics.Contains(subject);
         }
     }
-}
-
-/// <summary>Runs an action when it is disposed.</summary>
-internal sealed class Releaser(Action release) : IDisposable
-{
-    /// <inheritdoc/>
-    public void Dispose() => release();
 }
 
 /// <summary>Connects the exchange to a peer's services and actors.</summary>

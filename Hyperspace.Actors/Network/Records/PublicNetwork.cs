@@ -4,7 +4,6 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.PubSub;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Network.Records;
@@ -12,7 +11,7 @@ namespace Hyperspace.Actors.Network.Records;
 /// <summary>The services through which public records travel.</summary>
 internal sealed record PublicNetwork(
     IIndex Index,
-    IPubSub PubSub,
+    IGossip Gossip,
     ISwitch Switch,
     IPeerDirectory Directory,
     ITrafficBudget Traffic,

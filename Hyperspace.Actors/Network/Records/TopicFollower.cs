@@ -1,8 +1,8 @@
 using Hyperspace.Actors.Network.Replication;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Network.Records;
 
@@ -41,7 +41,7 @@ internal sealed class TopicFollower(RecordKind kind, PublicNetwork network, Acti
             // Half of the topic's budget must have refilled, so that the peer does not join and leave for every message.
             if (!isExhausted && HasBudget(topic, needsHalf: true))
             {
-                topic.Subscription ??= network.PubSub.Subscribe(_rules.GetTopic(subject), message => OnMessage(topic, message));
+                topic.Subscription ??= network.Gossip.Subscribe(_rules.GetTopic(subject), message => OnMessage(topic, message));
             }
         }
     }
@@ -83,7 +83,7 @@ internal sealed class TopicFollower(RecordKind kind, PublicNetwork network, Acti
     private bool HasBudget(Topic topic, bool needsHalf) =>
         !stopping.IsCancellationRequested && topic.Budget.Allows(needsHalf, network.Now) && _budget.Allows(isRepeat: false, network.Now);
 
-    private void OnMessage(Topic topic, PubSubMessage message)
+    private void OnMessage(Topic topic, GossipReceived message)
     {
         var isExhausted = network.Traffic.IsExhausted;
         lock (_gate)
@@ -95,7 +95,7 @@ internal sealed class TopicFollower(RecordKind kind, PublicNetwork network, Acti
                 topic.Leave();
             }
 
-            if (message.ValidatorData is SignedEnvelope record && _authors.TryTake($"{record.Author} {message.Topic}", network.Now))
+            if (message.Record is SignedEnvelope record && _authors.TryTake($"{record.Author} {message.Topic}", network.Now))
             {
                 deliver(record);
             }

@@ -6,29 +6,26 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
-using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>
-/// Lets other actors publish and subscribe to gossip topics. Subscriptions survive a restart of this actor. Delivery is best effort. While a
+/// Publishes and subscribes to gossip topics for all other actors. Subscriptions survive a restart of this actor. Delivery is best effort. While a
 /// subscriber's mailbox holds at least <see cref="TransportLimits.MaxQueuedMessages"/> messages, new messages for that subscriber are dropped and counted.
 /// </summary>
-internal sealed partial class GossipActor : HandlerActor
+internal sealed class GossipActor : TransportActor
 {
     private const int MaxTopicLength = 256;
     private static readonly TimeSpan DropReportInterval = TimeSpan.FromSeconds(10);
 
     private readonly IPubSub _pubSub;
     private readonly Dictionary<string, Subscription> _topics;
-    private readonly ILogger _logger;
     private readonly LogRateLimiter _dropReports = new(Context.System.GetClock(), burst: 1, DropReportInterval);
 
-    private GossipActor(IPubSub pubSub, Dictionary<string, Subscription> topics, ILoggerFactory loggers)
+    private GossipActor(IPubSub pubSub, Dictionary<string, Subscription> topics)
     {
         _pubSub = pubSub;
         _topics = topics;
-        _logger = loggers.CreateLogger<GossipActor>();
         Receive<GossipCommands.Publish>(m => IfValid(m.Topic, () => Publish(m)));
         Receive<GossipCommands.Subscribe>(m => IfValid(m.Topic, () => Subscribe(m)));
         Receive<GossipCommands.Unsubscribe>(m => Leave(m.Topic, Sender));
@@ -41,14 +38,11 @@ internal sealed partial class GossipActor : HandlerActor
         });
     }
 
-    public static Props CreateProps(IPubSub pubSub, ILoggerFactory loggers)
+    public static Props CreateProps(IPubSub pubSub)
     {
         var topics = new Dictionary<string, Subscription>(StringComparer.Ordinal);
-        return ActorProps.Create(() => new GossipActor(pubSub, topics, loggers));
+        return ActorProps.Create(() => new GossipActor(pubSub, topics));
     }
-
-    // The base method calls PostStop, which would end the subscriptions.
-    protected override void PreRestart(Exception reason, object message) { }
 
     protected override void PostStop()
     {
@@ -131,9 +125,9 @@ internal sealed partial class GossipActor : HandlerActor
             {
                 subscriber.Tell(subscriber is ActorRefWithCell ? received : received with { Record = null }, self);
             }
-            else if (_dropReports.TryTake(out var suppressed))
+            else if (_dropReports.TryTake(out _))
             {
-                LogDropped(suppressed);
+                self.Tell(new Trouble("Gossip messages were dropped, because a local subscriber is too slow."), self);
             }
         }
     }
@@ -156,9 +150,6 @@ internal sealed partial class GossipActor : HandlerActor
             Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"Invalid topic: expected 1 to {MaxTopicLength} characters."));
         }
     }
-
-    [LoggerMessage(EventId = 2103, Level = LogLevel.Warning, Message = "Dropped a gossip message because a local subscriber is too slow{Suppressed}.")]
-    private partial void LogDropped(string suppressed);
 
     private sealed class Subscription
     {

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
@@ -70,8 +71,10 @@ public static class TransportExtensions
             isEnabled: !ServesOnlyMembers(s)
         ));
         services.AddSingleton<IndexService>();
-        services.AddSingleton<IIndex>(s => s.GetRequiredService<IndexService>());
-        services.AddHostedService(s => s.GetRequiredService<IndexService>());
+        services.AddSingleton<DhtClient>();
+        services.AddSingleton<IIndex>(s => s.GetRequiredService<DhtClient>());
+        services.AddSingleton<GossipClient>();
+        services.AddSingleton<IGossip>(s => s.GetRequiredService<GossipClient>());
         services.AddHostedService<NetworkRoleService>();
         services.AddSingleton<IdentityProbe>();
         services.AddHostedService(s => s.GetRequiredService<IdentityProbe>());
@@ -81,22 +84,29 @@ public static class TransportExtensions
         return services;
     }
 
-    /// <summary>Registers <see cref="ActorKeys.Gossip"/>. Call this method before registering any actors that use it.</summary>
+    /// <summary>Starts the gossip actor and the DHT actor. Call this method before registering any actors that use the network.</summary>
     public static AkkaConfigurationBuilder WithTransport(this AkkaConfigurationBuilder builder) =>
-        builder.WithActors(
-            (system, registry, resolver) =>
-            {
-                var loggers = resolver.GetService<ILoggerFactory>();
-                var network = resolver.GetService<ISwitch>();
-                var pubSub = resolver.GetService<IPubSub>();
-                PeerTelemetry.Peers.Add(system, () => network.ConnectedPeers.Count + network.LimitedPeers.Count);
-                registry.Register<ActorKeys.Gossip>(system.StartChild(Component.Transport, GossipActor.CreateProps(pubSub, loggers), "gossip"));
-                if (PeerCluster.For(system) is { } cluster)
+        builder
+            .AddHocon(TransportMailbox.Hocon, HoconAddMode.Append)
+            .WithActors(
+                (system, registry, resolver) =>
                 {
-                    GatewayRpcProxy.Serve(cluster, resolver.GetService<IRpc>());
+                    var index = resolver.GetService<IndexService>();
+                    index.Stored += resolver.GetService<DhtClient>().OnStored;
+                    var network = resolver.GetService<ISwitch>();
+                    var pubSub = resolver.GetService<IPubSub>();
+                    PeerTelemetry.Peers.Add(system, () => network.ConnectedPeers.Count + network.LimitedPeers.Count);
+                    registry.Register<ActorKeys.Gossip>(
+                        system.StartChild(Component.Transport, GossipActor.CreateProps(pubSub).WithMailbox(TransportMailbox.Id), "gossip")
+                    );
+                    registry.Register<DhtActor>(system.StartChild(Component.Transport, DhtActor.CreateProps(index).WithMailbox(TransportMailbox.Id), "dht"));
+                    resolver.GetService<GossipClient>().Start(system, registry);
+                    if (PeerCluster.For(system) is { } cluster)
+                    {
+                        GatewayRpcProxy.Serve(cluster, resolver.GetService<IRpc>());
+                    }
                 }
-            }
-        );
+            );
 
     /// <summary>
     /// Joins the network and keeps this peer connected, through the bootstrap peers, the saved peers and the public DHT. Call this method last, so that

@@ -3,8 +3,11 @@ namespace Hyperspace.Actors.Network.Transport;
 /// <summary>The concurrency and queue limits for network requests from actors.</summary>
 internal static class TransportLimits
 {
-    /// <summary>The maximum number of gossip messages queued for one subscriber. Further messages are dropped, because gossip is best effort.</summary>
+    /// <summary>The maximum number of messages queued for the gossip actor, the DHT actor or one subscriber. More are refused or dropped.</summary>
     public const int MaxQueuedMessages = 8192;
+
+    /// <summary>The maximum number of concurrent queries of the index. A further query returns nothing, and is not cached.</summary>
+    public const int MaxDhtQueries = 1024;
 
     /// <summary>The default of <c>--max-traffic</c> for a peer that joins the public network and is not publicly reachable, in bytes per day.</summary>
     public const long ClientTraffic = 50_000_000;

@@ -31,7 +31,7 @@ internal static class ExchangeFixture
         var create = services.AddRecords().Last(service => service.ServiceType == typeof(RecordExchange)).ImplementationFactory!;
         return services
             .AddSingleton(s => Follow((RecordExchange)create(s), s.GetRequiredService<IPeerDirectory>(), s.GetRequiredService<PeerIdentity>().PeerId))
-            .AddSingleton<IPubSub>(gossip)
+            .AddSingleton<IGossip>(gossip)
             .AddPublicExchange(gossip.Kinds);
     }
 
@@ -69,9 +69,9 @@ internal static class ExchangeFixture
 }
 
 /// <summary>Gossip without a network. It lists the peer's calls as <see cref="GossipCommands"/>, and validates the messages that a test delivers.</summary>
-internal sealed class FakePubSub(TimeProvider time, params IReadOnlyList<RecordKind> kinds) : IPubSub
+internal sealed class FakePubSub(TimeProvider time, params IReadOnlyList<RecordKind> kinds) : IGossip
 {
-    private readonly ConcurrentDictionary<string, Action<PubSubMessage>> _handlers = new();
+    private readonly ConcurrentDictionary<string, Action<GossipReceived>> _handlers = new();
     private readonly Channel<object> _calls = Channel.CreateUnbounded<object>();
 
     public TimeProvider Time => time;
@@ -82,8 +82,6 @@ internal sealed class FakePubSub(TimeProvider time, params IReadOnlyList<RecordK
 
     public IReadOnlyCollection<string> Topics => [.. _handlers.Keys.Order(StringComparer.Ordinal)];
 
-    public PubSubCounters Counters => throw new NotSupportedException();
-
     /// <summary>Waits for the next call of a type, and skips the others.</summary>
     public Task<T> NextAsync<T>() => _calls.Reader.ReadAllAsync().OfType<T>().FirstAsync().AsTask().WaitAsync(HangGuard.Timeout);
 
@@ -92,11 +90,11 @@ internal sealed class FakePubSub(TimeProvider time, params IReadOnlyList<RecordK
         var message = new PubSubMessage(topic, null!, null!, 1, data, default);
         if (kinds.Any(kind => kind.Validate(message, time.GetUtcNow()) == Validation.Accept))
         {
-            _handlers.GetValueOrDefault(topic)?.Invoke(message);
+            _handlers.GetValueOrDefault(topic)?.Invoke(new(topic, "", data.ToArray()) { Record = message.ValidatorData });
         }
     }
 
-    public IDisposable Subscribe(string topic, Action<PubSubMessage> handler)
+    public IDisposable Subscribe(string topic, Action<GossipReceived> handler)
     {
         _handlers[topic] = handler;
         _calls.Writer.TryWrite(new GossipCommands.Subscribe(topic));
@@ -107,21 +105,11 @@ internal sealed class FakePubSub(TimeProvider time, params IReadOnlyList<RecordK
         });
     }
 
-    public Task<ReadOnlyMemory<byte>> PublishAsync(string topic, ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
+    public Task PublishAsync(string topic, ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
     {
         var call = new GossipCommands.Publish(topic, data.ToArray());
         Published.Enqueue(call);
         _calls.Writer.TryWrite(call);
-        return Task.FromResult(ReadOnlyMemory<byte>.Empty);
+        return Task.CompletedTask;
     }
-
-    public void RegisterValidator(string topicPrefix, TopicValidator validator) => throw new NotSupportedException();
-
-    public void RegisterValidator(string topicPrefix, AsyncTopicValidator validator) => throw new NotSupportedException();
-
-    public IReadOnlyCollection<PeerId> GetSubscribers(string topic) => throw new NotSupportedException();
-
-    public IReadOnlyDictionary<string, int> GetRemoteTopics(string prefix) => throw new NotSupportedException();
-
-    public IReadOnlyCollection<PeerId> GetMesh(string topic) => throw new NotSupportedException();
 }

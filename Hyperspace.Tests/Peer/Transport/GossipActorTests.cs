@@ -4,7 +4,6 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Tests.Libp2p.Switch;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Transport;
 
@@ -15,7 +14,7 @@ public class GossipActorTests : LongTimeoutTestKit
     {
         await using var peer = await TestSwitch.StartAsync();
         await using var pubSub = new GossipSubService(peer.Switch, peer.Keys, new GossipSubOptions());
-        var gossip = Sys.ActorOf(GossipActor.CreateProps(pubSub, NullLoggerFactory.Instance), "gossip");
+        var gossip = Sys.ActorOf(GossipActor.CreateProps(pubSub), "gossip");
         gossip.Tell(new GossipCommands.Subscribe("kept"));
         await ExpectMsgAsync<GossipSubscribed>(m => Assert.Equal("kept", m.Topic));
         gossip.Tell(new GossipCommands.Subscribe("left"));
@@ -35,7 +34,7 @@ public class GossipActorTests : LongTimeoutTestKit
     {
         await using var peer = await TestSwitch.StartAsync();
         await using var pubSub = new GossipSubService(peer.Switch, peer.Keys, new GossipSubOptions());
-        var gossip = Sys.ActorOf(GossipActor.CreateProps(pubSub, NullLoggerFactory.Instance), "gossip");
+        var gossip = Sys.ActorOf(GossipActor.CreateProps(pubSub), "gossip");
         var subscriber = CreateTestProbe();
         gossip.Tell(new GossipCommands.Subscribe("topic"), subscriber);
         await subscriber.ExpectMsgAsync<GossipSubscribed>();
@@ -50,7 +49,7 @@ public class GossipActorTests : LongTimeoutTestKit
     {
         await using var peer = await TestSwitch.StartAsync();
         await using var pubSub = new GossipSubService(peer.Switch, peer.Keys, new GossipSubOptions());
-        var gossip = Sys.ActorOf(GossipActor.CreateProps(pubSub, NullLoggerFactory.Instance));
+        var gossip = Sys.ActorOf(GossipActor.CreateProps(pubSub));
         gossip.Tell(new GossipCommands.Subscribe(new string('t', length)));
         await ExpectMsgAsync<Refusal>(m => Assert.Equal(ErrorCodes.InvalidParams, m.Code));
     }

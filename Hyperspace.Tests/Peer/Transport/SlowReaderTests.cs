@@ -121,7 +121,7 @@ public class SlowReaderTests : LongTimeoutTestKit
         await using var remote = await TestSwitch.StartAsync();
         await using var pubSub = new GossipSubService(local.Switch, local.Keys, new GossipSubOptions());
         await using var speaking = new GossipSubService(remote.Switch, remote.Keys, new GossipSubOptions());
-        var gossip = Sys.ActorOf(GossipActor.CreateProps(pubSub, NullLoggerFactory.Instance), "gossip");
+        var gossip = Sys.ActorOf(GossipActor.CreateProps(pubSub), "gossip");
         using var wake = new ManualResetEventSlim();
         var (blocked, reading) = (new Counter(), new Counter());
         var sleeper = Sys.ActorOf(Props.Create(() => new Subscriber(gossip, blocked, wake)).WithDispatcher("akka.actor.default-blocking-io-dispatcher"));

@@ -27,7 +27,7 @@ public class TransportFaultIsolationTests : LongTimeoutTestKit
         await using var rpcThere = new RpcService(remote.Switch);
         var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         rpcThere.Handle("slow", (_, stop) => RespondAfterAsync(release.Task, stop));
-        var gossip = Sys.ActorOf(GossipActor.CreateProps(pubSub, NullLoggerFactory.Instance), "gossip");
+        var gossip = Sys.ActorOf(GossipActor.CreateProps(pubSub), "gossip");
         gossip.Tell(new GossipCommands.Subscribe("topic"));
         await ExpectMsgAsync<GossipSubscribed>(Timeout);
         await local.Switch.DialAsync(remote.Address);
