@@ -154,7 +154,12 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         foreach (var (name, tool) in _state.Tools)
         {
             var hasNoRefunds = !_seller.Peer.Options.RefundsFailedCalls && !tool.Definition.Price.IsZero;
-            var definition = tool.Definition with { IsUnavailable = _seller.Backends.IsDown(tool), HasNoRefunds = hasNoRefunds, Lessons = _state.JoinApprovedLessons(name) };
+            var definition = tool.Definition with
+            {
+                IsUnavailable = _seller.Backends.IsDown(tool),
+                HasNoRefunds = hasNoRefunds,
+                Lessons = _state.JoinApprovedLessons(name),
+            };
             tools = tools.SetItem(name, tool with { Definition = definition });
         }
 
@@ -178,13 +183,6 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         else if (_seller.Backends.Describe(tool) is { IsUnavailable: true } failing)
         {
             Log.Warning("Tool {0} is unavailable until its backend recovers. {1}", change.Tool, failing.Error);
-        }
-        else
-        {
-            // Another process saw the outage, which may affect only its machine.
-            _seller
-                .Backends.RecordFailureAsync(tool, caller: null, "A cluster member could not reach the backend.", calls: ToolLimits.FailuresBeforeOutage)
-                .LogFailure(Log, "probe a tool's backend");
         }
 
         _projections.OnChanged(GetOffered());

@@ -9,8 +9,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Quotas;
 
 /// <summary>
-/// One process's access to the refund allowances that <see cref="QuotaActor"/> stores. The process reads an allowance once and again with each refund, so
-/// successful calls need no write. While the store does not respond, the process's copy keeps counting. This type is thread-safe.
+/// One process's access to the refund allowances that <see cref="QuotaActor"/> stores. The process reads an allowance once, and again after a refund in any
+/// process, so successful calls need no write. While the store does not respond, the process's copy keeps counting. This type is thread-safe.
 /// </summary>
 internal sealed class RefundAllowances(IReadOnlyActorRegistry registry, TimeProvider time)
 {
@@ -19,6 +19,9 @@ internal sealed class RefundAllowances(IReadOnlyActorRegistry registry, TimeProv
     private static readonly Refusal TimedOut = new(ErrorCodes.Timeout, "The refund allowance could not be checked in time. Try again.");
     private readonly Lock _gate = new();
     private readonly OrderedDictionary<string, Copy> _copies = [];
+
+    /// <summary>The counts of the cluster's refunds, or null without a cluster.</summary>
+    public SharedSales? Cluster { get; set; }
 
     /// <summary>Returns the key of the allowance for a payer's failed calls to a tool.</summary>
     public static string GetKey(PayerId payer, string tool) => $"{payer.Value} {tool}";
@@ -30,7 +33,7 @@ internal sealed class RefundAllowances(IReadOnlyActorRegistry registry, TimeProv
     public async ValueTask<bool> CoversAsync(string key, ulong micro, double weight)
     {
         var copy = GetCopy(key);
-        if (!copy.IsLoaded)
+        if (copy.RefundsAtLoad != (Cluster?.CountRefunds(key) ?? 0))
         {
             await SyncAsync(copy, weight: 0).ConfigureAwait(false);
         }
@@ -89,10 +92,16 @@ internal sealed class RefundAllowances(IReadOnlyActorRegistry registry, TimeProv
 
     private async Task SyncAsync(Copy copy, double weight)
     {
+        var refunds = Cluster?.CountRefunds(copy.Allowance.Key) ?? 0;
         var stored = (await AskAsync(new(copy.Allowance.Key, weight), SyncTimeout).ConfigureAwait(false)).Value;
+        if (weight > 0)
+        {
+            Cluster?.AddRefund(copy.Allowance.Key);
+        }
+
         lock (_gate)
         {
-            copy.IsLoaded |= stored is not null;
+            copy.RefundsAtLoad = stored is null ? copy.RefundsAtLoad : refunds;
             if (stored?.FullAt > copy.Allowance.FullAt)
             {
                 copy.Allowance = copy.Allowance with { FullAt = stored.FullAt };
@@ -127,7 +136,8 @@ internal sealed class RefundAllowances(IReadOnlyActorRegistry registry, TimeProv
     {
         public required RefundAllowance Allowance { get; set; }
 
-        public bool IsLoaded { get; set; }
+        /// <summary>The cluster's count of refunds when the allowance was last read, or -1 before that.</summary>
+        public long RefundsAtLoad { get; set; } = -1;
 
         public ulong EarnedMicro { get; set; }
     }

@@ -5,7 +5,11 @@ namespace Hyperspace.Actors.Network.Access;
 /// <param name="Own">The caller's slots.</param>
 /// <param name="Strangers">The slots of all strangers, or null if the caller is trusted.</param>
 /// <param name="IsShared">Whether another caller holds a slot or waits for one.</param>
-internal readonly record struct SlotUsage(int Total, int Own, int? Strangers, bool IsShared);
+internal readonly record struct SlotUsage(int Total, int Own, int? Strangers, bool IsShared)
+{
+    /// <summary>The caller's ID.</summary>
+    public string Caller { get; init; } = "";
+}
 
 /// <summary>
 /// Shares slots between callers. A free slot goes to trusted callers first, then to the caller with the fewest slots, then round-robin. Each caller's requests
@@ -75,12 +79,35 @@ internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int? maxQueued = 
         return granted;
     }
 
+    /// <summary>Returns each caller that holds slots.</summary>
+    public List<(string Caller, bool IsStranger, int Slots)> ListHolders()
+    {
+        lock (_gate)
+        {
+            return [.. _callers.Values.Where(caller => caller.Slots > 0).Select(caller => (caller.Id, caller.IsStranger, caller.Slots))];
+        }
+    }
+
+    /// <summary>Starts the waiting requests that may start now. Call it when a slot has become free outside this queue.</summary>
+    public void StartWaiting()
+    {
+        lock (_gate)
+        {
+            while (_queued > 0 && FindNext() is { } next)
+            {
+                next.Waiting[0].SetResult(Start(next));
+                next.Waiting.RemoveAt(0);
+                _queued--;
+            }
+        }
+    }
+
     private Caller GetCaller(string id, bool isStranger) => _callers.GetValueOrDefault(id) ?? new Caller(id, isStranger) { Turn = ++_turn };
 
     private bool CanStart(Caller caller)
     {
         var otherCallers = _callers.ContainsKey(caller.Id) ? _callers.Count - 1 : _callers.Count;
-        return hasSlot(new SlotUsage(_total, caller.Slots, caller.IsStranger ? _strangers : null, IsShared: otherCallers > 0));
+        return hasSlot(new SlotUsage(_total, caller.Slots, caller.IsStranger ? _strangers : null, IsShared: otherCallers > 0) { Caller = caller.Id });
     }
 
     private Slot Start(Caller caller)
@@ -132,12 +159,7 @@ internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int? maxQueued = 
             _callers.Remove(leaving.Id);
         }
 
-        while (_queued > 0 && FindNext() is { } next)
-        {
-            next.Waiting[0].SetResult(Start(next));
-            next.Waiting.RemoveAt(0);
-            _queued--;
-        }
+        StartWaiting();
     }
 
     private Caller? FindNext() =>

@@ -41,7 +41,7 @@ internal static class ClusterExtensions
         );
         builder
             .AddSetup(cluster)
-            .AddHocon(GetSettings(cluster), HoconAddMode.Prepend)
+            .AddHocon(GetSettings(), HoconAddMode.Prepend)
             .AddHocon(ClusterSharding.DefaultConfig(), HoconAddMode.Append)
             .AddHocon(ClusterSingleton.DefaultConfig(), HoconAddMode.Append)
             .AddHocon(DistributedData.DefaultConfig(), HoconAddMode.Append)
@@ -97,6 +97,7 @@ internal static class ClusterExtensions
         var members = system.StartChild(Component.Cluster, ActorProps.Create(() => new ClusterMembershipActor(cluster)), ClusterMembershipActor.Name);
         cluster.Inbound.Log = Logging.GetLogger(system, typeof(InboundCalls));
         cluster.Outbound.Start(system, cluster.Inbound);
+        cluster.Sales.Start(props => system.StartChild(Component.Cluster, props, "shared-sales"));
         if (!cluster.IsGateway)
         {
             cluster.Reporter = system.StartChild(Component.Cluster, ActorProps.Create(() => new ReporterActor(cluster)), "reporter");
@@ -137,7 +138,7 @@ internal static class ClusterExtensions
 
     // The cluster is small and is founded during downtime, so the delays that help a large cluster converge are shortened. The shard coordinators run on the
     // gateway and never move, so their state uses Akka's smallest quorum. Each shard allocation still waits for a simple majority of the processes.
-    private static string GetSettings(PeerCluster cluster) =>
+    private static string GetSettings() =>
         $$"""
             akka {
               remote {
@@ -170,8 +171,7 @@ internal static class ClusterExtensions
                   # Deltas can lose entries: see findings/akka-ddata-orset-delta-merge-loses-elements.sh.
                   delta-crdt.enabled = off
                   gossip-interval = 500ms
-                  # Only members subscribe.
-                  notify-subscribers-interval = {{(cluster.IsGateway ? "60s" : "50ms")}}
+                  notify-subscribers-interval = 50ms
                 }
                 sharding {
                   state-store-mode = ddata

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Hyperspace.Actors.Network.Access;
-using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
@@ -10,14 +10,15 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Sales;
 
-/// <summary>Reports that a process has found a tool's backend down, or working again.</summary>
-internal sealed record BackendChanged(string Tool, bool IsDown) : IInternalMessage;
+/// <summary>Reports that this process has found a tool's backend down, or working again.</summary>
+internal sealed record BackendChanged(string Tool, bool IsDown);
 
 /// <summary>
 /// A circuit breaker for each tool. A buyer's arguments can make a working backend fail, so consecutive failures mark a tool as unavailable only with
-/// independent evidence: a probe fails too, or two trusted callers do. This type is thread-safe.
+/// independent evidence: a probe fails too, or two trusted callers do. In a cluster, the failures of all processes count, but each process
+/// decides by its own probe, because an outage may affect only one machine. This type is thread-safe.
 /// </summary>
-internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
+internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog, SharedSales? cluster = null)
 {
     private const string Strangers = "strangers";
     private const int UncountedServerErrors = ToolLimits.ServerErrorsBeforeOutage - ToolLimits.FailuresBeforeOutage;
@@ -87,6 +88,7 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
     /// <summary>Forgets a tool's failures, because its backend has handled a call or the tool was removed.</summary>
     public void Clear(string tool)
     {
+        cluster?.ClearFailures(tool);
         if (_failing.TryRemove(tool, out var failures) && failures.IsDown)
         {
             Changed?.Invoke(new(tool, IsDown: false));
@@ -94,7 +96,7 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
     }
 
     /// <summary>Records that a call failed in the backend. Returns whether the tool is now marked as unavailable.</summary>
-    public async Task<bool> RecordFailureAsync(RegisteredTool tool, string? caller, string error, BackendStatus status = BackendStatus.Down, int calls = 1)
+    public async Task<bool> RecordFailureAsync(RegisteredTool tool, string? caller, string error, BackendStatus status = BackendStatus.Down)
     {
         var name = tool.Definition.Name;
         var failures = _failing.AddOrUpdate(name, _ => new(tool.Provider), (_, known) => known.Provider == tool.Provider ? known : new(tool.Provider));
@@ -115,7 +117,12 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
         var probed = await ProbeAsync(tool, failures).ConfigureAwait(false);
         lock (failures)
         {
-            failures.Count += calls;
+            failures.Count = Math.Max(failures.Count, cluster?.CountFailures(name) ?? 0) + 1;
+            if (status == BackendStatus.Down && probed == BackendStatus.Down)
+            {
+                cluster?.AddFailure(name, ToolLimits.FailuresBeforeOutage);
+            }
+
             failures.Error = error;
             failures.Probed = probed;
             if (IsConfirmed(failures, status) && failures is { IsDown: false, Count: >= ToolLimits.FailuresBeforeOutage })
@@ -130,13 +137,21 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog)
     }
 
     /// <summary>Records a call that was stopped without a response. A tool may simply be slow, so the call counts only if a probe fails.</summary>
-    public async Task RecordSilenceAsync(RegisteredTool tool, string caller)
+    public async Task RecordSilenceAsync(RegisteredTool tool, string? caller)
     {
         if (await ProbeOnceAsync(tool).ConfigureAwait(false) == BackendStatus.Down)
         {
             await RecordFailureAsync(tool, caller, "The backend does not respond.").ConfigureAwait(false);
         }
     }
+
+    /// <summary>Probes the tools that have failed often enough in the cluster, although this process may have served none of those calls.</summary>
+    public Task ConfirmOutagesAsync() =>
+        Task.WhenAll(
+            from tool in catalog.State.Tools.Values
+            where cluster?.CountFailures(tool.Definition.Name) >= ToolLimits.FailuresBeforeOutage && !IsDown(tool)
+            select RecordSilenceAsync(tool, caller: null)
+        );
 
     // A working server can fail on bad arguments and on a probe's empty body alike, so a probe confirms nothing if either got status 500.
     private static bool IsConfirmed(Failures failures, BackendStatus call)

@@ -375,7 +375,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
 
     private async Task<ToolRunResult> CallAsync(CancellationToken stop)
     {
-        using var turn = await seller.EnterBackendAsync(Tool.Provider, payment.Account, stop).ConfigureAwait(false);
+        using var turn = await seller.Queues.EnterAsync(Tool.Provider, payment.Account, stop).ConfigureAwait(false);
         var runner = seller.Catalog.Runners.GetRunner(Tool.Provider);
         var call = new PricedCall(Key, ToolPrice.From(Tool.Definition)) { OnProgress = OnProgress is null ? null : progress => OnProgress(progress) };
         var run = await runner
@@ -387,7 +387,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
 
     private async IAsyncEnumerable<ToolToken> ReadTokensAsync([EnumeratorCancellation] CancellationToken stop)
     {
-        using var turn = await seller.EnterBackendAsync(Tool.Provider, payment.Account, stop).ConfigureAwait(false);
+        using var turn = await seller.Queues.EnterAsync(Tool.Provider, payment.Account, stop).ConfigureAwait(false);
         var runner = seller.Catalog.Runners.GetRunner(Tool.Provider);
         var call = new PricedCall(Key, ToolPrice.From(Tool.Definition));
         await foreach (var token in runner.StreamAsync(Tool.Definition, Tool.Provider.Configuration, Parameters, call, stop).ConfigureAwait(false))

@@ -17,7 +17,6 @@ using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Registry;
-using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
 using Hyperspace.Contracts.Circles;
@@ -37,12 +36,12 @@ internal sealed class Seller(
     ToolResultCache results,
     Action<CallServed> report,
     CallLog log,
-    DailyQuotas quotas
+    DailyQuotas quotas,
+    SharedSales? cluster = null
 )
 {
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
     private readonly InFlightCalls _inFlight = new();
-    private readonly ConcurrentDictionary<string, FairQueue> _backends = new();
 
     public ProviderServices Peer { get; } = peer;
     public ToolCatalog Catalog { get; } = catalog;
@@ -50,7 +49,8 @@ internal sealed class Seller(
     public ToolResultCache Results => results;
     public CallLog Log => log;
     public DailyQuotas Quotas => quotas;
-    public BackendHealth Backends { get; } = new(peer, catalog);
+    public BackendHealth Backends { get; } = new(peer, catalog, cluster);
+    public BackendQueues Queues { get; } = new(peer.Directory, cluster);
     public FairQueue PaidRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxPaidRuns);
     public FairQueue FreeRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxFreeRuns);
     public UnsentResponseLimiter Responses { get; } = new() { IsStranger = caller => !peer.Directory.IsTrusted(caller) };
@@ -69,11 +69,19 @@ internal sealed class Seller(
     {
         var results = new ToolResultCache(PaidOutcomes.For(system));
         var log = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
-        var seller = new Seller(peer, catalog, PaidStreams.For(system), results, system.Report, log, resolver.GetService<DailyQuotas>())
+        var quotas = resolver.GetService<DailyQuotas>();
+        var cluster = PeerCluster.For(system);
+        var seller = new Seller(peer, catalog, PaidStreams.For(system), results, system.Report, log, quotas, cluster?.Sales)
         {
             ProcessId = PeerCluster.GetProcessId(system),
         };
-        seller.Backends.Changed += system.Report;
+        seller.Backends.Changed += system.EventStream.Publish;
+        quotas.Refunds.Cluster = cluster?.Sales;
+        if (cluster is { IsGateway: true })
+        {
+            cluster.Sales.FailuresChanged += () => seller.Backends.ConfirmOutagesAsync().LogFailure(peer.Log, "probe a tool's backend");
+        }
+
         return seller;
     }
 
@@ -154,10 +162,6 @@ internal sealed class Seller(
     public TimeSpan GetMaxDuration(ToolOrder order) =>
         order.Tool is { } tool ? Catalog.Runners.GetRunner(tool.Provider).MaxRunDuration : ToolLimits.MaxRunDuration;
 
-    /// <summary>Waits for a caller's turn at a tool's server. A server may handle one call at a time, and its own queue would not be fair.</summary>
-    public ValueTask<IDisposable?> EnterBackendAsync(ToolProvider provider, string caller, CancellationToken cancellationToken) =>
-        provider.Type is McpRunner.TypeName or HttpRunner.TypeName ? GetBackend(provider).EnterAsync(caller, IsStranger(caller), cancellationToken) : default;
-
     /// <summary>
     /// Signs the receipt for a paid call. The receipt's timestamp is the system time, because the payer checks the timestamp against its own clock.
     /// </summary>
@@ -190,14 +194,4 @@ internal sealed class Seller(
     // A blocked peer is in no audience. Its connection may still be open when the block is acknowledged.
     private bool IsInAudience(PeerId? caller, Audience audience) =>
         caller is null ? audience.IsPublic : Peer.Directory.IsInAudience(caller.ToString(), audience);
-
-    private FairQueue GetBackend(ToolProvider provider) =>
-        _backends.GetOrAdd(
-            provider.Type == McpRunner.TypeName ? McpToolConfiguration.Parse(provider.Configuration).Server : HttpRunner.GetOrigin(provider.Configuration),
-            _ => new FairQueue(HasBackendSlot)
-        );
-
-    private bool HasBackendSlot(SlotUsage used) =>
-        used.Own < (used.IsShared ? ToolLimits.MaxRunsPerCallerWhenShared : ToolLimits.MaxRunsPerCaller)
-        && (used.Strangers is null or < StrangerLimits.MaxRunsPerBackend || Peer.Directory.Circles.Count + Peer.Directory.TrustedPeers.Count == 0);
 }

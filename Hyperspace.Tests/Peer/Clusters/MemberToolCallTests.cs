@@ -88,6 +88,28 @@ public class MemberToolCallTests(PostgresServer server)
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => request);
     }
 
+    [ThoroughFact]
+    public async Task Failures_and_refunds_on_a_member_reach_the_gateway()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var (gateway, member) = (cluster.Gateway, await cluster.JoinAsync());
+        var buyer = await cluster.DirectBuyerAtAsync(member);
+        var allowance = RefundAllowances.GetKey(new(buyer.Process.PeerId.ToString()), "count");
+        var refunds = gateway.Process.Services.GetRequiredService<DailyQuotas>().Refunds;
+        Assert.True(await refunds.CoversAsync(allowance, ulong.MaxValue, ChannelLimits.RefundsPerWindow));
+
+        await cluster.Tool.DisposeAsync();
+        var served = member.Status.ServedCallCount;
+        for (var i = 1; i <= 3; i++)
+        {
+            Assert.False((await buyer.BuyAsync(gateway, i))["ok"]!.GetValue<bool>());
+        }
+
+        Assert.Equal(served + 3, member.Status.ServedCallCount);
+        await Eventually.TrueAsync(async () => (await gateway.CallAsync("tool.list"))[0]!["unavailable"] is not null);
+        await Eventually.TrueAsync(async () => !await refunds.CoversAsync(allowance, ulong.MaxValue, ChannelLimits.RefundsPerWindow));
+    }
+
     // Akka's digests depend on the order of a map's entries, and the order of string keys differs between processes.
     [ThoroughFact]
     public async Task Replicated_entries_have_an_order_that_does_not_depend_on_the_process()
@@ -97,7 +119,8 @@ public class MemberToolCallTests(PostgresServer server)
         await cluster.WaitForReplicationAsync(member);
         var replica = DistributedData.Get(cluster.Gateway.System);
 
-        var buckets = await Task.WhenAll((await replica.GetKeysAsync()).Select(id => replica.GetAsync(new LWWDictionaryKey<int, byte[]>(id))));
+        var ids = (await replica.GetKeysAsync()).Where(id => !id.StartsWith("sales-", StringComparison.Ordinal));
+        var buckets = await Task.WhenAll(ids.Select(id => replica.GetAsync(new LWWDictionaryKey<int, byte[]>(id))));
 
         Assert.Contains(buckets, bucket => bucket.Count > 1);
         Assert.All(buckets, bucket => Assert.Equal(bucket.Keys.Order(), bucket.Keys));

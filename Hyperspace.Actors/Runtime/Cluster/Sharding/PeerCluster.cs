@@ -52,6 +52,9 @@ internal sealed class PeerCluster : Setup
     /// <summary>The trust weight and reputation of each known peer.</summary>
     public ReplicatedMap Reputation { get; } = new("reputation", TimeSpan.FromSeconds(1));
 
+    /// <summary>The backends' failures, the refunds and the running calls of all processes.</summary>
+    public SharedSales Sales { get; } = new();
+
     /// <summary>The calls that this process makes to other processes.</summary>
     public OutboundCalls Outbound { get; } = new();
 

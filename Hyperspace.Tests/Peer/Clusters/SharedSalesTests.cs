@@ -1,0 +1,88 @@
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Configuration;
+using Akka.DistributedData;
+using Akka.Remote;
+using Akka.Remote.Transport;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Tools.Sales;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Tests.Network;
+
+namespace Hyperspace.Tests.Clusters;
+
+/// <summary>Tests two real replicas. A peer removes a member that is cut off for five seconds, so these nodes tolerate a longer partition.</summary>
+[ThoroughClass]
+public sealed class SharedSalesTests : RealTimeTest
+{
+    private const string Settings = """
+        akka.loglevel = off
+        akka.actor.provider = cluster
+        akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0, applied-adapters = [trttl] }
+        akka.cluster.downing-provider-class = ""
+        akka.cluster.failure-detector.acceptable-heartbeat-pause = 60s
+        akka.cluster.distributed-data { durable.keys = [], delta-crdt.enabled = off, gossip-interval = 200ms, notify-subscribers-interval = 50ms }
+        """;
+
+    private static readonly ToolProvider Backend = new("http", """{"url":"http://backend.example/"}""");
+
+    [Fact]
+    public async Task Writes_on_both_sides_of_a_partition_merge_when_it_heals()
+    {
+        var peer = await Network.StartAsync("peer");
+        await Network.CreateCircleAsync([peer]);
+        using var left = Create();
+        using var right = Create();
+        var (a, b) = (await JoinAsync(left, left), await JoinAsync(right, left));
+        var (queuesA, queuesB) = (new BackendQueues(peer.Get<IPeerDirectory>(), a), new BackendQueues(peer.Get<IPeerDirectory>(), b));
+        a.AddFailure("search", 3);
+        a.AddRefund("buyer search");
+        await Eventually.TrueAsync(() => (b.CountFailures("search"), b.CountRefunds("buyer search")) == (1, 1));
+
+        await ThrottleAsync(Blackhole.Instance);
+        a.AddFailure("search", 3);
+        a.AddFailure("orders", 3);
+        a.AddRefund("buyer search");
+        b.ClearFailures("search");
+        b.AddFailure("orders", 3);
+        b.AddRefund("buyer search");
+        var heldByA = new[] { await EnterAsync(queuesA), await EnterAsync(queuesA), await EnterAsync(queuesA) };
+        using var heldByB = await EnterAsync(queuesB);
+        await Eventually.TrueAsync(() => Read(a) == (2, 1, 2) && Read(b) == (0, 1, 2));
+
+        // The success removes only the failure that it had seen, and neither side's counts are lost.
+        await ThrottleAsync(Unthrottled.Instance);
+        await Eventually.TrueAsync(() => Read(a) == (1, 2, 3) && Read(b) == (1, 2, 3) && CountOthers(a) == 1 && CountOthers(b) == 3);
+
+        // Strangers have four slots in the whole cluster.
+        var fifth = EnterAsync(queuesB);
+        Assert.False(fifth.IsCompleted);
+        heldByA[0]!.Dispose();
+        using var freed = await fifth.WaitAsync(HangGuard.Timeout);
+        await Eventually.TrueAsync(() => CountOthers(a) == 2);
+        await Cluster.Get(right).LeaveAsync();
+        await Eventually.TrueAsync(() => CountOthers(a) == 0);
+
+        static (int, int, long) Read(SharedSales sales) => (sales.CountFailures("search"), sales.CountFailures("orders"), sales.CountRefunds("buyer search"));
+        static int CountOthers(SharedSales sales) => sales.ListOtherCalls("backend.example").Sum(calls => calls.Count);
+        static Task<IDisposable?> EnterAsync(BackendQueues queues) => queues.EnterAsync(Backend, $"{Guid.NewGuid()}", default).AsTask();
+
+        async Task ThrottleAsync(ThrottleMode mode)
+        {
+            var transport = ((RemoteActorRefProvider)((ExtendedActorSystem)left).Provider).Transport;
+            Assert.True(await transport.ManagementCommand(new SetThrottle(Cluster.Get(right).SelfAddress, ThrottleTransportAdapter.Direction.Both, mode)));
+        }
+    }
+
+    private static ActorSystem Create() =>
+        ActorSystem.Create("sales", ConfigurationFactory.ParseString(Settings).WithFallback(DistributedData.DefaultConfig()));
+
+    private static async Task<SharedSales> JoinAsync(ActorSystem system, ActorSystem seed)
+    {
+        var sales = new SharedSales();
+        sales.Start(props => system.ActorOf(props));
+        await Cluster.Get(system).JoinAsync(Cluster.Get(seed).SelfAddress).WaitAsync(HangGuard.Timeout);
+        return sales;
+    }
+}
