@@ -161,7 +161,7 @@ internal sealed record PayeeRequest(ulong PriceMicro, ulong CumulativeMicro, boo
     /// <summary>The maximum refund for a stream's lost output, or 0 for other requests.</summary>
     public ulong MaxRefundMicro { get; init; }
 
-    /// <summary>The tool or model whose earnings a stream's refund reduces, or null for other requests.</summary>
+    /// <summary>The tool or model whose income a refund reduces, or null for a direct payment.</summary>
     public string? Tool { get; init; }
 
     /// <summary>The signed refund record, or null if the request was not refunded.</summary>

@@ -681,7 +681,12 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
 
     private PayeeChannelState ApplyVoucher(PayeeChannelEvents.VoucherTaken e)
     {
-        var request = new PayeeRequest(e.PriceMicro, e.CumulativeMicro, IsDelivered: false, IsRecovered) { ForRun = e.ForRun, Run = e.Run };
+        var request = new PayeeRequest(e.PriceMicro, e.CumulativeMicro, IsDelivered: false, IsRecovered)
+        {
+            ForRun = e.ForRun,
+            Run = e.Run,
+            Tool = e.Tool,
+        };
         return this with
         {
             AcceptedMicro = Math.Max(AcceptedMicro, e.CumulativeMicro),

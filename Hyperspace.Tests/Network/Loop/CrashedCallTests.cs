@@ -101,6 +101,10 @@ public class CrashedCallTests : VirtualTimeTest
         var due = isRetried ? 2 * Price : Price;
         await Network.PollAsync(async () => ((await payer.SumChannelsAsync()).Accepted, (await payee.SumChannelsAsync()).Spent), paid => paid == (due, due));
         await session.UntilSpentAsync(due);
+
+        // The refund reduces the income of its tool.
+        var income = Assert.Single(await payee.CallAsync(new Client.Api.LedgerIncome()));
+        Assert.Equal(("count", isRetried ? 2 : 1), (income.Name, income.Calls));
     }
 
     [ThoroughTheory]
