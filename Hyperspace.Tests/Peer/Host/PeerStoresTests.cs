@@ -38,6 +38,18 @@ public class PeerStoresTests
             Assert.Same(store, PeerStores.All.Files.Single(file => file.Name == store.FileName).SharedTables?.Invoke())
         );
 
+    [Fact]
+    public void Every_shared_store_can_read_its_outbox()
+    {
+        using var directories = new Clusters.TemporaryDirectories();
+        var directory = Directory.CreateDirectory(directories.Next()).FullName;
+        Assert.All(FindDeclared<SharedStore>(), store =>
+        {
+            using var mirror = StoreMirror.Open(store, directory);
+            Assert.Empty(mirror.ReadChangesAfter(0));
+        });
+    }
+
     [Theory]
     [InlineData(
         DataFileUses.Backup,

@@ -20,9 +20,9 @@ internal readonly record struct RowChange(StoredRow Row, bool IsDeleted);
 /// </summary>
 internal sealed class StoreMirror : IDisposable
 {
-    // Keys have at most three columns.
+    // The outbox gets a column k0, k1, … for each column of the widest key.
     private const string Schema = """
-        CREATE TABLE IF NOT EXISTS outbox (number INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT NOT NULL, k0, k1, k2);
+        CREATE TABLE IF NOT EXISTS outbox (number INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT NOT NULL);
         CREATE TABLE IF NOT EXISTS replica (one INTEGER PRIMARY KEY CHECK (one = 1), writer TEXT NOT NULL, change INTEGER NOT NULL, columns TEXT NOT NULL);
         """;
 
@@ -44,6 +44,11 @@ internal sealed class StoreMirror : IDisposable
         _file = new SqliteStatements(file);
         _tables = store.Tables.ToDictionary(table => table, table => SqliteTableSchema.Load(file, table), StringComparer.Ordinal);
         _columns = string.Join(' ', _tables.Values.Select(table => $"{table.Name}({string.Join(',', table.Columns)})"));
+        var widest = _tables.Values.Max(table => table.Key.Count);
+        foreach (var missing in Enumerable.Range(0, widest).Select(i => $"k{i}").Except(SqliteTableSchema.Load(file, "outbox").Values))
+        {
+            file.Execute($"ALTER TABLE outbox ADD COLUMN {missing}");
+        }
     }
 
     /// <summary>
