@@ -152,7 +152,7 @@ internal sealed class ApiClient : IDisposable
             }
 
             using var client = new ApiClient(peer.Url, peer.Token, TimeSpan.FromSeconds(2), dataDirectory);
-            using var ready = await client._http.GetAsync("readyz", cancellationToken);
+            using var ready = await client._http.GetAsync("readyz?started", cancellationToken);
             return ready.IsSuccessStatusCode ? peer : null;
         }
         catch (Exception e)

@@ -52,9 +52,15 @@ internal static class ApiServer
             var report = await health.CheckAsync();
             return CreateStatusResult(report, PeerHealth.IsUp(report));
         });
-        app.MapMethods("/readyz", ReadMethods, (PeerHealth health) =>
-            CreateStatusResult(new { Status = health.HasStarted ? "ready" : "starting" }, health.HasStarted)
-        );
+        app.MapMethods("/readyz", ReadMethods, async (PeerHealth health, HttpRequest request) =>
+        {
+            if (health.HasStarted && !request.Query.ContainsKey("started") && await health.FindUnreadinessAsync() is { } reason)
+            {
+                return CreateStatusResult(new { Status = "down", Reason = reason }, false);
+            }
+
+            return CreateStatusResult(new { Status = health.HasStarted ? "ready" : "starting" }, health.HasStarted);
+        });
 
         // Resolve on demand, so that the metrics code is not loaded before the first request.
         app.MapGet(MetricsEndpoint.Path, context => context.RequestServices.GetRequiredService<MetricsEndpoint>().ServeAsync(context));

@@ -102,9 +102,18 @@ internal sealed class PeerDatabase : IAsyncDisposable
     {
         using var stopFollowing = new CancellationTokenSource();
         var following = Task.CompletedTask;
+        var hasFollowed = false;
         try
         {
-            return await LeaderElectionLease.AcquireAsync(database, dataDirectory, RealTime.Clock, OnFollower, cancellationToken);
+            var lease = await LeaderElectionLease.AcquireAsync(database, dataDirectory, RealTime.Clock, OnFollower, cancellationToken);
+
+            // Otherwise the first recoveries all compile the same queries, each with a connection in hand and against its timeouts.
+            if (!hasFollowed)
+            {
+                await WarmUpAsync(cancellationToken);
+            }
+
+            return lease;
         }
         finally
         {
@@ -114,25 +123,26 @@ internal sealed class PeerDatabase : IAsyncDisposable
 
         void OnFollower(ProcessInfo? leader)
         {
+            hasFollowed = true;
             following = Task.WhenAll(
-                Task.Run(WarmUpAsync, CancellationToken.None),
+                Task.Run(() => WarmUpAsync(stopFollowing.Token), CancellationToken.None),
                 replicas?.FollowAsync(database, stopFollowing.Token, cancellationToken) ?? following
             );
             onFollower?.Invoke(leader);
         }
 
-        async Task WarmUpAsync()
+        async Task WarmUpAsync(CancellationToken stop)
         {
             try
             {
-                await JournalAccess.WarmUpAsync(database.Url, stopFollowing.Token);
+                await JournalAccess.WarmUpAsync(database.Url, stop);
             }
             catch (Exception e)
             {
                 // No failure here may prevent a failover. The remaining queries are compiled when they are first used.
-                if (!stopFollowing.IsCancellationRequested)
+                if (!stop.IsCancellationRequested)
                 {
-                    warn($"Failed to prepare the journal's queries, so a failover to this process will take longer: {e.Message}");
+                    warn($"Failed to prepare the journal's queries, so this process will take longer to start as the leader: {e.Message}");
                 }
             }
         }

@@ -125,7 +125,11 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
         }
         else if (request.Path == "/readyz")
         {
-            context.Response.StatusCode = (int)HttpStatusCode.OK;
+            // The reason names the database, and this route needs no token.
+            if (await services.GetRequiredService<PeerHealth>().FindUnreadinessAsync() is not null)
+            {
+                await RejectAsync(context, HttpStatusCode.ServiceUnavailable, "The peer's database is not writable. 'hyperspace status' shows the reason.");
+            }
         }
         else if (request.Path != "/rpc" || !HttpMethods.IsPost(request.Method))
         {

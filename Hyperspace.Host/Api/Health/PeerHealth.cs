@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Client.Api;
 using Microsoft.Extensions.DependencyInjection;
@@ -67,6 +68,19 @@ internal sealed class PeerHealth(IServiceProvider services, TimeProvider time)
     {
         var failing = (await GetReportAsync()).Entries.Where(entry => entry.Value.Status != HealthStatus.Healthy);
         return [.. failing.SelectMany(entry => GetFaults(entry.Key, entry.Value), (entry, fault) => (entry.Key, fault))];
+    }
+
+    /// <summary>
+    /// Returns why a started peer should receive no traffic, or null if it is ready. Only a shared database counts, because it can fail by itself.
+    /// </summary>
+    public async Task<string?> FindUnreadinessAsync()
+    {
+        if (services.GetRequiredService<PeerOptions>().Database is null)
+        {
+            return null;
+        }
+
+        return (await ListFaultsAsync()).Select(found => found.Fault).FirstOrDefault(fault => fault is { IsStore: true, IsDown: true })?.ToString();
     }
 
     private static IReadOnlyList<HealthFault> GetFaults(string component, HealthReportEntry entry) =>

@@ -18,6 +18,9 @@ namespace Hyperspace.Actors.Runtime.Cluster.Election;
 /// </summary>
 public sealed class LeaderElectionLease : IAsyncDisposable
 {
+    // The first connection also compiles the driver, which is slow on a starved machine. A closed port still fails immediately.
+    private const int FirstConnectionSeconds = 60;
+
     private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromMilliseconds(500);
 
     // Allows time for the lock of a just-killed process to be released.
@@ -81,7 +84,8 @@ public sealed class LeaderElectionLease : IAsyncDisposable
         var lease = new LeaderElectionLease(database, time);
         try
         {
-            var connection = await lease.ConnectAsync(cancellationToken).ConfigureAwait(false);
+            var first = PostgresConnection.BuildConnectionString(database.Url, isPooled: false, FirstConnectionSeconds);
+            var connection = await lease.ConnectAsync(first, cancellationToken).ConfigureAwait(false);
             await PostgresSchema.EnsureCreatedAsync(connection, cancellationToken).ConfigureAwait(false);
             await PeerFencingTable.RegisterPeerAsync(connection, database, dataDirectory, time, cancellationToken).ConfigureAwait(false);
             await JournalMigration.RegisterPendingAsync(connection, dataDirectory, cancellationToken).ConfigureAwait(false);
@@ -121,9 +125,9 @@ public sealed class LeaderElectionLease : IAsyncDisposable
     }
 
     /// <summary>Opens this process's dedicated database connection and listens on it for notifications that the leader lock was released.</summary>
-    private async Task<NpgsqlConnection> ConnectAsync(CancellationToken cancellationToken)
+    private async Task<NpgsqlConnection> ConnectAsync(string connectionString, CancellationToken cancellationToken)
     {
-        _connection = await PostgresConnection.OpenAsync(_connectionString, cancellationToken).ConfigureAwait(false);
+        _connection = await PostgresConnection.OpenAsync(connectionString, cancellationToken).ConfigureAwait(false);
         await LeaderLockSql.ListenAsync(_connection, cancellationToken).ConfigureAwait(false);
         return _connection;
     }
@@ -159,7 +163,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
         {
             try
             {
-                _connection ??= await ConnectAsync(cancellationToken).ConfigureAwait(false);
+                _connection ??= await ConnectAsync(_connectionString, cancellationToken).ConfigureAwait(false);
                 var mayCompete = lastOutageAt is null || HasElapsed(lastOutageAt.Value, LeaderReconnectGracePeriod);
                 var hasLock = mayCompete && await LeaderLockSql.TryAcquireAsync(_connection, cancellationToken).ConfigureAwait(false);
                 await PeerFencingTable.ValidateFormatsAsync(_connection, _database, cancellationToken).ConfigureAwait(false);

@@ -48,6 +48,8 @@ public static class Journals
               plugin-dispatcher = "akka.actor.default-dispatcher"
               plugin-id = "{{id}}"
               circuit-breaker { call-timeout = 120s, reset-timeout = 1s }
+              # A recovery that timed out earlier would leave its query running, and start another.
+              recovery-event-timeout = 120s
               # The replay filter costs an actor per recovery and only detects duplicates, which the table's unique index prevents.
               replay-filter.mode = off
               {{settings}}

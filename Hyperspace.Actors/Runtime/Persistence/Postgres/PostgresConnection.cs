@@ -11,7 +11,8 @@ internal static class PostgresConnection
     /// <summary>The PostgreSQL application name that a cluster member uses for its journal connections.</summary>
     public const string MemberApplicationName = "hyperspace member";
 
-    private const int MaxPoolSize = 10;
+    /// <summary>The maximum number of connections in one pool.</summary>
+    public const int MaxPoolSize = 10;
 
     // Short enough for the failure to arrive before the caller times out.
     private static readonly TimeSpan OutageTimeout = TimeSpan.FromSeconds(4);
@@ -138,6 +139,12 @@ internal static class PostgresConnection
             }
             catch (Exception e) when (IsOutage(e) && RealTime.Clock.GetElapsedTime(started) < OutageTimeout)
             {
+                if (IsReadOnly(e))
+                {
+                    // Pooled connections would stay with a demoted server after its name has moved to the new primary.
+                    NpgsqlConnection.ClearAllPools();
+                }
+
                 await Task.Delay(RetryDelay, RealTime.Clock).ConfigureAwait(false);
             }
         }
@@ -197,4 +204,7 @@ internal static class PostgresConnection
             },
             e
         );
+
+    private static bool IsReadOnly(Exception e) =>
+        e is PostgresException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction } || (e is AggregateException all && all.InnerExceptions.Any(IsReadOnly));
 }

@@ -44,6 +44,8 @@ internal static class PostgresJournals
             : PostgresConnection.BuildConnectionString(database.Url, term: database.Term);
         return builder
             .AddHocon(Settings, HoconAddMode.Prepend)
+            // A recovery waits for its permit without a timeout, but for a connection with one. The rest of the pool serves writes.
+            .AddHocon($"akka.persistence.max-concurrent-recoveries = {PostgresConnection.MaxPoolSize / 2}", HoconAddMode.Prepend)
             // Add the defaults up front. Otherwise the plugin's first stream adds them, which recreates all serializers while they are in use.
             .AddHocon(Akka.Streams.ActorMaterializer.DefaultConfig(), HoconAddMode.Append)
             .AddSetup(CreateSetup(connection))
@@ -111,9 +113,15 @@ internal static class PostgresJournals
         try
         {
             using var open = PostgresConnection.Open(database.Url, timeoutSeconds: 1);
-            using var look = open.Command("SELECT hyperspace.hold_term($1, false)", database.Term);
-            look.ExecuteNonQuery();
-            return null;
+            using var look = open.Command("SELECT current_setting('transaction_read_only') FROM hyperspace.hold_term($1, false)", database.Term);
+            if (look.ExecuteScalar() is "off")
+            {
+                return null;
+            }
+
+            // The next check connects again, and so finds a new primary behind the same name.
+            NpgsqlConnection.ClearPool(open);
+            return $"{database.Url} is read-only. Promote the server, or point the URL at the primary.";
         }
         catch (NpgsqlException e)
         {
