@@ -4,10 +4,6 @@ using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using System.Text.Json.Nodes;
-using System.Text.Json.Schema;
-using System.Text.Json.Serialization;
-using System.Text.Json.Serialization.Metadata;
 using Hyperspace.Client.Api;
 
 namespace Hyperspace.Client;
@@ -16,12 +12,6 @@ namespace Hyperspace.Client;
 public sealed class FunctionOffer : IAsyncDisposable
 {
     private const string BlocksMediaType = "application/vnd.hyperspace.blocks+json";
-
-    private static readonly JsonSerializerOptions JsonOptions = new(ApiJson.Options)
-    {
-        NumberHandling = JsonNumberHandling.Strict,
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
-    };
 
     private readonly IHyperspaceApi _api;
     private readonly Delegate _function;
@@ -98,12 +88,11 @@ public sealed class FunctionOffer : IAsyncDisposable
     private static JsonElement CreateSchema(MethodInfo method)
     {
         var parameters = method.GetParameters().Where(p => p.ParameterType != typeof(CancellationToken)).ToList();
-        var options = new JsonSchemaExporterOptions { TreatNullObliviousAsNonNullable = true };
         return JsonSerializer.SerializeToElement(
             new
             {
                 type = "object",
-                properties = parameters.ToDictionary(p => p.Name!, p => JsonOptions.GetJsonSchemaAsNode(p.ParameterType, options)),
+                properties = parameters.ToDictionary(p => p.Name!, p => FunctionJson.Describe(p.ParameterType)),
                 required = parameters.Where(p => !p.HasDefaultValue).Select(p => p.Name),
                 additionalProperties = false,
             }
@@ -114,10 +103,8 @@ public sealed class FunctionOffer : IAsyncDisposable
         result switch
         {
             null or string => ("text/plain", result as string ?? ""),
-            byte[] data => Serialize(new ResultFile(data)),
-            ResultFile file => Serialize(new[] { file }),
-            IEnumerable<ResultFile> files => (BlocksMediaType, new JsonArray([.. files.Select(file => file.ToBlock())]).ToJsonString()),
-            _ => ("application/json", JsonSerializer.Serialize(result, JsonOptions)),
+            _ when FunctionJson.ToBlocks(result) is { } blocks => (BlocksMediaType, blocks.ToJsonString()),
+            _ => ("application/json", JsonSerializer.Serialize(result, FunctionJson.Options)),
         };
 
     private async Task AcceptAsync()
@@ -168,7 +155,7 @@ public sealed class FunctionOffer : IAsyncDisposable
                 }
 
                 return given.RootElement.TryGetProperty(parameter.Name!, out var value)
-                    ? value.Deserialize(parameter.ParameterType, JsonOptions)
+                    ? value.Deserialize(parameter.ParameterType, FunctionJson.Options)
                     : parameter.DefaultValue;
             }
 
@@ -191,7 +178,7 @@ public sealed class FunctionOffer : IAsyncDisposable
         {
             // An unexpected exception can contain secrets, so it stays on this machine.
             await Console.Error.WriteLineAsync($"Tool {ToolId} failed: {e}").ConfigureAwait(false);
-            return (HttpStatusCode.InternalServerError, Serialize("The function failed with an unexpected error."));
+            return (HttpStatusCode.InternalServerError, Serialize(FunctionJson.UnexpectedError));
         }
     }
 }

@@ -3,6 +3,7 @@
 #   docker compose -f docker/compose.cluster.yml exec peer-1 hyperspace cluster status
 # Every container serves the peer's API, for example: exec peer-2 hyperspace status
 # HOST_IP is the address at which buyers reach this machine. Followers sell on its ports 7431 to 7433.
+# Akka.NET applications dial its ports 7441 to 7443, with a key from 'hyperspace akka allow' (docs/akka.md).
 # Use only letters and digits in the password, because it is embedded in a URL.
 # The explicit project name avoids a clash with compose.yml. For a cluster created before this name was set, pass '-p docker'.
 name: hyperspace-cluster
@@ -26,6 +27,7 @@ x-peer: &peer
 x-settings: &settings
   HYPERSPACE_DATABASE: postgres://hyperspace:${POSTGRES_PASSWORD:?set a database password}@postgres/peer
   HYPERSPACE_CLUSTER: compose
+  HYPERSPACE_AKKA_LISTEN: "0.0.0.0:7440"
 
 services:
   postgres:
@@ -57,16 +59,31 @@ services:
 
   peer-1:
     <<: *peer
-    environment: { <<: *settings, HYPERSPACE_DATA: /data/1, HYPERSPACE_CLUSTER_LISTEN: "peer-1:7423", HYPERSPACE_CLUSTER_SALES: "${HOST_IP:-127.0.0.1}:7431" }
-    ports: ["7421:7421", "7431:7431"]
+    environment:
+      <<: *settings
+      HYPERSPACE_DATA: /data/1
+      HYPERSPACE_CLUSTER_LISTEN: "peer-1:7423"
+      HYPERSPACE_CLUSTER_SALES: "${HOST_IP:-127.0.0.1}:7431"
+      HYPERSPACE_AKKA_PUBLIC: "${HOST_IP:-127.0.0.1}:7441"
+    ports: ["7421:7421", "7431:7431", "7441:7440"]
   peer-2:
     <<: *peer
-    environment: { <<: *settings, HYPERSPACE_DATA: /data/2, HYPERSPACE_CLUSTER_LISTEN: "peer-2:7423", HYPERSPACE_CLUSTER_SALES: "${HOST_IP:-127.0.0.1}:7432" }
-    ports: ["7422:7421", "7432:7432"]
+    environment:
+      <<: *settings
+      HYPERSPACE_DATA: /data/2
+      HYPERSPACE_CLUSTER_LISTEN: "peer-2:7423"
+      HYPERSPACE_CLUSTER_SALES: "${HOST_IP:-127.0.0.1}:7432"
+      HYPERSPACE_AKKA_PUBLIC: "${HOST_IP:-127.0.0.1}:7442"
+    ports: ["7422:7421", "7432:7432", "7442:7440"]
   peer-3:
     <<: *peer
-    environment: { <<: *settings, HYPERSPACE_DATA: /data/3, HYPERSPACE_CLUSTER_LISTEN: "peer-3:7423", HYPERSPACE_CLUSTER_SALES: "${HOST_IP:-127.0.0.1}:7433" }
-    ports: ["7423:7421", "7433:7433"]
+    environment:
+      <<: *settings
+      HYPERSPACE_DATA: /data/3
+      HYPERSPACE_CLUSTER_LISTEN: "peer-3:7423"
+      HYPERSPACE_CLUSTER_SALES: "${HOST_IP:-127.0.0.1}:7433"
+      HYPERSPACE_AKKA_PUBLIC: "${HOST_IP:-127.0.0.1}:7443"
+    ports: ["7423:7421", "7433:7433", "7443:7440"]
 
 volumes:
   peer:

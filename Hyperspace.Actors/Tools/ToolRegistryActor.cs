@@ -55,7 +55,7 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         Command<ToolCommands.SetPrice>(command => PersistAndReply(_state.Decide(command with { Name = GetToolName(command.Name) }), CreateRegisteredReply));
         Command<ToolCommands.RegisterCapability>(command => RequireFullProfile(() => PersistAndReply(_state.Decide(command), CreateRegisteredReply)));
         Command<ToolCommands.UnregisterCapability>(command => PersistAndReply(_state.Decide(command), CreateRegisteredReply));
-        Command<ToolCommands.List>(_ => Sender.Tell(List()));
+        Command<ToolCommands.List>(command => Sender.Tell(List(command.Filter)));
         Command<ToolCommands.CheckBackends>(_ => CheckBackendsAsync(_state).PipeTo(Sender));
         Command<BackendChanged>(OnBackendChanged);
         Command<RecheckBackends>(_ => Recheck());
@@ -125,19 +125,21 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
     private void ChangeLessons(ToolDecision decision) =>
         PersistAndReply(decision, _ => new SellerLessons([.. decision.Events.Cast<SellerLessonsChanged>().SelectMany(changed => changed.Lessons)]));
 
-    private ToolList List() =>
+    private ToolList List(ProviderFilter filter) =>
         new([
-            .. _catalog.State.Tools.Values.Select(t => new DiscoveredTool(
-                ToolDefinitionValidation.CreateId(_catalog.Self, t.Definition.Name),
-                t.Definition,
-                _catalog.Self.ToString(),
-                MinReputationFilter.Unknown,
-                Score: 1,
-                DiscoveryTiers.Registry
-            )
-            {
-                Relation = PeerRelation.Self,
-            }),
+            .. _catalog
+                .State.Tools.Values.Where(t => filter.Includes(t.Provider))
+                .Select(t => new DiscoveredTool(
+                    ToolDefinitionValidation.CreateId(_catalog.Self, t.Definition.Name),
+                    t.Definition,
+                    _catalog.Self.ToString(),
+                    MinReputationFilter.Unknown,
+                    Score: 1,
+                    DiscoveryTiers.Registry
+                )
+                {
+                    Relation = PeerRelation.Self,
+                }),
         ]);
 
     private async Task<BackendList> CheckBackendsAsync(ToolRegistryState state)
@@ -228,6 +230,13 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         if (command.Provider.Type == McpRunner.TypeName)
         {
             Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "MCP tools cannot be registered directly. Use bridge.registerMCPServer."));
+            return;
+        }
+
+        // A registered tool would receive the calls that the owner's agents make to the built-in tool.
+        if (command.Provider.TokenId is not null && _catalog.Local.Any(tool => tool.Definition.Name == command.Definition.Name))
+        {
+            Sender.Tell(ToolRegistryState.NameTaken(command.Definition.Name));
             return;
         }
 

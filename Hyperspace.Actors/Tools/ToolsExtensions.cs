@@ -176,6 +176,7 @@ public static class ToolsExtensions
             cluster is null ? mcp : new BalancedMcpRunner(mcp, servers, cluster),
             new A2aRunner(agents, peer.Time),
             new AgentRunner(registry),
+            new ConnectionRunner(registry),
         ]);
         var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache()) { Local = local is null ? [] : builtin.GetLocalTools() };
         PeerTelemetry.Tools.Add(system, () => catalog.State.Tools.Count);

@@ -23,7 +23,7 @@ public interface IRequest<TResult> : IRequest
 [Flags]
 public enum Allow
 {
-    /// <summary>No scoped token. Use it if a method starts a program, grants a folder, offers a service, returns a key or gives anyone access.</summary>
+    /// <summary>No scoped token. Use it if a method starts a program, grants a folder, registers a URL, returns a key or gives anyone access.</summary>
     Owner = 0,
 
     /// <summary>An agent's token, an actor system's key, and callers without a token, such as hooks.</summary>
@@ -37,6 +37,9 @@ public enum Allow
 
     /// <summary>A remote token. Use it only for a method that the middleware needs, and confine its request to the token's task types and tools.</summary>
     Remote = 8,
+
+    /// <summary>A provider's token, which also has the rights of <see cref="Agent"/>. Confine the method to that token's own offers.</summary>
+    Provider = 16,
 }
 
 /// <summary>The source of the text in a method's result and notifications. It determines the origin of the text that the caller writes afterwards.</summary>

@@ -112,11 +112,14 @@ public sealed record LedgerPaid(
     [MaxLength(256)] string? Memo = null
 ) : IRequest<IReadOnlyList<Credit>>;
 
-/// <summary>Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed.</summary>
+/// <summary>
+/// Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed. A provider token receives only the
+/// income of its current offers.
+/// </summary>
 /// <param name="By">The field to group by. Days are in UTC.</param>
 /// <param name="Since">Includes only income from the UTC day of this timestamp onward. If omitted, all income is included.</param>
 /// <param name="Limit">The maximum number of groups to return. The largest totals come first, or the most recent days when grouping by day.</param>
-[Method("ledger.income", Allow.Dashboard, ResultText.Trusted), Repeatable]
+[Method("ledger.income", Allow.Provider | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record LedgerIncome([AllowedValues("tool", "buyer", "day")] string By = "tool", DateTimeOffset? Since = null, [Range(1, 1000)] int Limit = 100)
     : IRequest<IReadOnlyList<Income>>;
 

@@ -49,10 +49,10 @@ public sealed record MicropaymentsChannelTopUp([MaxLength(66)] string ChannelId,
 
 /// <summary>
 /// Closes a channel. For an escrow channel, the escrow pays the spent amount to the payee and refunds the rest. For a credit channel, no money moves and
-/// the debt remains.
+/// the debt remains. A token can close only a credit channel that its own request or payment opened.
 /// </summary>
 /// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
-[Method("micropayments.channel.close", Allow.Owner, ResultText.Trusted), Repeatable]
+[Method("micropayments.channel.close", Allow.Agent, ResultText.Trusted), Repeatable]
 public sealed record MicropaymentsChannelClose([MaxLength(66)] string ChannelId) : IRequest<Channel>;
 
 /// <summary>Lists the channels in which this peer is the payer or the payee.</summary>

@@ -97,15 +97,15 @@ public sealed record GossipPublish([Length(1, 256)] string Topic, [MaxLength(102
 /// <summary>
 /// Subscribes to a gossip topic. Over /ws, messages arrive as gossip.message notifications until you call gossip.unsubscribe or close the socket. In an NDJSON
 /// response, the subscription lasts until the connection closes. Subscribing to the same topic again has no effect. A socket can subscribe to at most 256
-/// topics.
+/// topics. Connected peers can see the topic's name.
 /// </summary>
 /// <param name="Topic">The topic name.</param>
-[Method("gossip.subscribe", Allow.Owner, ResultText.HasOrigin), Repeatable]
+[Method("gossip.subscribe", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record GossipSubscribe([Length(1, 256)] string Topic) : IRequest<Subscription>;
 
 /// <summary>Unsubscribes the current WebSocket (/ws) from a gossip topic.</summary>
 /// <param name="Topic">The topic name.</param>
-[Method("gossip.unsubscribe", Allow.Owner, ResultText.Trusted), Repeatable]
+[Method("gossip.unsubscribe", Allow.Agent, ResultText.Trusted), Repeatable]
 public sealed record GossipUnsubscribe([Length(1, 256)] string Topic) : IRequest<EndedSubscription>;
 
 /// <summary>Returns another peer's reputation as a tool provider. Also returns how much this peer trusts the run outcomes that the other peer shares.</summary>

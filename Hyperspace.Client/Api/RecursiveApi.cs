@@ -141,7 +141,7 @@ public sealed record RecursiveRate([MaxLength(64)] string TaskId, [Range(0.0, 1.
 /// The peers that can discover the worker and send tasks: "private", a circle's name or "public". Defaults to your circle, or to private without one.
 /// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
-[Method("recursive.serve", Allow.Owner, ResultText.HasOrigin), Repeatable]
+[Method("recursive.serve", Allow.Provider, ResultText.HasOrigin), Repeatable]
 public sealed record RecursiveServe(
     string TaskType,
     [MaxLength(8_192)] string Description = "",
@@ -154,7 +154,7 @@ public sealed record RecursiveServe(
 /// <summary>Reports progress on a task assigned to you.</summary>
 /// <param name="TaskId">The task ID from the recursive.task notification.</param>
 /// <param name="Progress">A one-sentence progress message.</param>
-[Method("recursive.progress", Allow.Owner, ResultText.Trusted), Repeatable]
+[Method("recursive.progress", Allow.Provider, ResultText.Trusted), Repeatable]
 public sealed record RecursiveProgress([MaxLength(64)] string TaskId, [MaxLength(2_048)] string Progress) : IRequest<NotedTask>;
 
 /// <summary>Submits the result of a task assigned to you. A result of more than about 4 MB fails the task, and the payment is refunded.</summary>
@@ -164,7 +164,7 @@ public sealed record RecursiveProgress([MaxLength(64)] string TaskId, [MaxLength
 /// arrives as a new task whose replyTo is that ID.
 /// </param>
 /// <param name="Blocks">Files and links that accompany the output, as MCP content blocks.</param>
-[Method("recursive.complete", Allow.Owner, ResultText.Trusted)]
+[Method("recursive.complete", Allow.Provider, ResultText.Trusted)]
 public sealed record RecursiveComplete(
     [MaxLength(64)] string TaskId,
     [MaxLength(4_194_304)] JsonElement Output,
@@ -174,7 +174,7 @@ public sealed record RecursiveComplete(
 /// <summary>Reports that a task assigned to you has failed. The payment for the task is refunded.</summary>
 /// <param name="TaskId">The task ID from the recursive.task notification.</param>
 /// <param name="Error">The reason for the failure. The task's caller receives this text.</param>
-[Method("recursive.fail", Allow.Owner, ResultText.Trusted)]
+[Method("recursive.fail", Allow.Provider, ResultText.Trusted)]
 public sealed record RecursiveFail([MaxLength(64)] string TaskId, [MaxLength(2_048)] string Error) : IRequest<NotedTask>;
 
 /// <summary>A plan that divides a task into steps. Independent steps run concurrently.</summary>

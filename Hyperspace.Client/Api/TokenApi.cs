@@ -5,18 +5,18 @@ namespace Hyperspace.Client.Api;
 /// <summary>Creates a token that allows part of this API. No token can register programs, read keys or create tokens.</summary>
 /// <param name="Name">The token's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens.</param>
 /// <param name="Scope">
-/// The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "remote" (middleware on another machine), "models" (/v1), "metrics"
-/// or "search".
+/// The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "provider" (an agent that also serves tools and tasks over its
+/// connection), "remote" (middleware on another machine), "models" (/v1), "metrics" or "search".
 /// </param>
 /// <param name="ExpiresInSeconds">The token's lifetime, in seconds. The default is 90 days.</param>
 /// <param name="Audience">The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project.</param>
-/// <param name="Limit">The total, in USDC, that an "agent", "remote" or "models" token can spend. Defaults to 1. With 0, it cannot pay.</param>
+/// <param name="Limit">The total, in USDC, that an "agent", "provider", "remote" or "models" token can spend. Defaults to 1. With 0, it cannot pay.</param>
 /// <param name="TaskTypes">A task type whose lessons, runs and budgets a "remote" token may use. The first is the middleware's default.</param>
 /// <param name="Tools">A tool that a "remote" token may call: an ID, or the name of a tool of this peer or its circle. A name can end in *.</param>
 [Method("token.create", Allow.Owner, ResultText.Trusted)]
 public sealed record TokenCreate(
     [MaxLength(64)] string Name,
-    [AllowedValues("agent", "remote", "models", "metrics", "search")] string Scope = "agent",
+    [AllowedValues("agent", "provider", "remote", "models", "metrics", "search")] string Scope = "agent",
     [Range(1, 366 * 86_400)] int ExpiresInSeconds = 90 * 86_400,
     [MaxLength(64)] string? Audience = null,
     decimal? Limit = null,
@@ -28,6 +28,14 @@ public sealed record TokenCreate(
 [Method("token.list", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record TokenList : IRequest<IReadOnlyList<TokenInfo>>;
 
+/// <summary>Changes a token's limit or expiry. The token keeps its secret, its spending and its open connections.</summary>
+/// <param name="Name">The token's name.</param>
+/// <param name="Limit">The new total, in USDC, that the token can spend, including its spending so far.</param>
+/// <param name="ExpiresInSeconds">The token's new lifetime from now, in seconds.</param>
+[Method("token.update", Allow.Owner, ResultText.Trusted), Repeatable]
+public sealed record TokenUpdate([MaxLength(64)] string Name, decimal? Limit = null, [Range(1, 366 * 86_400)] int? ExpiresInSeconds = null)
+    : IRequest<TokenInfo>;
+
 /// <summary>Revokes and deletes a token, closes its open connections, and returns it.</summary>
 /// <param name="Name">The token's name.</param>
 [Method("token.revoke", Allow.Owner, ResultText.Trusted)]
@@ -35,9 +43,9 @@ public sealed record TokenRevoke([MaxLength(64)] string Name) : IRequest<TokenIn
 
 /// <summary>A scoped token.</summary>
 /// <param name="Name">The token's name.</param>
-/// <param name="Scope">The token's purpose: "agent", "remote", "models", "metrics", "search", "dashboard", or "link" for an unused sign-in link.</param>
+/// <param name="Scope">The token's purpose: a scope of token.create, "dashboard", or "link" for an unused sign-in link.</param>
 /// <param name="Audience">The only audience that the token may use, or null if the token is not bound.</param>
-/// <param name="Limit">The maximum amount, in USDC, that an "agent", "remote" or "models" token can spend in total. Null for other scopes.</param>
+/// <param name="Limit">The maximum amount, in USDC, that the token can spend in total. Null for a scope that cannot spend.</param>
 /// <param name="Spent">The amount spent, in USDC. It includes the reservations of requests that a crash interrupted.</param>
 /// <param name="Reserved">The amount, in USDC, that is reserved for requests in flight.</param>
 /// <param name="ExpiresAt">The expiry time, or null for an inference key of an earlier version.</param>

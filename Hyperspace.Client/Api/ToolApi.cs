@@ -59,9 +59,66 @@ public sealed record ToolProvider(
     [Range(1, 3650)] int? Days = null
 );
 
+/// <summary>
+/// Offers a tool that the caller serves while this connection is open. Each call arrives as a tool.request notification. Answer it with tool.respond.
+/// Connections that serve the same name share its calls. If a connection drops, its calls fail and are refunded. The offer ends a minute after its last
+/// connection.
+/// </summary>
+/// <param name="Name">The tool name: 1 to 128 ASCII letters, digits, underscores, dots or hyphens. The prefix "task." is reserved for workers.</param>
+/// <param name="Description">A description of the tool, written for agents.</param>
+/// <param name="InputSchema">The JSON Schema of the tool's parameters.</param>
+/// <param name="Price">The price per call. If omitted, a new tool is free, and a request to replace a paid tool is rejected.</param>
+/// <param name="Currency">The currency of the price.</param>
+/// <param name="AtOnce">The maximum number of concurrent calls on this connection. Strangers get half.</param>
+/// <param name="Audience">
+/// The peers that can find and call the tool: "public", "private" or a circle's name. Defaults to your circle, or to private without one.
+/// A replacement keeps its audience, but stays public only if you pass "public" again.
+/// </param>
+[Method("tool.serve", Allow.Provider, ResultText.HasOrigin), Repeatable]
+public sealed record ToolServe(
+    [MaxLength(128)] string Name,
+    [MaxLength(8192)] string Description,
+    [JsonObject, MaxLength(1024 * 1024)] JsonElement InputSchema,
+    decimal? Price = null,
+    [CurrencyCode] string Currency = "USDC",
+    [Range(1, 100)] int AtOnce = 100,
+    [MaxLength(64)] string? Audience = null
+) : IRequest<ToolOffer>;
+
+/// <summary>Answers a tool.request notification. An error, or a result of more than about 4 MB, fails the call and refunds it.</summary>
+/// <param name="CallId">The call ID from the notification.</param>
+/// <param name="Output">The result, as a string or structured data.</param>
+/// <param name="Error">The reason for a failure, which the caller receives. Omit it if the call succeeded.</param>
+/// <param name="Blocks">Files and links that accompany the output, as MCP content blocks.</param>
+[Method("tool.respond", Allow.Provider, ResultText.Trusted)]
+public sealed record ToolRespond(
+    [MaxLength(64)] string CallId,
+    [MaxLength(4_194_304)] JsonElement? Output = null,
+    [MaxLength(2_048)] string? Error = null,
+    [MaxLength(256), MaxItemLength(4_194_304)] IReadOnlyList<JsonElement>? Blocks = null
+) : IRequest<AnsweredCall>;
+
+/// <summary>Confirms the receipt of a call's result.</summary>
+/// <param name="CallId">The call ID.</param>
+public sealed record AnsweredCall(string CallId);
+
+/// <summary>A call of a tool that you serve.</summary>
+/// <param name="CallId">The call ID. Pass it to tool.respond.</param>
+/// <param name="Tool">The tool name.</param>
+/// <param name="Params">The parameters, which match the tool's schema.</param>
+/// <param name="Caller">The caller's peer ID, or the payer ID of an HTTP buyer.</param>
+/// <param name="Traceparent">The call's W3C Trace Context traceparent, if any.</param>
+[Notification("tool.request")]
+public sealed record AssignedCall(string CallId, string Tool, JsonElement Params, string Caller, string? Traceparent);
+
+/// <summary>Notifies a tool's program that a call was canceled or has timed out.</summary>
+/// <param name="CallId">The call ID from the tool.request notification.</param>
+[Notification("tool.cancelled")]
+public sealed record CancelledCall(string CallId);
+
 /// <summary>Unregisters a tool of this peer and withdraws it from the network.</summary>
 /// <param name="Name">The tool's name or ID.</param>
-[Method("tool.unregister", Allow.Dashboard, ResultText.Trusted), Repeatable]
+[Method("tool.unregister", Allow.Provider | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record ToolUnregister([MaxLength(256)] string Name) : IRequest<ToolName>;
 
 /// <summary>
@@ -71,12 +128,12 @@ public sealed record ToolUnregister([MaxLength(256)] string Name) : IRequest<Too
 /// <param name="Name">The tool's name or ID.</param>
 /// <param name="Price">The price per call, or per perTokens tokens for a streaming tool. Use 0 for a free tool.</param>
 /// <param name="Currency">The currency of the price. Defaults to the tool's current currency.</param>
-[Method("tool.price", Allow.Dashboard, ResultText.Trusted), Repeatable]
+[Method("tool.price", Allow.Provider | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record ToolPrice([MaxLength(256)] string Name, decimal Price, [CurrencyCode] string? Currency = null) : IRequest<ToolOffer>;
 
 /// <summary>Lists the tools that this peer offers. Unlike tool.discover, this method sends nothing and approves no price.</summary>
 /// <param name="IncludeCircles">Whether to also list the tools of circle members, and this peer's local tools.</param>
-[Method("tool.list", Allow.Dashboard, ResultText.HasOrigin), Repeatable]
+[Method("tool.list", Allow.Provider | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record ToolList(bool IncludeCircles = false) : IRequest<IReadOnlyList<Tool>>;
 
 /// <summary>Lists the free and paid calls that this peer's tools, workers, agents and models served for others, newest first.</summary>

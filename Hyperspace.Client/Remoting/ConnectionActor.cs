@@ -141,14 +141,14 @@ internal sealed class ConnectionActor : ReceiveActor, IWithTimers
         switch (frame?.Kind)
         {
             case FrameKind.Hello when !_settings.Addresses.Contains(Sender.Path.Address):
-                _addressError = $"The peer accepts messages only at {Sender.Path}. Use exactly that address, or change its akka-listen setting.";
+                _addressError = $"The peer accepts messages only at {Sender.Path}. Use exactly that address, or change its akka-public setting.";
                 _log.Error(_addressError);
                 break;
             case FrameKind.Pong:
                 OnPong();
                 break;
-            case FrameKind.Notification when _sent.GetValueOrDefault(frame.CallId) is StreamCall stream:
-                stream.Notify(JsonNode.Parse(frame.Body.Span)!["params"]);
+            case FrameKind.Notification or FrameKind.Subscribed when _sent.GetValueOrDefault(frame.CallId) is StreamCall stream:
+                stream.Notify(JsonNode.Parse(frame.Body.Span)!);
                 break;
             case FrameKind.Unavailable or FrameKind.Lost or FrameKind.Response:
                 EndAttempt(frame);

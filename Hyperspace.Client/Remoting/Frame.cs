@@ -37,6 +37,9 @@ internal enum FrameKind : byte
 
     /// <summary>From the peer: the call is unknown, so its request or its response was lost.</summary>
     Lost = 11,
+
+    /// <summary>From the peer: the JSON-RPC response of a call that stays open for the notifications of its subscription.</summary>
+    Subscribed = 12,
 }
 
 /// <summary>

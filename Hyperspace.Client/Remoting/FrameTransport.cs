@@ -26,8 +26,17 @@ internal static class FrameTransport
     // Leaves room for the frame's header and for Akka's envelope.
     private const int MaxFrameBytes = MaxBodyBytes + 16 * 1024;
 
-    public static ActorSystem Start(string name, string host, int port, X509Certificate2 certificate, Func<X509Certificate2, bool> isTrusted)
+    /// <summary>Starts a system that binds a host and port. It accepts only messages for its public address, whose port 0 means the bound port.</summary>
+    public static ActorSystem Start(
+        string name,
+        string host,
+        int port,
+        X509Certificate2 certificate,
+        Func<X509Certificate2, bool> isTrusted,
+        (string Host, int Port)? publicAddress = null
+    )
     {
+        var (publicHost, publicPort) = publicAddress ?? (host, 0);
         var tls = new DotNettySslSetup(certificate, suppressValidation: false, requireMutualAuthentication: true, customValidator: (presented, _, _, _, _) =>
             presented is not null && isTrusted(presented)
         );
@@ -68,6 +77,8 @@ internal static class FrameTransport
                 dot-netty.tcp {
                   hostname = "{{host}}"
                   port = {{port}}
+                  public-hostname = "{{publicHost}}"
+                  public-port = {{publicPort}}
                   enable-ssl = on
                   tcp-reuse-addr = off
                   maximum-frame-size = {{MaxFrameBytes}}b

@@ -16,7 +16,7 @@ public static class HyperspaceHostingExtensions
     /// the application's remoting, TLS and serializers are unchanged. In a cluster, call this method on every node.
     /// </summary>
     /// <param name="builder">The application's builder.</param>
-    /// <param name="addresses">The address of each of the peer's processes: the HOST:PORT of its <c>akka-listen</c> setting, or its full Akka address.</param>
+    /// <param name="addresses">The address of each of the peer's processes: HOST:PORT or the Akka address, as <c>hyperspace status</c> shows it.</param>
     /// <param name="key">The content of the file that <c>hyperspace akka allow</c> creates.</param>
     /// <param name="connectTimeout">How long a request waits for a responsive leader. The default is 1 minute.</param>
     /// <exception cref="ArgumentException">An address or the key is invalid, or there is no address.</exception>

@@ -10,5 +10,15 @@ namespace Hyperspace.Client.Remoting;
 public sealed class HyperspacePeer(IActorRef connection) : UntypedActor
 {
     /// <inheritdoc/>
-    protected override void OnReceive(object message) => connection.Forward(message);
+    protected override void OnReceive(object message)
+    {
+        if (message is OfferActor.Start offer)
+        {
+            Context.ActorOf(Props.Create(() => new OfferActor(connection, offer)));
+        }
+        else
+        {
+            connection.Forward(message);
+        }
+    }
 }

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Threading.Channels;
 using Akka.Actor;
@@ -28,18 +29,24 @@ internal sealed class StreamCall(IRequest request, IActorRef peer) : PendingCall
 
     public void Cancel() => peer.Tell(new Signal(this, FrameKind.Cancel), ActorRefs.NoSender);
 
-    public void Notify(JsonNode? parameters) => _items.Writer.TryWrite(new(parameters, IsResult: false));
+    /// <summary>Passes on a notification, or the result of a subscription, which arrives again after each reconnection.</summary>
+    public void Notify(JsonNode message) => _items.Writer.TryWrite(new(message["params"] ?? message["result"], (string?)message["method"]));
 
     public override void Complete(JsonNode? result)
     {
-        _items.Writer.TryWrite(new(result, IsResult: true));
+        _items.Writer.TryWrite(new(result, Method: null));
         _items.Writer.TryComplete();
     }
 
     public override void Fail(string code, string message) => _items.Writer.TryComplete(new HyperspaceException(message, code));
 
-    /// <summary>The parameters of a notification, or the call's result.</summary>
-    public sealed record Item(JsonNode? Json, bool IsResult);
+    /// <summary>The parameters and the name of a notification, or the call's result without a name.</summary>
+    public sealed record Item(JsonNode? Json, string? Method) : INoSerializationVerificationNeeded
+    {
+        public bool IsResult => Method is null;
+
+        public T Read<T>() => Json.Deserialize<T>(ApiJson.Options)!;
+    }
 
     /// <summary>The reader's demand or cancellation.</summary>
     public sealed record Signal(StreamCall Call, FrameKind Kind) : INoSerializationVerificationNeeded;

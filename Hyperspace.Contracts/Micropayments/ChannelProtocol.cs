@@ -55,8 +55,11 @@ public static class PayerChannelCommands
         /// </summary>
         public bool CanCarryOpening { get; init; }
 
+        /// <summary>The ID of the scoped token that pays, or null. A channel that this payment opens belongs to that token.</summary>
+        public string? TokenId { get; init; }
+
         /// <summary>Whether a scoped token pays. Its limit cannot count gas, so the payment causes no deposit on a chain.</summary>
-        public bool IsFromToken { get; init; }
+        public bool IsFromToken => TokenId is not null;
     }
 
     /// <summary>
@@ -78,7 +81,11 @@ public static class PayerChannelCommands
     /// <param name="ChannelKey">The key of the payer channel.</param>
     /// <param name="Deposit">The initial deposit.</param>
     /// <param name="ChainId">The chain whose escrow holds the deposit, or null for a credit-backed channel.</param>
-    public sealed record Open(ChannelKey ChannelKey, Amount Deposit, ulong? ChainId = null) : IPayerChannelMessage;
+    public sealed record Open(ChannelKey ChannelKey, Amount Deposit, ulong? ChainId = null) : IPayerChannelMessage
+    {
+        /// <summary>The ID of the scoped token that opens the channel, or null.</summary>
+        public string? TokenId { get; init; }
+    }
 
     /// <summary>
     /// Sends a direct payment to the payee over the open channel. If a channel ID is specified, it must match the open channel. Replies with
@@ -112,7 +119,11 @@ public static class PayerChannelCommands
     /// Replies with <see cref="PayerChannelView"/> once the channel is closed, or once the payee has started to close it on chain. Replies with a
     /// <see cref="Refusal"/> on failure.
     /// </summary>
-    public sealed record Close(ChannelKey ChannelKey, ChannelId? ChannelId = null) : IPayerChannelMessage;
+    public sealed record Close(ChannelKey ChannelKey, ChannelId? ChannelId = null) : IPayerChannelMessage
+    {
+        /// <summary>The ID of the scoped token that closes the channel, or null. A token can close only the credit channel that it opened.</summary>
+        public string? TokenId { get; init; }
+    }
 
     /// <summary>
     /// Reports the outcome of an in-flight voucher. If the outcome is <see cref="PaymentOutcome.Unknown"/>, the channel actor asks the payee whether it

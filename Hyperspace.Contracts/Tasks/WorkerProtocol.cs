@@ -23,7 +23,19 @@ public static class WorkerCommands
 
         /// <summary>The peers that may submit tasks.</summary>
         public OfferAudience Audience { get; init; }
+
+        /// <inheritdoc cref="ToolProvider.TokenId"/>
+        public string? TokenId { get; init; }
+
+        /// <summary>
+        /// The tool to serve instead of tasks, or null. Its <see cref="WorkerQueues">queue</see> is then the task type, and the sender receives
+        /// <see cref="CallAssigned"/> messages.
+        /// </summary>
+        public ToolDefinition? Tool { get; init; }
     }
+
+    /// <summary>Reports that the sender stops and will not reconnect. An offer that nobody else serves is withdrawn immediately. No reply is sent.</summary>
+    public sealed record Leave;
 
     /// <summary>Checks whether a worker for a task type is available. Replies with <see cref="WorkerAvailable"/> or a <see cref="Refusal"/>.</summary>
     public sealed record CheckAvailability(string TaskType)
@@ -58,7 +70,11 @@ public static class WorkerCommands
     }
 
     /// <summary>Reports a worker's progress on a task. Replies with <see cref="WorkAcknowledged"/> or a <see cref="Refusal"/>.</summary>
-    public sealed record ReportProgress(string WorkId, string Progress);
+    public sealed record ReportProgress(string WorkId, string Progress)
+    {
+        /// <inheritdoc cref="Complete.TokenId"/>
+        public string? TokenId { get; init; }
+    }
 
     /// <summary>Reports that a worker completed or failed a task. Replies with <see cref="WorkAcknowledged"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="WorkId">The ID of the assigned task.</param>
@@ -68,6 +84,9 @@ public static class WorkerCommands
     {
         /// <summary>The files and links that accompany the output, as MCP content blocks in JSON text.</summary>
         public IReadOnlyList<string> Blocks { get; init; } = [];
+
+        /// <summary>The ID of the provider token that reports, which must have received the work. Null for the peer's owner.</summary>
+        public string? TokenId { get; init; }
     }
 }
 
@@ -96,6 +115,13 @@ public sealed record TaskAssigned(string WorkId, string TaskType, string Message
     /// <inheritdoc cref="WorkerCommands.Assign.Traceparent"/>
     public string? Traceparent { get; init; }
 }
+
+/// <summary>A message that tells a connected program to run a call of its tool.</summary>
+/// <param name="WorkId">The ID that the program uses to report the result.</param>
+/// <param name="Params">The validated parameters, as JSON text.</param>
+/// <param name="Caller">The caller's peer ID, or the payer ID of an HTTP buyer.</param>
+/// <param name="Traceparent">The call's W3C Trace Context traceparent, or null.</param>
+public sealed record CallAssigned(string WorkId, string Params, string Caller, string? Traceparent);
 
 /// <summary>Notifies a worker that the caller is no longer waiting for a task.</summary>
 public sealed record TaskCanceled(string WorkId);

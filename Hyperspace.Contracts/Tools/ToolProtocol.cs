@@ -58,9 +58,29 @@ public sealed record ToolDefinition(string Name, string Description, IReadOnlyLi
 }
 
 /// <summary>The backend that executes a registered tool.</summary>
-/// <param name="Type">The backend type: "builtin", "http", "mcp" or "a2a".</param>
+/// <param name="Type">The backend type: "builtin", "http", "mcp", "a2a", <see cref="AgentType"/> or <see cref="ConnectionType"/>.</param>
 /// <param name="Configuration">The JSON configuration for the runner of this backend type.</param>
-public sealed record ToolProvider(string Type, string Configuration);
+public sealed record ToolProvider(string Type, string Configuration)
+{
+    /// <summary>The type of a worker, whose agent receives tasks over its connection to the peer.</summary>
+    public const string AgentType = "agent";
+
+    /// <summary>The type of a tool whose program receives calls over its connection to the peer.</summary>
+    public const string ConnectionType = "connection";
+
+    /// <summary>The ID of the provider token that offers the tool, or null if the peer's owner does.</summary>
+    public string? TokenId { get; init; }
+}
+
+/// <summary>Restricts a command to some of this peer's tools. The default value includes all tools.</summary>
+/// <param name="TokenId">Includes only the offers of this provider token.</param>
+/// <param name="IsConnected">Includes only the tools and workers that are served over a connection.</param>
+public readonly record struct ProviderFilter(string? TokenId = null, bool IsConnected = false)
+{
+    /// <summary>Returns whether the filter includes the tools of a provider.</summary>
+    public bool Includes(ToolProvider provider) =>
+        (TokenId is null || TokenId == provider.TokenId) && (!IsConnected || provider.Type is ToolProvider.AgentType or ToolProvider.ConnectionType);
+}
 
 /// <summary>A tool returned by discovery, with its provider and ranking.</summary>
 /// <param name="Id">The tool ID, in the form <c>{peerId}/{name}</c>.</param>
@@ -226,13 +246,14 @@ public static class ToolCommands
     public sealed record GetAgentCard(ToolId ToolId) : ScopedCommand;
 
     /// <summary>Unregisters a tool of this peer and persists the change. Replies with <see cref="ToolRegistered"/> or a <see cref="Refusal"/>.</summary>
-    public sealed record Unregister(string Name);
+    public sealed record Unregister(string Name, ProviderFilter Filter = default);
 
     /// <summary>Changes and persists the price of a tool of this peer. Replies with <see cref="ToolRegistered"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="Name">The tool name.</param>
     /// <param name="MicroUnits">The new price, in micro-units.</param>
     /// <param name="Currency">The currency of the new price, or null to keep the current currency.</param>
-    public sealed record SetPrice(string Name, ulong MicroUnits, Currency? Currency);
+    /// <param name="Filter">The tools that the command may change.</param>
+    public sealed record SetPrice(string Name, ulong MicroUnits, Currency? Currency, ProviderFilter Filter = default);
 
     /// <summary>
     /// Persists and publishes a description of one of this peer's skills or agents. Any earlier description with the same type and name is replaced. Replies
@@ -257,7 +278,7 @@ public static class ToolCommands
     public sealed record CheckBackends;
 
     /// <summary>Lists the tools that this peer offers. Replies with <see cref="ToolList"/>.</summary>
-    public sealed record List;
+    public sealed record List(ProviderFilter Filter = default);
 
     /// <summary>
     /// Searches for tools in this peer's registry, its circles and the cached records. If no tool fits, also searches the index. The query is matched

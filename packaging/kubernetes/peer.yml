@@ -5,6 +5,7 @@
 # To create the keys file, run 'hyperspace identity' and 'hyperspace cluster export keys' on any machine.
 # Agents use HYPERSPACE_URL=https://hyperspace-agents.NAMESPACE.svc, which the certificate must name, and a remote token (docs/production.md):
 #   kubectl exec -it hyperspace-0 -- hyperspace token create shop --scope remote --task-type support
+# Akka.NET applications dial hyperspace-agents.NAMESPACE.svc:7440, with a key from 'hyperspace akka allow' (docs/akka.md).
 apiVersion: v1
 kind: Service
 metadata:
@@ -13,6 +14,7 @@ spec:
   selector: { app: hyperspace }
   ports:
     - { name: https, port: 443, targetPort: remote }
+    - { name: akka, port: 7440, targetPort: akka }
 ---
 apiVersion: v1
 kind: Service
@@ -70,6 +72,12 @@ spec:
             # Buyers dial a follower at its node. The leader serves the buyers that cannot reach the nodes.
             - { name: HYPERSPACE_CLUSTER_SALES, value: "$(NODE_IP):7431" }
             - { name: HYPERSPACE_REMOTE_LISTEN, value: "$(POD_IP):7425" }
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef: { fieldPath: metadata.namespace }
+            # Akka.Remote accepts only messages for its public address, so every pod names the Service.
+            - { name: HYPERSPACE_AKKA_LISTEN, value: "$(POD_IP):7440" }
+            - { name: HYPERSPACE_AKKA_PUBLIC, value: "hyperspace-agents.$(NAMESPACE).svc:7440" }
             - { name: HYPERSPACE_TLS_CERTIFICATE, value: /tls/tls.crt }
             - { name: HYPERSPACE_TLS_KEY, value: /tls/tls.key }
             - name: HYPERSPACE_DATABASE
@@ -78,10 +86,12 @@ spec:
           ports:
             - { name: libp2p, containerPort: 7421 }
             - { name: remote, containerPort: 7425 }
+            - { name: akka, containerPort: 7440 }
             - { name: sales, containerPort: 7431, hostPort: 7431 }
           # Only the leader is ready, so that other peers connect to it. The API listens only on loopback, so the probe runs inside the pod.
           readinessProbe:
             periodSeconds: 2
+            timeoutSeconds: 5
             exec:
               command:
                 - bash

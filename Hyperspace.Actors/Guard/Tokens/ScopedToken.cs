@@ -28,6 +28,9 @@ public enum TokenScope
 
     /// <summary>The middleware's methods, for the task types and tools of a <see cref="RemoteGrant"/>. Only this scope passes the remote listener.</summary>
     Remote = 6,
+
+    /// <summary>An agent's work, and the tools and workers that the token serves over its own connection.</summary>
+    Provider = 7,
 }
 
 /// <summary>The permissions of a remote token.</summary>
@@ -51,7 +54,7 @@ public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset Creat
     public RemoteGrant? Grant { get; init; }
 
     /// <summary>Whether the token's scope allows payments.</summary>
-    public bool CanSpend => Scope is TokenScope.Agent or TokenScope.Models or TokenScope.Remote;
+    public bool CanSpend => Scope is TokenScope.Agent or TokenScope.Provider or TokenScope.Models or TokenScope.Remote;
 
     /// <summary>The expiry time, or null for an inference key of an earlier version.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
@@ -63,7 +66,7 @@ public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset Creat
     public Amount Reserved => Amount.MicroUsdc(Reservations.Values.Aggregate(0UL, (sum, micro) => sum + micro));
 
     /// <summary>The part of the limit that is neither spent nor reserved. Zero for a scope that cannot spend.</summary>
-    public Amount Remaining => Amount.MicroUsdc(CanSpend ? Limit.MicroUnits - UsedMicro : 0);
+    public Amount Remaining => Amount.MicroUsdc(CanSpend && Limit.MicroUnits > UsedMicro ? Limit.MicroUnits - UsedMicro : 0);
 
     /// <summary>The token's ID. Unlike the name, it is never reused.</summary>
     public string Id => GetId(SecretHash.Span);

@@ -14,6 +14,9 @@ internal abstract record ScopedTokenCommand
     /// <summary>Adds a token.</summary>
     public sealed record Create(ScopedToken Token) : ScopedTokenCommand;
 
+    /// <summary>Changes a token's limit and expiry. A null value stays unchanged, and an expired token cannot be changed.</summary>
+    public sealed record Update(string Name, DateTimeOffset Now, Amount? Limit, DateTimeOffset? ExpiresAt) : ScopedTokenCommand;
+
     /// <summary>Deletes a token.</summary>
     public sealed record Revoke(string Name) : ScopedTokenCommand;
 

@@ -27,7 +27,7 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
 
     private readonly TaskCompletionSource _recovered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile TokensState _state = TokensState.Empty;
-    private TaskCompletionSource _revoked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Whether the tokens have been read from the journal. Until then, the synchronous methods find no token.</summary>
     public bool HasRecovered => _recovered.Task.IsCompleted;
@@ -77,16 +77,17 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
     {
         while (!cancellationToken.IsCancellationRequested)
         {
-            var revoked = Volatile.Read(ref _revoked).Task;
-            var remaining = (token.ExpiresAt - time.GetUtcNow()) ?? MaxExpiryWait;
-            if (remaining <= TimeSpan.Zero || !_state.Tokens.ContainsKey(token.Id))
+            var changed = Volatile.Read(ref _changed).Task;
+            var current = _state.Tokens.GetValueOrDefault(token.Id);
+            var remaining = (current?.ExpiresAt - time.GetUtcNow()) ?? MaxExpiryWait;
+            if (remaining <= TimeSpan.Zero || current is null)
             {
                 onEnded();
                 return;
             }
 
             var wait = remaining < MaxExpiryWait ? remaining : MaxExpiryWait;
-            await revoked.WaitAsync(wait, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await changed.WaitAsync(wait, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -114,6 +115,13 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
         return (created, secret);
     }
 
+    /// <summary>Changes a token's total limit, and its lifetime from now. A null value stays unchanged. The secret and the spending stay.</summary>
+    public Task<Reply<ScopedToken>> UpdateAsync(string name, Amount? limit, TimeSpan? lifetime)
+    {
+        var now = time.GetUtcNow();
+        return AskAsync<ScopedToken>(registry, new ScopedTokenCommand.Update(name, now, limit, now + lifetime));
+    }
+
     /// <summary>Revokes and deletes a token. Of several concurrent calls, only one succeeds.</summary>
     public Task<Reply<ScopedToken>> RevokeAsync(string name) => AskAsync<ScopedToken>(registry, new ScopedTokenCommand.Revoke(name));
 
@@ -131,12 +139,12 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
 
     internal void Publish(TokensState state)
     {
-        var hasShrunk = state.Tokens.Count < _state.Tokens.Count;
+        var mayEnd = _state.Tokens.Any(old => !state.Tokens.TryGetValue(old.Key, out var token) || token.ExpiresAt != old.Value.ExpiresAt);
         _state = state;
         _recovered.TrySetResult();
-        if (hasShrunk)
+        if (mayEnd)
         {
-            Interlocked.Exchange(ref _revoked, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+            Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
         }
     }
 

@@ -25,10 +25,8 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
         {
             ScopedTokenCommand.Create create => WithoutExpired(create.Token.CreatedAt).Create(create.Token),
             ScopedTokenCommand.Revoke revoke when FindByName(revoke.Name) is { } token => token with { IsRevoked = true },
-            ScopedTokenCommand.Revoke revoke => new Refusal(
-                ErrorCodes.NotFound,
-                $"No token is named '{revoke.Name}'. List the tokens with 'hyperspace token list'."
-            ),
+            ScopedTokenCommand.Revoke revoke => NotFound(revoke.Name),
+            ScopedTokenCommand.Update update => WithoutExpired(update.Now).Update(update),
             ScopedTokenCommand.Reserve reserve when Tokens.TryGetValue(reserve.TokenId, out var token) => Reserve(token, reserve),
             ScopedTokenCommand.Commit commit when Tokens.TryGetValue(commit.TokenId, out var token) => Commit(token, commit),
             ScopedTokenCommand.Refund refund when Tokens.TryGetValue(refund.TokenId, out var token) => Refund(token, refund),
@@ -38,8 +36,9 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
     /// <summary>Returns whether an event changes anything that is persisted. The requests to a free model never do.</summary>
     public bool MustPersist(ScopedToken token)
     {
-        var isUsageChanged = Tokens.GetValueOrDefault(token.Id)?.UsedMicro != token.UsedMicro;
-        return token.IsPersistent && (token.IsRevoked || isUsageChanged);
+        var known = Tokens.GetValueOrDefault(token.Id);
+        var isChanged = known is null || (known.UsedMicro, known.Limit, known.ExpiresAt) != (token.UsedMicro, token.Limit, token.ExpiresAt);
+        return token.IsPersistent && (token.IsRevoked || isChanged);
     }
 
     /// <summary>Returns the state after an event.</summary>
@@ -70,6 +69,27 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
 
         return token;
     }
+
+    private Reply<ScopedToken> Update(ScopedTokenCommand.Update update)
+    {
+        if (FindByName(update.Name) is not { IsPersistent: true } token)
+        {
+            return NotFound(update.Name);
+        }
+
+        if (update.Limit is not null && !token.CanSpend)
+        {
+            return new Refusal(ErrorCodes.InvalidParams, $"The scope of the token '{token.Name}' cannot spend, so it has no limit. Omit the limit.");
+        }
+
+        return token with
+        {
+            Limit = update.Limit ?? token.Limit,
+            ExpiresAt = update.ExpiresAt ?? token.ExpiresAt,
+        };
+    }
+
+    private static Refusal NotFound(string name) => new(ErrorCodes.NotFound, $"No token is named '{name}'. List the tokens with 'hyperspace token list'.");
 
     private static bool IsValidName(string name) =>
         name.Length is > 0 and <= TokenLimits.MaxNameLength && char.IsAsciiLetterOrDigit(name[0]) && name.All(IsNameCharacter);
@@ -109,9 +129,8 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
     }
 
     private static string GetRemedy(ScopedToken token) =>
-        token.Scope == TokenScope.Models
-            ? "Lower max_tokens, or create a token with a higher limit: 'hyperspace token create NAME --scope models --limit USDC'."
-            : "The user can create a token or a key with a higher --limit.";
+        (token.Scope == TokenScope.Models ? "Lower max_tokens, or raise" : "The user can raise")
+        + $" the limit with 'hyperspace token update {token.Name} --limit USDC'.";
 
     private static ScopedToken Refund(ScopedToken token, ScopedTokenCommand.Refund refund) =>
         token with

@@ -15,7 +15,8 @@ internal static class PayerChannelEvents
     /// <param name="Terms">The channel's terms, including the deposit.</param>
     /// <param name="Funded">Whether the deposit is transferred to the escrow first.</param>
     /// <param name="ValidBefore">The expiry of the deposit's authorization, in Unix seconds, or 0 if there is none.</param>
-    public sealed record Proposed(string PayeePeerId, ChannelTerms Terms, bool Funded = false, ulong ValidBefore = 0);
+    /// <param name="TokenId">The ID of the scoped token that opened the channel, or null.</param>
+    public sealed record Proposed(string PayeePeerId, ChannelTerms Terms, bool Funded = false, ulong ValidBefore = 0, string? TokenId = null);
 
     /// <summary>The proposed channel was confirmed. Either the payee opened it, or the escrow holds a deposit that must be reclaimed.</summary>
     public sealed record Confirmed(string? TransactionHash = null);

@@ -33,6 +33,9 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
 
     public bool IsOpen { get; init; }
 
+    /// <summary>The ID of the scoped token that opened the current channel, or null.</summary>
+    public string? TokenId { get; init; }
+
     /// <summary>Whether the deposit is in the escrow or is being transferred there.</summary>
     public bool Funded { get; init; }
 
@@ -142,6 +145,7 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
             PayerChannelEvents.Proposed e => (IsOpen ? Retire(isClosed: false, 0) : this) with
             {
                 Terms = e.Terms,
+                TokenId = e.TokenId,
                 Funded = e.Funded,
                 ValidBefore = e.ValidBefore,
                 IdleSince = 0,
@@ -155,6 +159,7 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
             PayerChannelEvents.Withdrawn when EarlierChannels is [.., { IsClosed: false } last] => this with
             {
                 Terms = last.Terms,
+                TokenId = null,
                 IsOpen = true,
                 EarlierChannels = EarlierChannels.RemoveAt(EarlierChannels.Count - 1),
                 SignedMicro = last.SignedMicro,
@@ -336,7 +341,7 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
     /// Its salt is derived from 32 random bytes.
     /// </summary>
     public static PayerChannelEvents.Proposed Propose(PayerChannelCommands.Pay pay, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> random, ulong depositMicro) =>
-        new(pay.ChannelKey.PayeePeerId, CreateTerms(pay.ChannelKey, pay.Terms, payer, random, depositMicro));
+        new(pay.ChannelKey.PayeePeerId, CreateTerms(pay.ChannelKey, pay.Terms, payer, random, depositMicro), TokenId: pay.TokenId);
 
     public PayDecision Decide(PayerChannelCommands.Pay pay)
     {

@@ -58,6 +58,12 @@ internal sealed class PayerClosing(PayerMachine machine)
             return await machine.ReplyAsync(closed);
         }
 
+        // All callers share the channel to a payee, and a token can neither pay gas nor replace a deposit.
+        if (close.TokenId is { } token && (token != State.TokenId || State.UsesEscrow || close.ChannelId != State.ToView().ChannelId))
+        {
+            return new Refusal(ErrorCodes.OperationDenied, "A token can close only a credit channel that it opened. Ask the user to close this channel.");
+        }
+
         if (close.ChannelId is { } id && State.FindReplaced(id) is { } replaced)
         {
             return await AttemptAsync(replaced.Terms);

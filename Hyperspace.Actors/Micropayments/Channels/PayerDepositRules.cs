@@ -250,7 +250,7 @@ internal static class PayerDepositRules
         }
 
         return open.ChainId is null
-            ? (new(state.Payee, CreateTerms(state.ChannelKey, terms, payer, random, open.Deposit.MicroUnits)), null)
+            ? (new(state.Payee, CreateTerms(state.ChannelKey, terms, payer, random, open.Deposit.MicroUnits), TokenId: open.TokenId), null)
             : (new(state.Payee, CreateFundedTerms(state.ChannelKey, terms, payer, random, open.Deposit.MicroUnits), Funded: true), null);
     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
@@ -76,7 +77,8 @@ internal sealed class IncomeTable(LedgerFile file)
     /// <param name="by">The field to group by.</param>
     /// <param name="since">The first day to include, or null to include all days.</param>
     /// <param name="limit">The maximum number of totals to return.</param>
-    public LedgerIncome Sum(IncomeBy by, DateTimeOffset? since, int limit)
+    /// <param name="tools">The tools to include, or null to include all income.</param>
+    public LedgerIncome Sum(IncomeBy by, DateTimeOffset? since, int limit, IReadOnlyList<string>? tools = null)
     {
         var (column, order) = by switch
         {
@@ -100,12 +102,13 @@ internal sealed class IncomeTable(LedgerFile file)
               FROM income LEFT JOIN paid USING (buyer, currency) LEFT JOIN held USING (buyer, currency))
             SELECT {column} AS name, currency, sum(micro) AS micro, sum(calls), sum(max(0, min(total, through)) - max(0, min(total, through - micro))),
               coalesce(sum(max(unsecured, min(whole, through)) - max(unsecured, min(whole, through - micro))), 0)
-            FROM earned WHERE day >= $since
+            FROM earned WHERE day >= $since AND ($tools = 'null' OR tool IN (SELECT value FROM json_each($tools)))
             GROUP BY name, currency ORDER BY {order}, currency LIMIT $limit
             """,
             ("$since", since is { } first ? ToUnixDay(first) : long.MinValue),
             ("$peers", Account.PeerPrefix),
             ("$claimable", Account.ClaimablePrefix),
+            ("$tools", JsonSerializer.Serialize(tools)),
             ("$limit", limit)
         );
         using var reader = command.ExecuteReader();

@@ -54,8 +54,8 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
     /// <summary>Whether the last <see cref="OpenAsync"/> failed because another operation holds the ID or the idempotency key.</summary>
     public bool HasConflict { get; private set; }
 
-    /// <summary>Whether a scoped token's limit pays for the operation. <see cref="OpenAsync"/> sets it if the session names a token.</summary>
-    public bool IsFromToken { get; set; }
+    /// <summary>The scoped token whose limit pays for the operation, or null. <see cref="OpenAsync"/> sets it if the session names one.</summary>
+    public string? TokenId { get; set; }
 
     public static string NewId() => Guid.CreateVersion7().ToString("N");
 
@@ -135,7 +135,7 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
     // The session reports the cost to the token, because only the session learns of a late outcome or refund.
     private async Task<Refusal?> ReserveLimitAsync(string tokenId, Reserved reserved)
     {
-        IsFromToken = true;
+        TokenId = tokenId;
         var reserve = new ScopedTokenCommand.Reserve(tokenId, ScopedTokenCommand.GetRequestId(reserved.SessionId, Id), reserved.Amount);
         var refusal = await ScopedTokens.ReserveAsync(registry, reserve).ConfigureAwait(false);
         return refusal is null ? null : await ReleaseAsync(refusal).ConfigureAwait(false);

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Recursive.Listing;
 using Hyperspace.Actors.Recursive.Routing;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -22,17 +23,20 @@ namespace Hyperspace.Actors.Recursive.Workers;
 /// <summary>
 /// Manages the local agents that execute tasks. Each task type that they serve is registered as a tool of this peer. Other peers can then discover it, pay for
 /// it and rate it like any other tool. An agent that disconnects has one minute to reconnect and resume its tasks.
+/// A program that serves a tool has a <see cref="WorkerQueues">queue</see> in place of a task type. Its calls have no session, and never run twice.
 /// </summary>
 internal sealed class WorkersActor : HandlerActor, IWithTimers
 {
     private const int MaxConcurrency = 100;
     private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan RegisterTimeout = TimeSpan.FromSeconds(20);
+    private static readonly ProviderFilter Connected = new(IsConnected: true);
     private readonly TaskServices _services;
     private readonly TaskNetwork _network;
     private readonly Random _random;
     private readonly HashSet<string> _publicTypes = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Amount> _prices = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string?> _providerTokens = new(StringComparer.Ordinal);
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private WorkersState _state = new();
     private OfferBudget _offers = new();
@@ -59,11 +63,12 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         Receive<GossipSubscribed>(_ => { });
         Receive<WorkerCommands.Complete>(Complete);
         Receive<SessionBegun>(OnSessionBegun);
-        Receive<Terminated>(terminated => OnAgentDisconnected(terminated.ActorRef));
+        Receive<Terminated>(terminated => _ = OnAgentDisconnected(terminated.ActorRef));
+        Receive<WorkerCommands.Leave>(_ => OnAgentDisconnected(Sender).ForEach(WithdrawTaskType));
         Receive<ReconnectTimedOut>(timedOut => WithdrawTaskType(timedOut.TaskType));
         Receive<FindOrphanedTools>(_ =>
         {
-            _services.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), RegisterTimeout).PipeTo(Self, success: reply => reply.ToMessage());
+            _services.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(Connected), RegisterTimeout).PipeTo(Self, success: reply => reply.ToMessage());
         });
         Receive<ToolList>(WithdrawOrphanedTools);
         Receive<Refusal>(refusal => _log.Warning("Could not check whether disconnected agents still have tools registered: {0}", refusal.Message));
@@ -79,7 +84,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
     private void Serve(WorkerCommands.Serve serve)
     {
-        if (!TaskTypes.IsTaskType(serve.TaskType))
+        if (serve.Tool is null && !TaskTypes.IsTaskType(serve.TaskType))
         {
             Sender.Tell(TaskTypes.CreateRefusal());
             return;
@@ -100,10 +105,20 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             return;
         }
 
+        var name = WorkerQueues.GetToolName(serve.TaskType);
+        if (!_state.IsOrphaned(serve.TaskType) && _providerTokens[serve.TaskType] != serve.TokenId)
+        {
+            Sender.Tell(ToolRegistryState.NameTaken(name));
+            return;
+        }
+
         var agent = Sender;
-        var name = WorkerSelector.GetToolName(serve.TaskType);
-        var definition = new ToolDefinition(name, serve.Description, [WorkerSelector.AgentTag, name], WorkerInput.Schema, serve.Price);
-        var register = new ToolCommands.Register(definition, new ToolProvider("agent", new JsonObject { ["taskType"] = serve.TaskType }.ToJsonString()))
+        var definition = serve.Tool ?? new ToolDefinition(name, serve.Description, [WorkerSelector.AgentTag, name], WorkerInput.Schema, serve.Price);
+        var provider = serve.Tool is null
+            ? new ToolProvider(ToolProvider.AgentType, new JsonObject { ["taskType"] = serve.TaskType }.ToJsonString())
+            : new ToolProvider(ToolProvider.ConnectionType, "{}");
+        _providerTokens[serve.TaskType] = serve.TokenId;
+        var register = new ToolCommands.Register(definition, provider with { TokenId = serve.TokenId })
         {
             IsPriceOmitted = serve.IsPriceOmitted,
             Audience = serve.Audience,
@@ -125,6 +140,10 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         if (registered.Reply.Value is not { } tool)
         {
             registered.Agent.Tell(registered.Reply.Refusal);
+            if (_state.IsOrphaned(serve.TaskType))
+            {
+                _providerTokens.Remove(serve.TaskType);
+            }
 
             // This registration may have prevented the withdrawal of an earlier one.
             ScheduleOrphanCheck();
@@ -133,7 +152,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
         Timers.Cancel(serve.TaskType);
         Context.Watch(registered.Agent);
-        _state = _state.AddWorker(new Worker(registered.Agent, serve.TaskType, serve.MaxConcurrency));
+        _state = _state.AddWorker(new Worker(registered.Agent, serve.TaskType, serve.MaxConcurrency, serve.TokenId));
         _prices[serve.TaskType] = serve.Price;
 
         // A subscription shows the task type to every neighbor.
@@ -150,7 +169,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
     private void UpdateSubscriptions(IEnumerable<string> taskTypes)
     {
-        foreach (var taskType in taskTypes)
+        foreach (var taskType in taskTypes.Where(type => !WorkerQueues.HoldsCalls(type)))
         {
             var topic = Topics.Tasks(taskType);
             var isWanted = _publicTypes.Contains(taskType) && !_offers.IsExhausted;
@@ -197,7 +216,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
     private void Report(WorkerCommands.ReportProgress report)
     {
-        if (!_state.WorkItems.TryGetValue(report.WorkId, out var work))
+        if (_state.Find(report.WorkId, report.TokenId) is not { } work)
         {
             Sender.Tell(NotFound(report.WorkId));
             return;
@@ -253,7 +272,13 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     {
         while (_state.FindNextAssignment() is var (work, worker))
         {
-            _state = _state.WithWork(work with { Agent = worker.Agent });
+            _state = _state.WithWork(work with { Agent = worker.Agent, TokenId = worker.TokenId });
+            if (WorkerQueues.HoldsCalls(worker.TaskType))
+            {
+                worker.Agent.Tell(new CallAssigned(work.Id, work.Request.Data!, work.Request.Peer, work.Request.Traceparent));
+                continue;
+            }
+
             if (work.Session is { } session)
             {
                 // The previous agent disconnected, so reuse its session.
@@ -315,7 +340,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
     private void Complete(WorkerCommands.Complete complete)
     {
-        if (_state.WorkItems.TryGetValue(complete.WorkId, out var work))
+        if (_state.Find(complete.WorkId, complete.TokenId) is { } work)
         {
             // A result that cannot be delivered fails the call, so that the caller is refunded immediately.
             var done = new TaskDone(complete.Output, complete.Error) { Blocks = complete.Blocks };
@@ -367,8 +392,16 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             .PipeTo(Self, success: _ => new IgnoredReply());
     }
 
-    private void OnAgentDisconnected(IActorRef agent)
+    /// <summary>Removes an agent, and returns the task types that it served.</summary>
+    private List<string> OnAgentDisconnected(IActorRef agent)
     {
+        // A call may have had side effects, so it fails and is refunded instead of running elsewhere.
+        foreach (var call in _state.WorkItems.Values.Where(work => agent.Equals(work.Agent) && WorkerQueues.HoldsCalls(work.Request.TaskType)))
+        {
+            _state = _state.WithoutWork(call.Id);
+            call.Waiters.ForEach(waiting => waiting.Tell(new TaskDone(null, "The program that serves the tool disconnected during the call.")));
+        }
+
         var types = _state.Workers.Where(w => w.Agent.Equals(agent)).Select(w => w.TaskType).ToList();
         _state = _state.RemoveAgent(agent);
         foreach (var taskType in types.Where(type => !_state.Workers.Exists(w => w.TaskType == type)))
@@ -377,14 +410,12 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         }
 
         StartNext();
+        return types;
     }
 
     private void WithdrawOrphanedTools(ToolList list)
     {
-        var taskTypes = list
-            .Tools.Select(tool => tool.Definition.Name)
-            .Where(name => name.StartsWith(WorkerSelector.NamePrefix, StringComparison.Ordinal))
-            .Select(name => name[WorkerSelector.NamePrefix.Length..]);
+        var taskTypes = list.Tools.Select(tool => WorkerQueues.ForTool(tool.Definition.Name));
 
         // A running timer means that the type's agent still has time to reconnect.
         foreach (var taskType in taskTypes.Where(type => !Timers.IsTimerActive(type)))
@@ -400,15 +431,19 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             return;
         }
 
-        _log.Info("No agent is serving task type '{0}'; unregistering the tool that offers this task type to other peers.", taskType);
+        var name = WorkerQueues.GetToolName(taskType);
+        _log.Info("Withdrawing '{0}', because no connected program serves it.", name);
+        Timers.Cancel(taskType);
         foreach (var work in _state.WorkItems.Values.Where(w => w.Agent is null && w.Request.TaskType == taskType).ToList())
         {
             End(work, new TaskDone(null, ErrorText.Format(ErrorCodes.ToolFailed, "The agent that was running the task disconnected.")));
         }
 
         _services
-            .AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Unregister(WorkerSelector.GetToolName(taskType)), RegisterTimeout)
+            .AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Unregister(name, Connected), RegisterTimeout)
             .PipeTo(Self, success: _ => new IgnoredReply());
+        _prices.Remove(taskType);
+        _providerTokens.Remove(taskType);
         _publicTypes.Remove(taskType);
         UpdateSubscriptions([taskType]);
     }

@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Recursive.Workers;
 
 /// <summary>An agent that serves one task type.</summary>
-internal sealed record Worker(IActorRef Agent, string TaskType, int MaxConcurrency);
+internal sealed record Worker(IActorRef Agent, string TaskType, int MaxConcurrency, string? TokenId = null);
 
 /// <summary>A work item that an agent is running or that is waiting for an agent.</summary>
 /// <param name="Id">The id given to the agent. No other party receives this id.</param>
@@ -16,7 +16,11 @@ internal sealed record Worker(IActorRef Agent, string TaskType, int MaxConcurren
 /// <param name="Agent">The assigned agent, or null if no agent is assigned.</param>
 /// <param name="Waiters">The actors that receive the result.</param>
 /// <param name="Session">The session in which the work runs, or null until the work has started.</param>
-internal sealed record Work(string Id, WorkerCommands.Assign Request, IActorRef? Agent, ImmutableList<IActorRef> Waiters, WorkSession? Session = null);
+internal sealed record Work(string Id, WorkerCommands.Assign Request, IActorRef? Agent, ImmutableList<IActorRef> Waiters, WorkSession? Session = null)
+{
+    /// <summary>The provider token of the agent that received the work last, or null.</summary>
+    public string? TokenId { get; init; }
+}
 
 /// <summary>The immutable state of the local agents and their work items.</summary>
 internal sealed record WorkersState
@@ -35,6 +39,9 @@ internal sealed record WorkersState
 
     /// <summary>All unfinished work items, by id.</summary>
     public ImmutableDictionary<string, Work> WorkItems { get; init; } = ImmutableDictionary<string, Work>.Empty;
+
+    /// <summary>Finds a work item that a provider token received, or any work item if the token is null.</summary>
+    public Work? Find(string id, string? tokenId) => WorkItems.GetValueOrDefault(id) is { } work && (tokenId ?? work.TokenId) == work.TokenId ? work : null;
 
     /// <summary>Finds a work item by the calling peer and the work id that the caller chose. Returns null if there is no match.</summary>
     public Work? FindByCaller(string peer, string workId) =>

@@ -65,6 +65,9 @@ public sealed record PeerOptions
     /// </summary>
     public ClusterEndpoint? Remote { get; init; }
 
+    /// <summary>The address at which other actor systems dial <see cref="Remote"/> through a forwarded port, or null if they dial it directly.</summary>
+    public ClusterEndpoint? RemotePublic { get; init; }
+
     /// <summary>The database that stores the journals, or null to store them in files in the data directory.</summary>
     public DatabaseOptions? Database { get; init; }
 

@@ -62,7 +62,7 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
         // A second payment follows a rejected opening, so the channel must be opened separately.
         var pay = new PayerChannelCommands.Pay(Channel, reservation.Id, amount, terms, binding, reservation.SessionId, memo, isStream)
         {
-            IsFromToken = reservation.IsFromToken,
+            TokenId = reservation.TokenId,
         };
         var signed = await services.AskChannelAsync<VoucherSigned>(pay with { CanCarryOpening = First is null }).ConfigureAwait(false);
         if (signed.Refusal?.Code == ErrorCodes.PaymentPending)
@@ -360,7 +360,7 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
 
     private async Task<Reply<ByteString>> SendVoucherAsync(Amount increment, Amount total)
     {
-        var raise = new MeteringCommands.Raise(Channel, reservation.Id, increment) { IsFromToken = reservation.IsFromToken };
+        var raise = new MeteringCommands.Raise(Channel, reservation.Id, increment) { IsFromToken = reservation.TokenId is not null };
         if (Approve is not null)
         {
             var denied = await Approve(total).ConfigureAwait(false);

@@ -147,6 +147,11 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
             return ToolDecision.Refused(sensitive);
         }
 
+        if (FindActiveOrWithdrawn(definition.Name) is { } other && !new ProviderFilter(command.Provider.TokenId).Includes(other.Provider))
+        {
+            return ToolDecision.Refused(NameTaken(definition.Name));
+        }
+
         var known = Tools.GetValueOrDefault(definition.Name);
         if (known is null && Tools.Count >= ToolLimits.MaxTools)
         {
@@ -190,7 +195,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     /// <summary>Changes only the price of a tool.</summary>
     public ToolDecision Decide(ToolCommands.SetPrice command)
     {
-        if (!Tools.TryGetValue(command.Name, out var tool))
+        if (!Tools.TryGetValue(command.Name, out var tool) || !command.Filter.Includes(tool.Provider))
         {
             return ToolNotFound(command.Name);
         }
@@ -204,7 +209,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     /// <summary>Removes a tool. Removing the last tool of an MCP server also removes the server.</summary>
     public ToolDecision Decide(ToolCommands.Unregister command)
     {
-        if (FindActiveOrWithdrawn(command.Name) is not { } tool)
+        if (FindActiveOrWithdrawn(command.Name) is not { } tool || !command.Filter.Includes(tool.Provider))
         {
             return ToolNotFound(command.Name);
         }
@@ -238,6 +243,10 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
             SellerLessonsChanged changed => WithLessons(changed),
             _ => throw new ArgumentException($"{evt.GetType()} is not a tool registry event.", nameof(evt)),
         };
+
+    /// <summary>Returns the refusal for an offer that would replace the tool of another provider.</summary>
+    public static Refusal NameTaken(string name) =>
+        new(ErrorCodes.Conflict, $"Another provider of this peer offers '{name}'. Nothing was changed. Choose another name, or end that offer first.");
 
     private static ToolDecision ToolNotFound(string name) =>
         ToolDecision.Refused(ErrorCodes.ToolNotFound, $"This peer has no tool '{name}'. Use tool.list to see the registered tools.");

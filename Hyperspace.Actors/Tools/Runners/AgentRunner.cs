@@ -18,7 +18,7 @@ namespace Hyperspace.Actors.Tools.Runners;
 /// <param name="registry">The actor registry, used to find the connected agents.</param>
 internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
 {
-    public const string TypeName = "agent";
+    public const string TypeName = ToolProvider.AgentType;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
     private static readonly JsonSerializerOptions RelaxedJsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -33,11 +33,8 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         return TaskTypes.IsTaskType(document.RootElement.GetStringOrNull("taskType")) ? null : TaskTypes.CreateRefusal();
     }
 
-    public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) =>
-        await registry
-            .Get<ActorKeys.Workers>()
-            .AskAsync<object>(new WorkerCommands.CheckAvailability(GetTaskType(configuration)) { Caller = caller }, Timeout, cancellationToken)
-            .ConfigureAwait(false) as Refusal;
+    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) =>
+        CheckAvailabilityAsync(registry, GetTaskType(configuration), caller, cancellationToken);
 
     public string WithCaller(string parameters, PeerId? caller)
     {
@@ -75,7 +72,25 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
             Traceparent = TraceContext.Current,
             ReplyTo = arguments.GetStringOrNull("taskId"),
         };
-        var workers = registry.Get<ActorKeys.Workers>();
+        return await AssignAsync(registry, assign, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns a refusal if no connected program can start a caller's work now.</summary>
+    public static async ValueTask<Refusal?> CheckAvailabilityAsync(
+        IReadOnlyActorRegistry actors,
+        string taskType,
+        string? caller,
+        CancellationToken cancellationToken
+    ) =>
+        await actors
+            .Get<ActorKeys.Workers>()
+            .AskAsync<object>(new WorkerCommands.CheckAvailability(taskType) { Caller = caller }, Timeout, cancellationToken)
+            .ConfigureAwait(false) as Refusal;
+
+    /// <summary>Passes work to a connected program, and returns its result. Cancellation reaches the program.</summary>
+    public static async Task<ToolRunResult> AssignAsync(IReadOnlyActorRegistry actors, WorkerCommands.Assign assign, CancellationToken cancellationToken)
+    {
+        var workers = actors.Get<ActorKeys.Workers>();
         try
         {
             var done = await workers.AskAsync<TaskDone>(assign, System.Threading.Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false);
@@ -83,7 +98,7 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         }
         catch (OperationCanceledException)
         {
-            workers.Tell(new WorkerCommands.Cancel(peer, workId), ActorRefs.NoSender);
+            workers.Tell(new WorkerCommands.Cancel(assign.Peer, assign.WorkId), ActorRefs.NoSender);
             throw;
         }
     }

@@ -77,6 +77,9 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
 
     public bool IsDashboard => Scope == TokenScope.Dashboard;
 
+    /// <summary>The ID of the provider token to whose offers the client is confined, or null for any other client.</summary>
+    public string? ProviderId => Scope == TokenScope.Provider ? TokenId : null;
+
     /// <summary>Returns the holder of a scoped token.</summary>
     public static ApiCaller For(ScopedToken token) => new(token.Scope, token.Audience, token.Id) { Grant = token.Grant };
 
@@ -116,6 +119,7 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
             _ when IsUnknown => false,
             null => true,
             TokenScope.Agent => allowed.HasFlag(Allow.Agent),
+            TokenScope.Provider => allowed.HasFlag(Allow.Agent) || allowed.HasFlag(Allow.Provider),
             TokenScope.Dashboard => allowed.HasFlag(Allow.Dashboard),
             TokenScope.Search => allowed.HasFlag(Allow.Search),
             TokenScope.Remote => allowed.HasFlag(Allow.Remote),
@@ -128,7 +132,7 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
             is
                 (null, _)
                 or
-                (TokenScope.Agent, "rpc" or "ws" or "mcp" or "a2a" or "agent-protocol")
+                (TokenScope.Agent or TokenScope.Provider, "rpc" or "ws" or "mcp" or "a2a" or "agent-protocol")
                 or
                 (TokenScope.Dashboard, "ws")
                 or

@@ -17,6 +17,9 @@ internal interface INotificationSink
     /// <summary>A token that is canceled when the client's connection closes.</summary>
     CancellationToken Closed { get; }
 
+    /// <summary>Whether the connection closed because the client ended it or lost its token, so that the client will not reconnect.</summary>
+    bool HasLeft => false;
+
     /// <summary>The client's topic subscriptions.</summary>
     Subscriptions Subscriptions { get; }
 
@@ -131,6 +134,8 @@ internal sealed class ApiMethod
     private sealed class WatchedSink(INotificationSink client, Action<object> watch) : INotificationSink
     {
         public CancellationToken Closed => client.Closed;
+
+        public bool HasLeft => client.HasLeft;
 
         public Subscriptions Subscriptions => client.Subscriptions;
 

@@ -35,7 +35,7 @@ internal static class ApiPage
 
             These endpoints do not require the token:
 
-            - `GET /readyz` returns 503 until the peer has started, then 200.
+            - `GET /readyz` returns 503 until the peer has started, and while PostgreSQL is not writable. `/readyz?started` checks only the start.
             - `GET /healthz` reports the health of each component, like `node.health`. It returns 200, or 503 while a component is down or the peer is starting.
             - The [A2A](a2a.md) agent cards.
 

@@ -105,6 +105,7 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
             SkillInstallResult { Skill.Audience: PeerDirectoryExtensions.PublicName } result => StrangerIf(isStranger(result.Skill.Author)),
             IncomingCall call => StrangerIf(isStranger(call.Caller)),
             ProviderLesson lesson => StrangerIf(lesson is { Buyers: > 0, Status: not "approved" }),
+            AssignedCall call => StrangerIf(isStranger(call.Caller)),
             GossipMessage message => StrangerIf(isStranger(message.From ?? "")),
             Contracts.Inference.ChatEvent.Started chat => StrangerIf(isStranger(chat.Seller)),
             AssignedTask => StrangerIf(request is RecursiveServe { Audience: PeerDirectoryExtensions.PublicName }),
@@ -134,7 +135,7 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
             ExportedMemories(var notes, _) => OfAll(notes),
             IEnumerable<object> items => OfAll(items),
             null or Lesson or Bullet or RecalledItem or PendingRecord or SkillInstallResult => null,
-            Subscription or ServedTaskType or CancelledTask or Contracts.Inference.ChatEvent => null,
+            Subscription or ServedTaskType or CancelledTask or ToolOffer or CancelledCall or Contracts.Inference.ChatEvent => null,
             _ => TextOrigin.Stranger,
         };
 

@@ -118,7 +118,8 @@ internal static class RequestScope
     /// <exception cref="JsonRpcException">The peer has a circle outside the scope of the request's project or token.</exception>
     public static void RequireAllCircles(this IPeerDirectory directory)
     {
-        var isScoped = Caller.Folder is not null || TokenAudience is not null;
+        // A provider receives only the data of its own offers.
+        var isScoped = Caller.ProviderId is null && (Caller.Folder is not null || TokenAudience is not null);
         if (isScoped && directory.GetRequestScope() is { IsUnrestricted: false, OtherCircles.Count: > 0 })
         {
             throw Denied($"This list includes the activity of other circles. To see it, pass --circle {AllCircles}.");
@@ -181,7 +182,7 @@ internal static class RequestScope
             IsTokenBound = caller.Audience is not null,
 
             // A model request reserves its token's limit step by step, with or without a session.
-            TokenId = caller.Scope is TokenScope.Agent or TokenScope.Search or TokenScope.Remote ? caller.TokenId : null,
+            TokenId = caller.Scope is TokenScope.Agent or TokenScope.Provider or TokenScope.Search or TokenScope.Remote ? caller.TokenId : null,
             TaskTypes = caller.Grant?.TaskTypes,
         };
     }

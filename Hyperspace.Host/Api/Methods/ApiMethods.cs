@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Akka.Actor;
 using Hyperspace.Actors.Guard.Sharing;
+using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Matrix.Remote;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
@@ -78,14 +79,9 @@ internal static class ApiMethods
             ),
             .. ReputationMethods.All(actors),
             .. MemoryMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
-            .. ActivatorUtilities
-                .CreateInstance<TaskMethods>(
-                    services,
-                    services.GetRequiredService<PeerOptions>().Share,
-                    ActivatorUtilities.CreateInstance<WorkerLessons>(services)
-                )
-                .All(),
-            .. LedgerMethods.All(actors, services.GetRequiredService<PeerIdentity>().PeerId),
+            .. ActivatorUtilities.CreateInstance<TaskMethods>(services, services.GetRequiredService<PeerOptions>().Share).All(),
+            .. ActivatorUtilities.CreateInstance<WorkerMethods>(services, ActivatorUtilities.CreateInstance<WorkerLessons>(services)).All(),
+            .. LedgerMethods.All(actors, services.GetRequiredService<PeerIdentity>().PeerId, services.GetRequiredService<ScopedTokens>()),
             .. GossipMethods.All(actors, services.GetRequiredService<ActorSystem>()),
         ];
         methods = methods.ConvertAll(method =>

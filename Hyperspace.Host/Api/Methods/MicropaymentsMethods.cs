@@ -77,7 +77,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
             return await RaiseDepositAsync(inUse, Math.Max(inUse.Deposit.MicroUnits, inUse.Signed.MicroUnits + budget.MicroUnits), cancellationToken);
         }
 
-        var open = new PayerChannelCommands.Open(key, budget, chain);
+        var open = new PayerChannelCommands.Open(key, budget, chain) { TokenId = actors.Scope.TokenId };
         return ApiResults.From(
             await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(open, chain is null ? null : OnChainTimeout, cancellationToken)
         );
@@ -102,7 +102,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
             throw JsonRpcException.FromRefusal(
                 new(
                     ErrorCodes.BudgetExceeded,
-                    $"The channel's budget is {budget}, but the token has {remaining} left of its limit. Use a smaller budget or a new token."
+                    $"The channel's budget is {budget}, but the token has {remaining} left of its limit. Use a smaller budget, or raise the limit."
                 )
             );
         }
@@ -151,7 +151,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
     private async Task<Dto.Channel> CloseAsync(Dto.MicropaymentsChannelClose request, CancellationToken cancellationToken)
     {
         var (key, _) = await ResolveChannelKeyAsync(request.ChannelId, cancellationToken);
-        var close = new PayerChannelCommands.Close(key, new(request.ChannelId));
+        var close = new PayerChannelCommands.Close(key, new(request.ChannelId)) { TokenId = RequestScope.Caller.TokenId };
         return ApiResults.From(await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(close, PaymentTimeout, cancellationToken));
     }
 

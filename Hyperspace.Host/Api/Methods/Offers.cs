@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 
 namespace Hyperspace.Host.Api.Methods;
@@ -8,6 +9,9 @@ namespace Hyperspace.Host.Api.Methods;
 internal static class Offers
 {
     private const string HowToPublish = "To publish it, offer it again with the audience 'public' (--audience public).";
+
+    /// <summary>The offers that the current caller manages: its own for a provider token, and otherwise all.</summary>
+    public static ProviderFilter OfCaller => new(RequestScope.Caller.ProviderId);
 
     /// <summary>Resolves the <c>audience</c> parameter of an offer.</summary>
     public static OfferAudience ResolveAudience(IPeerDirectory directory, string? name)

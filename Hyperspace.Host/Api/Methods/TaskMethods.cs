@@ -21,7 +21,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>recursive.*</c> API methods.</summary>
-internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, ShareMode shareMode, WorkerLessons lessons)
+internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, ShareMode shareMode)
 {
     private const int TaskIdBytes = 16;
 
@@ -49,19 +49,6 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             ApiMethod.Create((Dto.RecursiveList request, CancellationToken cancellationToken) => ListAsync(request, cancellationToken)),
             ApiMethod.Create((Dto.RecursiveRate request, CancellationToken cancellationToken) => RateAsync(request, cancellationToken)),
             ApiMethod.Create((Dto.RecursiveCancel request, CancellationToken cancellationToken) => CancelAsync(request, cancellationToken)),
-            ApiMethod.Create(
-                (Dto.RecursiveServe request, INotificationSink? client, CancellationToken cancellationToken) =>
-                    TaskWorkers.ServeAsync(request, client, actors, system, directory, lessons, cancellationToken)
-            ),
-            ApiMethod.Create(
-                async (Dto.RecursiveProgress request, CancellationToken cancellationToken) =>
-                    await ReportAsync(new WorkerCommands.ReportProgress(request.TaskId, request.Progress), cancellationToken)
-            ),
-            ApiMethod.Create((Dto.RecursiveComplete request, CancellationToken cancellationToken) => CompleteAsync(request, cancellationToken)),
-            ApiMethod.Create(
-                async (Dto.RecursiveFail request, CancellationToken cancellationToken) =>
-                    await ReportAsync(new WorkerCommands.Complete(request.TaskId, null, request.Error), cancellationToken)
-            ),
         ];
 
     /// <summary>Passes the judgement of a session on to its latest completed tasks, and returns the peer IDs of their workers.</summary>
@@ -180,15 +167,6 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         var command = new TaskCommands.Cancel(new TaskId(request.TaskId));
         var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(command, cancellationToken: cancellationToken);
         return ToApi(task);
-    }
-
-    private async Task<Dto.NotedTask> CompleteAsync(Dto.RecursiveComplete request, CancellationToken cancellationToken)
-    {
-        var complete = new WorkerCommands.Complete(request.TaskId, request.Output.GetRawText(), null)
-        {
-            Blocks = [.. (request.Blocks ?? []).Select(block => block.GetRawText())],
-        };
-        return await ReportAsync(complete, cancellationToken);
     }
 
     private async Task<Dto.TaskPlan> PlanAsync(Dto.RecursivePlan request, CancellationToken cancellationToken)
@@ -376,12 +354,6 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
                 system.Stop(watcher);
             }
         }
-    }
-
-    private async Task<Dto.NotedTask> ReportAsync(object report, CancellationToken cancellationToken)
-    {
-        var acknowledged = await actors.AskAsync<ActorKeys.Workers, WorkAcknowledged>(report, cancellationToken: cancellationToken);
-        return new Dto.NotedTask(acknowledged.WorkId);
     }
 
     private static SessionId? ToSessionId(string? id) => id is null ? null : new SessionId(id);

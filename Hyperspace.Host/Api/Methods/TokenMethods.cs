@@ -24,6 +24,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
         [
             ApiMethod.Create((Dto.TokenCreate r, CancellationToken _) => CreateAsync(r)),
             ApiMethod.Create(async (Dto.TokenList _, CancellationToken _) => ApiResults.MapAll(await tokens.ListAsync(), token => ToApi(token))),
+            ApiMethod.Create((Dto.TokenUpdate r, CancellationToken _) => UpdateAsync(r)),
             ApiMethod.Create(async (Dto.TokenRevoke r, CancellationToken _) => ToApi(await tokens.RevokeAsync(r.Name))),
             ApiMethod.Create((Dto.DashboardLink _, CancellationToken _) => CreateLinkAsync()),
         ];
@@ -44,12 +45,37 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
         return grant.TaskTypes.All(TaskTypes.IsTaskType) ? grant : throw JsonRpcException.FromRefusal(TaskTypes.CreateRefusal());
     }
 
+    // The repository check applies neither to a circle's token nor to a program, which an agent could become with any token of these scopes.
+    private static void RequireApproval(TokenScope scope, Audience? audience)
+    {
+        if (scope is TokenScope.Agent or TokenScope.Provider or TokenScope.Remote && (RequestScope.Caller.IsCodingAgent || audience is { IsPrivate: false }))
+        {
+            RequestScope.Caller.RequirePerson();
+        }
+    }
+
+    private async Task<Dto.TokenInfo> UpdateAsync(Dto.TokenUpdate request)
+    {
+        if (request is { Limit: null, ExpiresInSeconds: null })
+        {
+            throw JsonRpcException.BadParams("No change was given. Pass a limit (--limit) or a lifetime (--expires).");
+        }
+
+        if ((await tokens.ListAsync()).FirstOrDefault(token => token.Name == request.Name) is { } known)
+        {
+            RequireApproval(known.Scope, known.Audience);
+        }
+
+        var lifetime = request.ExpiresInSeconds is { } seconds ? TimeSpan.FromSeconds(seconds) : (TimeSpan?)null;
+        return ToApi(await tokens.UpdateAsync(request.Name, request.Limit?.ToAmount(Currency.Usdc), lifetime));
+    }
+
     private async Task<Dto.CreatedToken> CreateAsync(Dto.TokenCreate request)
     {
         var scope = Enum.Parse<TokenScope>(request.Scope, ignoreCase: true);
         if (request.Limit is not null && scope is TokenScope.Metrics or TokenScope.Search)
         {
-            throw JsonRpcException.BadParams("A limit requires the scope 'agent', 'remote' or 'models'. Other tokens cannot spend.");
+            throw JsonRpcException.BadParams("A limit requires the scope 'agent', 'provider', 'remote' or 'models'. Other tokens cannot spend.");
         }
 
         var grant = ReadGrant(scope, request);
@@ -64,11 +90,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
             throw JsonRpcException.BadParams("A token cannot be bound to the public. Pass a circle's name, or 'private'.");
         }
 
-        // The repository check applies neither to a circle's token nor to a program, which an agent could become with any token of this scope.
-        if (scope is TokenScope.Agent or TokenScope.Remote && (RequestScope.Caller.IsCodingAgent || audience is { IsPrivate: false }))
-        {
-            RequestScope.Caller.RequirePerson();
-        }
+        RequireApproval(scope, audience);
 
         // Private text of a circle's project belongs to that circle, which a private token must not read.
         if (audience is { IsPrivate: true } && !project.IsPrivateProject)

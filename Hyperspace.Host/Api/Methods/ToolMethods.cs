@@ -38,7 +38,8 @@ internal static class ToolMethods
             ApiMethod.Create(
                 async (Dto.ToolUnregister request, CancellationToken ct) =>
                 {
-                    var removed = await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Unregister(request.Name), cancellationToken: ct);
+                    var unregister = new ToolCommands.Unregister(request.Name, Offers.OfCaller);
+                    var removed = await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(unregister, cancellationToken: ct);
                     return new Dto.ToolName(removed.ToolId);
                 }
             ),
@@ -46,7 +47,7 @@ internal static class ToolMethods
                 async (Dto.ToolPrice request, CancellationToken ct) =>
                 {
                     var currency = request.Currency is { } code ? Currency.Parse(code) : (Currency?)null;
-                    var change = new ToolCommands.SetPrice(request.Name, request.Price.ToAmount(Currency.Usdc).MicroUnits, currency);
+                    var change = new ToolCommands.SetPrice(request.Name, request.Price.ToAmount(Currency.Usdc).MicroUnits, currency, Offers.OfCaller);
                     return ToApi(await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(change, cancellationToken: ct), directory);
                 }
             ),
@@ -55,7 +56,7 @@ internal static class ToolMethods
                 {
                     var tools = request.IncludeCircles
                         ? cached.ListTrusted(actors.Scope).Where(tool => tool.Relation is PeerRelation.Self or PeerRelation.Member)
-                        : (await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), cancellationToken: ct)).Tools;
+                        : (await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(Offers.OfCaller), cancellationToken: ct)).Tools;
                     return ApiResults.MapAll(tools.Where(tool => actors.Scope.CanCall(tool.Definition.Audience)), tool => ApiResults.From(tool, directory));
                 }
             ),

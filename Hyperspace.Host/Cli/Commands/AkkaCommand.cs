@@ -8,15 +8,15 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>The <c>hyperspace akka</c> command. A key is a scoped token, so <c>hyperspace token</c> lists and revokes it.</summary>
+/// <summary>The <c>hyperspace akka</c> command. A key is a scoped token, so <c>hyperspace token</c> lists, updates and revokes it.</summary>
 internal static class AkkaCommand
 {
     public static Command Create()
     {
         var file = new Argument<string>("FILE") { Description = "The key file to create. The file must not exist yet." };
-        var scope = new Option<string>("--scope") { Description = "The key's purpose.", DefaultValueFactory = _ => "agent" };
-        scope.AcceptOnlyFromAmong("agent", "search");
-        var allow = new ApiCommand<TokenCreate>("allow", "Create a key for an Akka.NET application. List and revoke keys with 'hyperspace token'.") { scope }
+        var scope = new Option<string>("--scope") { Description = "The key's purpose. A provider can also offer actors.", DefaultValueFactory = _ => "agent" };
+        scope.AcceptOnlyFromAmong("agent", "provider", "search");
+        var allow = new ApiCommand<TokenCreate>("allow", "Create a key for an Akka.NET application. Manage keys with 'hyperspace token'.") { scope }
             .Option(r => r.Limit, "--limit", "The maximum amount that the key can spend in total, in USDC (default: 0).")
             .Option(r => r.ExpiresInSeconds, "--expires", "The key's lifetime, such as 30m, 12h or 7d (default: 90d).", Values.Seconds)
             .Runs((cli, request) => AllowAsync(cli, request with { Scope = cli.Parsed.GetRequiredValue(scope) }, cli.Get(file)));
@@ -31,7 +31,7 @@ internal static class AkkaCommand
             throw new CommandException($"{file} already exists and will not be overwritten. Specify another file.");
         }
 
-        if (request.Scope == "agent")
+        if (request.Scope != "search")
         {
             request = request with { Limit = request.Limit ?? 0 };
         }
@@ -52,7 +52,7 @@ internal static class AkkaCommand
         await cli.ReportAsync(
             token,
             $"Wrote the key '{token.Name}' to {file}. It is valid at {listener.Address} until {token.ExpiresAt?.ToLocalTime():yyyy-MM-dd HH:mm}.",
-            token.Limit > 0 ? $"It can spend {token.Limit} USDC in total." : "It cannot spend. To allow payments, create a key with --limit.",
+            token.Limit > 0 ? $"It can spend {token.Limit} USDC in total." : "It cannot spend. To allow payments, use 'hyperspace token update'.",
             $"To revoke it, run 'hyperspace token revoke {token.Name}'."
         );
     }

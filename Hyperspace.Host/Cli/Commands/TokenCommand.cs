@@ -26,6 +26,13 @@ internal static class TokenCommand
                     .Number("LIMIT", token => token.Limit)
                     .Label("EXPIRES", token => token.ExpiresAt)
             ),
+            new ApiCommand<TokenUpdate>("update", "Change a token's limit or expiry, and keep its secret.")
+                .With(r => r.Limit)
+                .Option(r => r.ExpiresInSeconds, "--expires", "The token's new lifetime from now, such as 30m, 12h or 7d.", Values.Seconds)
+                .Shows(token =>
+                    $"The token '{token.Name}' is valid until {token.ExpiresAt?.ToLocalTime():yyyy-MM-dd HH:mm}."
+                    + (token.Limit is null ? "" : $" It has spent {token.Spent} of {token.Limit} USDC.")
+                ),
             new ApiCommand<TokenRevoke>("revoke", "Revoke a token, and close its connections.").Shows(token => $"Revoked the token '{token.Name}'."),
         };
 

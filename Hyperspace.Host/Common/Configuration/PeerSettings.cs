@@ -375,9 +375,16 @@ internal static class PeerSettings
             "akka-listen",
             HostAndPort,
             "off",
-            "Accept connections from your other Akka.NET actor systems at HOST:PORT, the address they use for this machine. Grant access with "
-                + "'hyperspace akka allow'",
+            "Accept connections from your other Akka.NET actor systems at HOST:PORT. Grant access with 'hyperspace akka allow'",
             (o, v) => o with { Remote = v }
+        ),
+        Deployment(
+            "akka-public",
+            HostAndPort,
+            "",
+            "The HOST:PORT that actor systems dial, if a forwarded port or a load balancer leads to --akka-listen (default: the listen address, or this "
+                + "machine's address for 0.0.0.0 and [::])",
+            (o, v) => o with { RemotePublic = v }
         ),
         Deployment(
             "remote-listen",

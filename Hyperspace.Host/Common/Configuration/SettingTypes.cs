@@ -245,13 +245,14 @@ internal static class SettingTypes
         }
 
         var colon = text.LastIndexOf(':');
-        var hasHost = colon > 0 && Uri.CheckHostName(text[..colon]) is UriHostNameType.Dns or UriHostNameType.IPv4;
+        var host = text[..Math.Max(colon, 0)];
+        var hasHost = Uri.CheckHostName(host) is UriHostNameType.Dns or UriHostNameType.IPv4 || (host is ['[', .., ']'] && IPAddress.TryParse(host, out _));
         if (!hasHost || !ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port))
         {
-            throw value.Invalid("address", "HOST:PORT, such as 10.0.0.7:7423");
+            throw value.Invalid("address", "HOST:PORT, such as 10.0.0.7:7423 or [::1]:7423");
         }
 
-        return new ClusterEndpoint(text[..colon], port);
+        return new ClusterEndpoint(host, port);
     }
 
     private static DatabaseUrl? ParsePostgresUrl(SettingValue value)

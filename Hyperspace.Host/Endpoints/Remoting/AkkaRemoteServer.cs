@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
@@ -63,13 +65,32 @@ internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProv
                 + $"Reason: {e.GetBaseException().Message}"
         );
 
+    // Akka.Remote accepts messages for one address only, and no client can dial a wildcard. Prefer the interface that has a gateway.
+    private static string GetReachableHost(string host)
+    {
+        if (!IPAddress.TryParse(host, out var bound) || !(bound.Equals(IPAddress.Any) || bound.Equals(IPAddress.IPv6Any)))
+        {
+            return host;
+        }
+
+        var addresses = NetworkInterface
+            .GetAllNetworkInterfaces()
+            .Where(adapter => adapter.OperationalStatus == OperationalStatus.Up)
+            .Select(adapter => adapter.GetIPProperties())
+            .OrderBy(adapter => adapter.GatewayAddresses.Count == 0)
+            .SelectMany(adapter => adapter.UnicastAddresses, (_, unicast) => unicast.Address)
+            .Where(address => address.AddressFamily == bound.AddressFamily && !address.IsIPv6LinkLocal && !IPAddress.IsLoopback(address));
+        return addresses.FirstOrDefault(bound.Equals(IPAddress.Any) ? IPAddress.Loopback : IPAddress.IPv6Loopback).ToString();
+    }
+
     private Client.Api.AkkaListener Open(ClusterEndpoint endpoint)
     {
         var certificate = RemoteCertificate.LoadOrCreate(options.DataDirectory);
         var tokens = services.GetRequiredService<ScopedTokens>();
         try
         {
-            _system = FrameTransport.Start(FrameTransport.PeerSystem, endpoint.Host, endpoint.Port, certificate, client => IsAllowed(client, tokens));
+            var dialed = options.RemotePublic is { } given ? (given.Host, given.Port) : (GetReachableHost(endpoint.Host), 0);
+            _system = FrameTransport.Start(FrameTransport.PeerSystem, endpoint.Host, endpoint.Port, certificate, client => IsAllowed(client, tokens), dialed);
         }
         catch (Exception e)
         {
@@ -92,7 +113,7 @@ internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProv
     private bool IsAllowed(X509Certificate2 client, ScopedTokens tokens)
     {
         if (
-            tokens.Find(ClientKey.GetTokenId(client)) is { Scope: TokenScope.Agent or TokenScope.Search } token
+            tokens.Find(ClientKey.GetTokenId(client)) is { Scope: TokenScope.Agent or TokenScope.Provider or TokenScope.Search } token
             && ClientKey.Verify(client, token.SecretHash.Span)
         )
         {

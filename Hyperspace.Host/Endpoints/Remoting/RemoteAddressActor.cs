@@ -39,7 +39,7 @@ internal sealed partial class RemoteAddressActor : HandlerActor
     [LoggerMessage(
         EventId = 4015,
         Level = Microsoft.Extensions.Logging.LogLevel.Warning,
-        Message = "Dropped a remote message for {Wrong}, because this peer's address is {Address}. Correct the client's contact point or --akka-listen"
+        Message = "Dropped a remote message for {Wrong}, because this peer's address is {Address}. Correct the client's contact point or --akka-public"
     )]
     private static partial void LogWrongAddress(ILogger logger, string wrong, Address address);
 }

@@ -47,6 +47,7 @@ internal sealed class RemoteApiActor : HandlerActor
                 Pull(frame.CallId, call);
                 break;
             case FrameKind.Cancel:
+                _calls.GetValueOrDefault(frame.CallId)?.HasLeft = true;
                 End(frame.CallId);
                 break;
         }
@@ -72,7 +73,7 @@ internal sealed class RemoteApiActor : HandlerActor
         {
             Respond(new(FrameKind.Unavailable, request.CallId));
         }
-        else if (_tokens.Authenticate(request.Secret) is not { Scope: TokenScope.Agent or TokenScope.Search } token)
+        else if (_tokens.Authenticate(request.Secret) is not { Scope: TokenScope.Agent or TokenScope.Provider or TokenScope.Search } token)
         {
             Respond(RemoteCall.Refuse(request.CallId, RemoteCall.InvalidKey));
         }
@@ -104,7 +105,7 @@ internal sealed class RemoteApiActor : HandlerActor
 
         call.IsPulled = false;
         call.Client.Tell(frame.ToBytes());
-        if (frame.Kind != FrameKind.Notification)
+        if (frame.Kind is not (FrameKind.Notification or FrameKind.Subscribed))
         {
             End(frame.CallId);
         }

@@ -9,7 +9,10 @@ using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Host.Endpoints.Remoting;
 
-/// <summary>One API call of a remote actor system, with its token's permissions. Notifications wait in a small queue until the client pulls them.</summary>
+/// <summary>
+/// One API call of a remote actor system, with its token's permissions. Notifications wait in a queue until the client pulls them. A call that subscribes to
+/// something stays open after its result.
+/// </summary>
 internal sealed class RemoteCall : INotificationSink, IDisposable
 {
     /// <summary>The response to a key that is no longer valid.</summary>
@@ -18,7 +21,11 @@ internal sealed class RemoteCall : INotificationSink, IDisposable
     private readonly Guid _id;
     private readonly CancellationTokenSource _closed = new();
     private readonly Channel<byte[]> _notifications = Channel.CreateBounded<byte[]>(ApiLimits.MaxRemoteNotifications);
+
+    // A subscription cannot wait for demand, so its queue is as long as a WebSocket's.
+    private readonly Lazy<Channel<byte[]>> _messages = new(() => Channel.CreateBounded<byte[]>(ApiLimits.MaxQueuedMessages));
     private readonly Task<Frame> _response;
+    private Frame? _subscribed;
 
     /// <summary>Starts the call.</summary>
     public RemoteCall(Frame request, IActorRef client, ScopedToken token, ScopedTokens tokens, JsonRpcDispatcher api)
@@ -26,8 +33,8 @@ internal sealed class RemoteCall : INotificationSink, IDisposable
         _id = request.CallId;
         Client = client;
         Token = token;
-        Closed = _closed.Token;
-        _response = Task.Run(() => RunAsync(request, tokens, api));
+        var closed = _closed.Token;
+        _response = Task.Run(() => RunAsync(request, tokens, api, closed));
     }
 
     public IActorRef Client { get; }
@@ -37,14 +44,26 @@ internal sealed class RemoteCall : INotificationSink, IDisposable
     /// <summary>Whether the client's demand for the next frame is pending.</summary>
     public bool IsPulled { get; set; }
 
-    public CancellationToken Closed { get; }
+    public CancellationToken Closed { get; private set; }
+
+    public bool HasLeft { get; set; }
 
     public Subscriptions Subscriptions { get; } = new();
 
     public static Frame Refuse(Guid id, Refusal refusal) =>
         new(FrameKind.Response, id, JsonRpcDispatcher.ErrorReply(null, JsonRpcException.FromRefusal(refusal)));
 
-    public bool TryNotify(object notification) => _notifications.Writer.TryWrite(NotificationSerializer.Serialize(notification));
+    public bool TryNotify(object notification)
+    {
+        var json = NotificationSerializer.Serialize(notification);
+        if (Subscriptions.IsEmpty)
+        {
+            return _notifications.Writer.TryWrite(json);
+        }
+
+        // Another peer's oversized message must not end the subscription.
+        return json.Length <= ApiLimits.MaxRemoteMessageBytes && _messages.Value.Writer.TryWrite(json);
+    }
 
     public async Task<bool> NotifyAsync(object notification)
     {
@@ -62,8 +81,13 @@ internal sealed class RemoteCall : INotificationSink, IDisposable
     /// <summary>Returns the next notification, or the response after the last notification.</summary>
     public async Task<Frame> ReadAsync()
     {
-        var hasNotification = await _notifications.Reader.WaitToReadAsync();
-        var frame = hasNotification ? new Frame(FrameKind.Notification, _id, await _notifications.Reader.ReadAsync()) : await _response;
+        var frame = await ReadNotificationAsync(_notifications) ?? Interlocked.Exchange(ref _subscribed, null);
+        if (frame is null && !Subscriptions.IsEmpty)
+        {
+            frame = await ReadNotificationAsync(_messages.Value);
+        }
+
+        frame ??= await _response;
         if (frame.Body.Length <= ApiLimits.MaxRemoteMessageBytes)
         {
             return frame;
@@ -81,14 +105,25 @@ internal sealed class RemoteCall : INotificationSink, IDisposable
         _closed.Dispose();
     }
 
-    private async Task<Frame> RunAsync(Frame request, ScopedTokens tokens, JsonRpcDispatcher api)
+    private async Task<Frame?> ReadNotificationAsync(Channel<byte[]> queue) =>
+        await queue.Reader.WaitToReadAsync() ? new Frame(FrameKind.Notification, _id, await queue.Reader.ReadAsync()) : null;
+
+    private async Task<Frame> RunAsync(Frame request, ScopedTokens tokens, JsonRpcDispatcher api, CancellationToken closed)
     {
         RequestScope.Begin(ApiCaller.For(Token) with { Reader = LocalReader.ForToken(Token.Id, isCodingAgent: false) });
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(Closed);
-        var watching = tokens.WatchAsync(Token, ended.Cancel, ended.Token);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(closed);
+        Closed = ended.Token;
+        var watching = tokens.WatchAsync(Token, OnRevoked, Closed);
         try
         {
-            var response = await api.DispatchAsync(request.Body, request.Kind == FrameKind.Stream ? this : null, ended.Token);
+            var response = await api.DispatchAsync(request.Body, request.Kind == FrameKind.Stream ? this : null, Closed);
+            if (!Subscriptions.IsEmpty)
+            {
+                _subscribed = new(FrameKind.Subscribed, _id, response);
+                _notifications.Writer.Complete();
+                await new TaskCompletionSource().Task.WaitAsync(Closed);
+            }
+
             return new(FrameKind.Response, _id, response);
         }
         catch (OperationCanceledException) when (ended.IsCancellationRequested)
@@ -98,9 +133,20 @@ internal sealed class RemoteCall : INotificationSink, IDisposable
         }
         finally
         {
-            _notifications.Writer.Complete();
+            _notifications.Writer.TryComplete();
+            if (!Subscriptions.IsEmpty)
+            {
+                _messages.Value.Writer.Complete();
+            }
+
             await ended.CancelAsync();
             await watching;
+        }
+
+        void OnRevoked()
+        {
+            HasLeft = true;
+            ended.Cancel();
         }
     }
 }

@@ -84,6 +84,8 @@ public sealed partial class DisclosureTests : RealTimeTest
         "selfImproving.retract",
         "learning.retract",
         "tool.approveLesson",
+        "token.update",
+        "tool.respond",
         "tool.recover",
         "tool.rejectLesson",
         "tool.stream",

@@ -38,6 +38,7 @@ public sealed class OfferAudienceTests(McpAccountFixture fixture) : RealTimeTest
             "bridge.announceA2AAgent" => """{"agentCard":{"name":"a","description":"d"},"price":1}""",
             "matrix.register" => """{"type":"agent","name":"s","description":"d"}""",
             "recursive.serve" => """{"taskType":"w","price":1}""",
+            "tool.serve" => """{"name":"t","description":"d","inputSchema":{},"price":1}""",
             "models.sell" => $$"""{"backend":"{{models.Url}}","priceIn":1}""",
             _ => throw new ArgumentException($"Add a sample request for {method}.", nameof(method)),
         };
@@ -51,6 +52,11 @@ public sealed class OfferAudienceTests(McpAccountFixture fixture) : RealTimeTest
             var join = TaskAgent.ServeAsync(peer, "w", (_, task) => Task.FromResult<JsonNode?>(task));
             Assert.Contains("not public", (await Assert.ThrowsAsync<InvalidOperationException>(() => join)).Message, StringComparison.Ordinal);
             sample = JsonSerializer.Serialize(new { taskType = "other", price = 1 });
+        }
+        else if (method == "tool.serve")
+        {
+            // The same rule applies to a tool's connected program.
+            sample = sample.Replace("\"t\"", "\"other\"", StringComparison.Ordinal);
         }
 
         await peer.CallAsync("circle.create", new { name = "team" });

@@ -3,6 +3,7 @@ using Akka.Hosting;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Client.Remoting;
+using Hyperspace.Tests.Network;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -24,6 +25,17 @@ internal sealed class AkkaApplication(IHost host) : IAsyncDisposable
         return new(host);
     }
 
+    /// <summary>Starts an application with a new key for a peer that listens.</summary>
+    public static async Task<AkkaApplication> StartAsync(TestPeer peer, TokenCreate key)
+    {
+        var token = await peer.CallAsPersonAsync(key);
+        var listener = (await peer.CallAsync(new NodeInfo())).Akka!;
+        return await StartAsync([listener.Address], ClientKey.Format(token.Secret, listener.Fingerprint));
+    }
+
+    /// <summary>Starts an actor that passes each message and its sender to a function.</summary>
+    public IActorRef Spawn<T>(Action<T, IActorRef> handle) => System.ActorOf(Props.Create(() => new Handler<T>(handle)));
+
     public Task<T> CallAsync<T>(IRequest<T> request) => Peer.CallAsync(request).WaitAsync(HangGuard.Timeout * 3);
 
     public Task<HyperspaceException> FailAsync<T>(IRequest<T> request) => Assert.ThrowsAsync<HyperspaceException>(() => CallAsync(request));
@@ -32,5 +44,13 @@ internal sealed class AkkaApplication(IHost host) : IAsyncDisposable
     {
         await host.StopAsync();
         host.Dispose();
+    }
+
+    private sealed class Handler<T>(Action<T, IActorRef> handle) : UntypedActor
+    {
+        protected override void OnReceive(object message) => handle((T)message, Sender);
+
+        // As docs/akka.md recommends.
+        protected override void PreRestart(Exception reason, object message) => Sender.Tell(new Status.Failure(reason));
     }
 }

@@ -233,6 +233,98 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
         }
     }
 
+    [ThoroughTheory]
+    [InlineData("0.0.0.0:0")]
+    [InlineData("[::1]:0")]
+    public async Task Client_reaches_the_reported_address_of_a_wildcard_or_IPv6_listener(string listen)
+    {
+        Skip.If(listen[0] == '[' && !Socket.OSSupportsIPv6, "This machine has no IPv6.");
+        var peer = Network.Add("peer").Set("--akka-listen", listen);
+        await peer.StartAsync();
+        await using var app = await ConnectAsync(peer);
+        Assert.DoesNotContain("0.0.0.0", (await app.CallAsync(new NodeInfo())).Akka!.Address, StringComparison.Ordinal);
+    }
+
+    [ThoroughFact]
+    public async Task Client_reaches_the_peer_through_a_forwarded_port()
+    {
+        using var front = new TcpListener(IPAddress.Loopback, 0);
+        front.Start();
+        var (outside, inside) = ($"localhost:{((IPEndPoint)front.LocalEndpoint).Port}", PaidPair.FreePort());
+        var peer = Network.Add("peer").Set("--akka-listen", $"127.0.0.1:{inside}").Set("--akka-public", outside);
+        await peer.StartAsync();
+        await using var app = await AkkaApplication.StartAsync([outside], await CreateKeyAsync(peer));
+        var info = app.CallAsync(new NodeInfo());
+
+        using var client = await front.AcceptTcpClientAsync().WaitAsync(HangGuard.Timeout);
+        using var server = new TcpClient();
+        await server.ConnectAsync(IPAddress.Loopback, inside);
+        var forwarding = Task.WhenAll(client.GetStream().CopyToAsync(server.GetStream()), server.GetStream().CopyToAsync(client.GetStream()));
+        Assert.Contains(outside, (await info).Akka!.Address, StringComparison.Ordinal);
+        client.Close();
+        server.Close();
+        await forwarding.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+    }
+
+    [ThoroughFact]
+    public async Task Key_closes_only_the_channel_that_it_opened()
+    {
+        var (peer, seller, _) = await Network.StartTradeAsync(payer: Listen);
+        await using var app = await ConnectAsync(peer, limit: 1);
+        await using var other = await AkkaApplication.StartAsync(peer, new("other"));
+        await app.CallAsync(new ToolInvoke($"{seller.Id}/count", (await app.CallAsync(new StateBegin(1m))).Id));
+        var paid = new MicropaymentsChannelClose(Assert.Single(await peer.ListChannelsAsync()).ChannelId!);
+        Assert.Equal(ErrorCodes.OperationDenied, (await other.FailAsync(paid)).Code);
+        Assert.Equal("closed", (await app.CallAsync(paid)).Phase);
+
+        var opened = await app.CallAsync(new MicropaymentsChannelOpen(seller.Id, 0.01m));
+        Assert.Equal("closed", (await app.CallAsync(new MicropaymentsChannelClose(opened.ChannelId!))).Phase);
+        var operators = new MicropaymentsChannelClose(await peer.OpenChannelAsync(seller, 0.01m));
+        Assert.Equal(ErrorCodes.OperationDenied, (await app.FailAsync(operators)).Code);
+    }
+
+    [ThoroughFact]
+    public async Task Updated_limit_and_expiry_apply_to_a_connected_key_and_survive_a_restart()
+    {
+        var (peer, seller, _) = await Network.StartTradeAsync(payer: Listen);
+        await using var app = await ConnectAsync(peer);
+        var call = new ToolInvoke($"{seller.Id}/count", (await app.CallAsync(new StateBegin(1m))).Id);
+        Assert.Equal(ErrorCodes.BudgetExceeded, (await app.FailAsync(call)).Code);
+        await peer.CallAsync(new TokenUpdate("orders", Limit: 1));
+        Assert.True((await app.CallAsync(call)).Ok);
+
+        // The limit falls below the amount spent.
+        var updated = await peer.CallAsync(new TokenUpdate("orders", Trading.Price / 2, ExpiresInSeconds: 3600));
+        Assert.Equal(ErrorCodes.BudgetExceeded, (await app.FailAsync(call)).Code);
+        await peer.RestartAsync();
+        var recovered = Assert.Single(await peer.CallAsync(new TokenList()));
+        Assert.Equal((updated.Limit, updated.ExpiresAt, Trading.Price), (recovered.Limit, recovered.ExpiresAt, recovered.Spent));
+
+        await using var brief = await AkkaApplication.StartAsync(peer, new("brief"));
+        var topic = brief.Peer.WatchTopic("news").RunWith(Sink.Ignore<GossipMessage>(), brief.System);
+        await brief.CallAsync(new NodeInfo());
+        await peer.CallAsync(new TokenUpdate("brief", ExpiresInSeconds: 1));
+        Assert.Equal(ErrorCodes.OperationDenied, (await Assert.ThrowsAsync<HyperspaceException>(() => topic.WaitAsync(HangGuard.Timeout / 2))).Code);
+    }
+
+    [ThoroughFact]
+    public async Task Topic_source_delivers_a_burst_to_a_consumer_without_demand()
+    {
+        var (peer, publisher, _) = await Network.StartTradeAsync(payer: Listen);
+        await using var app = await ConnectAsync(peer);
+        var messages = app.Peer.WatchTopic("prices").RunWith(Sink.Queue<GossipMessage>(), app.System);
+        var first = messages.PullAsync();
+        await Network.PollAsync(() => publisher.CallAsync(new GossipPublish("prices", [0])), _ => first.IsCompleted);
+        Assert.Equal(publisher.Id, (await first).Value.From);
+
+        var missing = Enumerable.Range(1, 60).Select(i => (byte)i).ToHashSet();
+        await Task.WhenAll(missing.Select(i => publisher.CallAsync(new GossipPublish("prices", [i]))));
+        while (missing.Count > 0)
+        {
+            missing.Remove((await messages.PullAsync().WaitAsync(HangGuard.Timeout)).Value.Data[0]);
+        }
+    }
+
     [ThoroughFact]
     public async Task Command_creates_a_key_that_cannot_spend_and_status_shows_the_address()
     {
@@ -300,6 +392,5 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
         return ClientKey.Format(token.Secret, (await peer.CallAsync(new NodeInfo())).Akka!.Fingerprint);
     }
 
-    private static async Task<AkkaApplication> ConnectAsync(TestPeer peer, decimal limit = 0) =>
-        await AkkaApplication.StartAsync([peer.Process.RemoteAddress!], await CreateKeyAsync(peer, limit));
+    private static Task<AkkaApplication> ConnectAsync(TestPeer peer, decimal limit = 0) => AkkaApplication.StartAsync(peer, new("orders", Limit: limit));
 }

@@ -82,7 +82,7 @@ public class HelpTests
     [InlineData("lessons", "Usage: hyperspace lessons <command>")]
     [InlineData("help lessons add", "Usage: hyperspace lessons add TEXT")]
     [InlineData("help config set", "pay-settle-at +With --pay-listen")]
-    [InlineData("help akka allow", @"--scope <agent\|search>")]
+    [InlineData("help akka allow", @"--scope <agent\|provider\|search>")]
     [InlineData("version", @"^\d+\.\d+\.\d+\s+$")]
     public async Task Help_and_version_need_no_dashes(string line, string expected)
     {

@@ -40,7 +40,7 @@ public sealed class SettingsPersistenceTests : IDisposable
         var options = StartCommand.Create().Options.Select(option => option.Name);
         Assert.Equal(["--stop-with-stdin", "--detach", "--autostart"], options.Except(PeerSettings.All.Select(setting => setting.Option)));
         Assert.Equal(
-            "api-port bootstrap wallet-password-file stripe-key stripe-payment-method remote-listen tls-certificate tls-key behind-proxy "
+            "api-port bootstrap wallet-password-file stripe-key stripe-payment-method akka-public remote-listen tls-certificate tls-key behind-proxy "
                 + "database cluster cluster-listen cluster-sales log log-format",
             string.Join(' ', PeerSettings.All.Except(Guarded).Select(setting => setting.Name))
         );
@@ -271,7 +271,7 @@ public sealed class SettingsPersistenceTests : IDisposable
             "database" => ("postgres://ada:s3cret@127.0.0.1/peer", null),
             "cluster" or "cluster-listen" or "cluster-sales" => ("off", null),
             "holdout" => ("1", "50"),
-            "remote-listen" => ("127.0.0.1:1", null),
+            "remote-listen" or "akka-public" => ("127.0.0.1:1", null),
             "behind-proxy" => ("true", null),
             "tls-certificate" or "tls-key" => (Chains, null),
             "log" => ("Error", null),

@@ -58,7 +58,8 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
             using var batch = await http.PostAsJsonAsync("rpc", new[] { call });
             Check(TokenScope.Agent, JsonNode.Parse(await batch.Content.ReadAsStringAsync())![0]!);
             Check(TokenScope.Dashboard, await CallAsync(socket, call));
-            Assert.DoesNotContain(Enum.GetValues<TokenScope>(), scope => Privileged().IsMatch(method) && new ApiCaller(scope).MayCall(allowed));
+            var scopes = Enum.GetValues<TokenScope>().Where(scope => scope != TokenScope.Provider || !method.EndsWith(".serve", StringComparison.Ordinal));
+            Assert.DoesNotContain(scopes, scope => Privileged().IsMatch(method) && new ApiCaller(scope).MayCall(allowed));
 
             void Check(TokenScope scope, JsonNode reply) =>
                 Assert.Equal(
@@ -95,7 +96,8 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
         }
 
         Assert.Equal(
-            "Models:v1 Agent:a2a Agent:agent-protocol Agent:mcp Agent:rpc Agent:ws Metrics:metrics Search:rpc Dashboard:ws Remote:rpc",
+            "Models:v1 Agent:a2a Agent:agent-protocol Agent:mcp Agent:rpc Agent:ws Metrics:metrics Search:rpc Dashboard:ws Remote:rpc "
+                + "Provider:a2a Provider:agent-protocol Provider:mcp Provider:rpc Provider:ws",
             string.Join(' ', open)
         );
     }
@@ -310,6 +312,8 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
         return socket;
     }
 
-    [GeneratedRegex(@"^(token|bridge|dashboard|config|gossip)\.|\.(register|sell|serve|export|restore|invite|join|promote|set|setDefault|limit|send|fetch)$")]
+    [GeneratedRegex(
+        @"^(token|bridge|dashboard|config)\.|^gossip\.publish$|\.(register|sell|serve|export|restore|invite|join|promote|set|setDefault|limit|send|fetch)$"
+    )]
     private static partial Regex Privileged();
 }

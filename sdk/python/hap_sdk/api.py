@@ -288,6 +288,28 @@ class AnnouncedAgent(Record):
     """A description of who can use the offer, and of how to publish it."""
 
 
+class AnsweredCall(Record):
+    """Confirms the receipt of a call's result."""
+
+    call_id: str
+    """The call ID."""
+
+
+class AssignedCall(Record):
+    """A call of a tool that you serve."""
+
+    call_id: str
+    """The call ID. Pass it to tool.respond."""
+    tool: str
+    """The tool name."""
+    params: Any
+    """The parameters, which match the tool's schema."""
+    caller: str
+    """The caller's peer ID, or the payer ID of an HTTP buyer."""
+    traceparent: Optional[str]
+    """The call's W3C Trace Context traceparent, if any."""
+
+
 class AssignedTask(Record):
     """A task assigned to you as a worker."""
 
@@ -419,6 +441,13 @@ class Bullet(Record):
     """The bullet's audience: "private", "public" or a circle's name."""
     origin: Optional[str]
     """"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger"."""
+
+
+class CancelledCall(Record):
+    """Notifies a tool's program that a call was canceled or has timed out."""
+
+    call_id: str
+    """The call ID from the tool.request notification."""
 
 
 class CancelledTask(Record):
@@ -2585,11 +2614,11 @@ class TokenInfo(Record):
     name: str
     """The token's name."""
     scope: str
-    """The token's purpose: "agent", "remote", "models", "metrics", "search", "dashboard", or "link" for an unused sign-in link."""
+    """The token's purpose: a scope of token.create, "dashboard", or "link" for an unused sign-in link."""
     audience: Optional[str]
     """The only audience that the token may use, or null if the token is not bound."""
     limit: Optional[float]
-    """The maximum amount, in USDC, that an "agent", "remote" or "models" token can spend in total. Null for other scopes."""
+    """The maximum amount, in USDC, that the token can spend in total. Null for a scope that cannot spend."""
     spent: float
     """The amount spent, in USDC. It includes the reservations of requests that a crash interrupted."""
     reserved: float
@@ -3087,6 +3116,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "state.get",
         "state.list",
         "token.list",
+        "token.update",
         "tool.addLesson",
         "tool.approveLesson",
         "tool.calls",
@@ -3097,6 +3127,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "tool.price",
         "tool.recover",
         "tool.register",
+        "tool.serve",
         "tool.unregister",
         "trust.list",
         "trust.set",

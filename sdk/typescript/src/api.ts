@@ -193,6 +193,7 @@ export const methods = {
   "token.create": false,
   "token.list": true,
   "token.revoke": false,
+  "token.update": true,
   "tool.addLesson": true,
   "tool.approveLesson": true,
   "tool.calls": true,
@@ -205,6 +206,8 @@ export const methods = {
   "tool.recover": true,
   "tool.register": true,
   "tool.rejectLesson": false,
+  "tool.respond": false,
+  "tool.serve": true,
   "tool.stream": false,
   "tool.unregister": true,
   "trust.list": true,
@@ -284,7 +287,7 @@ export interface Api {
   gossip: {
     /** Publishes a message to a gossip topic. */
     publish(params: GossipPublishParams, options?: CallOptions): Promise<PublishedMessage>
-    /** Subscribes to a gossip topic. Over /ws, messages arrive as gossip.message notifications until you call gossip.unsubscribe or close the socket. In an NDJSON response, the subscription lasts until the connection closes. Subscribing to the same topic again has no effect. A socket can subscribe to at most 256 topics. */
+    /** Subscribes to a gossip topic. Over /ws, messages arrive as gossip.message notifications until you call gossip.unsubscribe or close the socket. In an NDJSON response, the subscription lasts until the connection closes. Subscribing to the same topic again has no effect. A socket can subscribe to at most 256 topics. Connected peers can see the topic's name. */
     subscribe(params: GossipSubscribeParams, options?: CallOptions): Promise<Subscription>
     /** Unsubscribes the current WebSocket (/ws) from a gossip topic. */
     unsubscribe(params: GossipUnsubscribeParams, options?: CallOptions): Promise<EndedSubscription>
@@ -326,7 +329,7 @@ export interface Api {
     credit(params: LedgerCreditParams, options?: CallOptions): Promise<Credit[]>
     /** Returns this peer's net debts. Queries each creditor for its payment address and for the amount owed according to its own ledger. No payment is made. */
     debts(params?: LedgerDebtsParams, options?: CallOptions): Promise<Debt[]>
-    /** Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed. */
+    /** Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed. A provider token receives only the income of its current offers. */
     income(params?: LedgerIncomeParams, options?: CallOptions): Promise<Income[]>
     /** Sets another peer's credit limit, which is how much that peer may owe without backing the debt with funds in escrow. The deposits of existing channels are not affected. */
     limit(params: LedgerLimitParams, options?: CallOptions): Promise<Credit[]>
@@ -403,7 +406,7 @@ export interface Api {
   }
   micropayments: {
     channel: {
-      /** Closes a channel. For an escrow channel, the escrow pays the spent amount to the payee and refunds the rest. For a credit channel, no money moves and the debt remains. */
+      /** Closes a channel. For an escrow channel, the escrow pays the spent amount to the payee and refunds the rest. For a credit channel, no money moves and the debt remains. A token can close only a credit channel that its own request or payment opened. */
       close(params: MicropaymentsChannelCloseParams, options?: CallOptions): Promise<Channel>
       /** Returns a channel in which this peer is the payer or the payee. */
       get(params: MicropaymentsChannelGetParams, options?: CallOptions): Promise<Channel>
@@ -552,6 +555,8 @@ export interface Api {
     list(params?: Record<string, never>, options?: CallOptions): Promise<TokenInfo[]>
     /** Revokes and deletes a token, closes its open connections, and returns it. */
     revoke(params: TokenRevokeParams, options?: CallOptions): Promise<TokenInfo>
+    /** Changes a token's limit or expiry. The token keeps its secret, its spending and its open connections. */
+    update(params: TokenUpdateParams, options?: CallOptions): Promise<TokenInfo>
   }
   tool: {
     /** Adds your own lesson to a tool, and returns the tool's lessons. It needs no approval. A tool has at most four approved lessons. */
@@ -578,6 +583,10 @@ export interface Api {
     register(params: ToolRegisterParams, options?: CallOptions): Promise<ToolOffer>
     /** Rejects a pending lesson or withdraws an approved one, and returns the tool's lessons. The peer does not propose the lesson again. */
     rejectLesson(params: ToolRejectLessonParams, options?: CallOptions): Promise<ProviderLesson[]>
+    /** Answers a tool.request notification. An error, or a result of more than about 4 MB, fails the call and refunds it. */
+    respond(params: ToolRespondParams, options?: CallOptions): Promise<AnsweredCall>
+    /** Offers a tool that the caller serves while this connection is open. Each call arrives as a tool.request notification. Answer it with tool.respond. Connections that serve the same name share its calls. If a connection drops, its calls fail and are refunded. The offer ends a minute after its last connection. */
+    serve(params: ToolServeParams, options?: CallOptions): Promise<ToolOffer>
     /** Calls a local or remote streaming tool. As the stream proceeds, upcoming tokens are paid for in advance from the session's budget. Over the WebSocket (/ws) or in an NDJSON response, tokens arrive as tool.tokens notifications with the fields "streamId", "texts", "total" and "cost". Otherwise, up to 1 MiB of tokens is collected in the "content" field of the result. The stream is aborted if the client reads too slowly. */
     stream(params: ToolStreamParams, options?: CallOptions): Promise<StreamResult>
     /** Unregisters a tool of this peer and withdraws it from the network. */
@@ -1897,13 +1906,13 @@ export interface StateListParams {
 export interface TokenCreateParams {
   /** The token's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens. */
   name: string
-  /** The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "remote" (middleware on another machine), "models" (/v1), "metrics" or "search". Default: "agent". */
-  scope?: "agent" | "remote" | "models" | "metrics" | "search" | null | undefined
+  /** The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "provider" (an agent that also serves tools and tasks over its connection), "remote" (middleware on another machine), "models" (/v1), "metrics" or "search". Default: "agent". */
+  scope?: "agent" | "provider" | "remote" | "models" | "metrics" | "search" | null | undefined
   /** The token's lifetime, in seconds. The default is 90 days. Default: 7776000. */
   expiresInSeconds?: number | null | undefined
   /** The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project. */
   audience?: string | null | undefined
-  /** The total, in USDC, that an "agent", "remote" or "models" token can spend. Defaults to 1. With 0, it cannot pay. */
+  /** The total, in USDC, that an "agent", "provider", "remote" or "models" token can spend. Defaults to 1. With 0, it cannot pay. */
   limit?: number | string | null | undefined
   /** A task type whose lessons, runs and budgets a "remote" token may use. The first is the middleware's default. */
   taskTypes?: string[] | null | undefined
@@ -1915,6 +1924,16 @@ export interface TokenCreateParams {
 export interface TokenRevokeParams {
   /** The token's name. */
   name: string
+}
+
+/** The parameters of token.update. */
+export interface TokenUpdateParams {
+  /** The token's name. */
+  name: string
+  /** The new total, in USDC, that the token can spend, including its spending so far. */
+  limit?: number | string | null | undefined
+  /** The token's new lifetime from now, in seconds. */
+  expiresInSeconds?: number | null | undefined
 }
 
 /** The parameters of tool.addLesson. */
@@ -2051,6 +2070,36 @@ export interface ToolRegisterParams {
 export interface ToolRejectLessonParams {
   /** The lesson's ID. */
   id: string
+}
+
+/** The parameters of tool.respond. */
+export interface ToolRespondParams {
+  /** The call ID from the notification. */
+  callId: string
+  /** The result, as a string or structured data. */
+  output?: unknown
+  /** The reason for a failure, which the caller receives. Omit it if the call succeeded. */
+  error?: string | null | undefined
+  /** Files and links that accompany the output, as MCP content blocks. */
+  blocks?: unknown[] | null | undefined
+}
+
+/** The parameters of tool.serve. */
+export interface ToolServeParams {
+  /** The tool name: 1 to 128 ASCII letters, digits, underscores, dots or hyphens. The prefix "task." is reserved for workers. */
+  name: string
+  /** A description of the tool, written for agents. */
+  description: string
+  /** The JSON Schema of the tool's parameters. */
+  inputSchema: Record<string, unknown>
+  /** The price per call. If omitted, a new tool is free, and a request to replace a paid tool is rejected. */
+  price?: number | string | null | undefined
+  /** The currency of the price. Default: "USDC". */
+  currency?: string | null | undefined
+  /** The maximum number of concurrent calls on this connection. Strangers get half. Default: 100. */
+  atOnce?: number | null | undefined
+  /** The peers that can find and call the tool: "public", "private" or a circle's name. Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. */
+  audience?: string | null | undefined
 }
 
 /** The parameters of tool.stream. */
@@ -2363,6 +2412,26 @@ export interface AnnouncedAgent {
   access: string
 }
 
+/** Confirms the receipt of a call's result. */
+export interface AnsweredCall {
+  /** The call ID. */
+  callId: string
+}
+
+/** A call of a tool that you serve. */
+export interface AssignedCall {
+  /** The call ID. Pass it to tool.respond. */
+  callId: string
+  /** The tool name. */
+  tool: string
+  /** The parameters, which match the tool's schema. */
+  params: unknown
+  /** The caller's peer ID, or the payer ID of an HTTP buyer. */
+  caller: string
+  /** The call's W3C Trace Context traceparent, if any. */
+  traceparent: string | null
+}
+
 /** A task assigned to you as a worker. */
 export interface AssignedTask {
   /** The task ID. Pass it to recursive.progress, recursive.complete and recursive.fail. */
@@ -2487,6 +2556,12 @@ export interface Bullet {
   audience: string
   /** "person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger". */
   origin?: string
+}
+
+/** Notifies a tool's program that a call was canceled or has timed out. */
+export interface CancelledCall {
+  /** The call ID from the tool.request notification. */
+  callId: string
 }
 
 /** Notifies a worker that the caller is no longer waiting for an assigned task. */
@@ -4493,11 +4568,11 @@ export interface TaskStepResult {
 export interface TokenInfo {
   /** The token's name. */
   name: string
-  /** The token's purpose: "agent", "remote", "models", "metrics", "search", "dashboard", or "link" for an unused sign-in link. */
+  /** The token's purpose: a scope of token.create, "dashboard", or "link" for an unused sign-in link. */
   scope: string
   /** The only audience that the token may use, or null if the token is not bound. */
   audience: string | null
-  /** The maximum amount, in USDC, that an "agent", "remote" or "models" token can spend in total. Null for other scopes. */
+  /** The maximum amount, in USDC, that the token can spend in total. Null for a scope that cannot spend. */
   limit: number | null
   /** The amount spent, in USDC. It includes the reservations of requests that a crash interrupted. */
   spent: number

@@ -157,7 +157,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
             Name = $"{seller.Id}/{seller.Offer.LedgerName}",
             Scope = options.Scope,
             Cluster = services.Cluster,
-            IsFromToken = options.TokenId is not null,
+            TokenId = options.TokenId,
         };
     }
 

@@ -461,7 +461,7 @@ class GossipMethods(Methods):
     def subscribe(self, topic: str) -> Subscription:
         """Subscribes to a gossip topic. Over /ws, messages arrive as gossip.message notifications until you call gossip.unsubscribe or
         close the socket. In an NDJSON response, the subscription lasts until the connection closes. Subscribing to the same topic
-        again has no effect. A socket can subscribe to at most 256 topics.
+        again has no effect. A socket can subscribe to at most 256 topics. Connected peers can see the topic's name.
 
         topic: The topic name.
         """
@@ -748,7 +748,8 @@ class LedgerMethods(Methods):
         since: Optional[str] = None,
         limit: Optional[int] = None,
     ) -> List[api.Income]:
-        """Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed.
+        """Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed. A provider
+        token receives only the income of its current offers.
 
         by: The field to group by. Days are in UTC. Default: tool.
         since: Includes only income from the UTC day of this timestamp onward. If omitted, all income is included.
@@ -1373,7 +1374,7 @@ class MicropaymentsChannelMethods(Methods):
 
     async def close(self, channel_id: str) -> PayChannel:
         """Closes a channel. For an escrow channel, the escrow pays the spent amount to the payee and refunds the rest. For a credit
-        channel, no money moves and the debt remains.
+        channel, no money moves and the debt remains. A token can close only a credit channel that its own request or payment opened.
 
         channel_id: The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.
         """
@@ -2163,7 +2164,7 @@ class TokenMethods(Methods):
         self,
         name: str,
         *,
-        scope: Optional[Literal["agent", "remote", "models", "metrics", "search"]] = None,
+        scope: Optional[Literal["agent", "provider", "remote", "models", "metrics", "search"]] = None,
         expires_in_seconds: Optional[int] = None,
         audience: Optional[str] = None,
         limit: Optional[api.Amount] = None,
@@ -2173,11 +2174,13 @@ class TokenMethods(Methods):
         """Creates a token that allows part of this API. No token can register programs, read keys or create tokens.
 
         name: The token's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens.
-        scope: The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "remote" (middleware on another
-            machine), "models" (/v1), "metrics" or "search". Default: agent.
+        scope: The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "provider" (an agent that also serves
+            tools and tasks over its connection), "remote" (middleware on another machine), "models" (/v1), "metrics" or "search".
+            Default: agent.
         expires_in_seconds: The token's lifetime, in seconds. The default is 90 days. Default: 7776000.
         audience: The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project.
-        limit: The total, in USDC, that an "agent", "remote" or "models" token can spend. Defaults to 1. With 0, it cannot pay.
+        limit: The total, in USDC, that an "agent", "provider", "remote" or "models" token can spend. Defaults to 1. With 0, it cannot
+            pay.
         task_types: A task type whose lessons, runs and budgets a "remote" token may use. The first is the middleware's default.
         tools: A tool that a "remote" token may call: an ID, or the name of a tool of this peer or its circle. A name can end in *.
         """
@@ -2203,6 +2206,16 @@ class TokenMethods(Methods):
         """
         params = {"name": name}
         return await self._caller.call("token.revoke", params, api.TokenInfo)
+
+    async def update(self, name: str, *, limit: Optional[api.Amount] = None, expires_in_seconds: Optional[int] = None) -> api.TokenInfo:
+        """Changes a token's limit or expiry. The token keeps its secret, its spending and its open connections.
+
+        name: The token's name.
+        limit: The new total, in USDC, that the token can spend, including its spending so far.
+        expires_in_seconds: The token's new lifetime from now, in seconds.
+        """
+        params = {"name": name, "limit": limit, "expiresInSeconds": expires_in_seconds}
+        return await self._caller.call("token.update", params, api.TokenInfo)
 
 
 class ToolMethods(ToolMixin, Methods):

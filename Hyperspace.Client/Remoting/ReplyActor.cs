@@ -1,0 +1,88 @@
+using System.Text.Json;
+using Akka.Actor;
+using Akka.Event;
+using Hyperspace.Client.Api;
+using IRequest = Hyperspace.Client.Api.IRequest;
+
+namespace Hyperspace.Client.Remoting;
+
+/// <summary>The sender of one call or task. It passes the offered actor's reply to the peer. Its termination signals a cancellation.</summary>
+internal sealed class ReplyActor(IActorRef connection, IActorRef actor, ReplyActor.Job job) : UntypedActor
+{
+    private const int MaxErrorLength = 2_048;
+
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private bool _hasResponded;
+
+    protected override void PreStart() => FailOnError(() => actor.Tell(job.CreateMessage(), Self));
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case PeerFailure { Code: "TOO_LARGE" or "INVALID_PARAMS" } rejected when _hasResponded:
+                Fail(new HyperspaceException($"The result could not be delivered. {rejected.Message}"));
+                break;
+            case PeerFailure or PeerResponse<AnsweredCall> or PeerResponse<NotedTask> when _hasResponded:
+                // After any other failure, the peer has already ended the work.
+                Context.Stop(Self);
+                break;
+            case not null when _hasResponded:
+                Unhandled(message);
+                break;
+            case RecursiveProgress progress:
+                connection.Tell(progress, ActorRefs.Nobody);
+                break;
+            case Status.Failure failure:
+                Fail(failure.Cause);
+                break;
+            case Exception error:
+                Fail(error);
+                break;
+            default:
+                FailOnError(() => Complete(message is Status.Success success ? success.Status : message));
+                break;
+        }
+    }
+
+    private void Complete(object? result)
+    {
+        var blocks = FunctionJson.ToBlocks(result)?.Deserialize<JsonElement[]>();
+        var output = JsonSerializer.SerializeToElement(blocks is null ? result ?? "" : "", FunctionJson.Options);
+        IRequest response = job.IsTask ? new RecursiveComplete(job.Id, output, blocks) : new ToolRespond(job.Id, output, Blocks: blocks);
+        connection.Tell(new PeerRequest(job.Id, response), Self);
+        _hasResponded = true;
+    }
+
+    private void Fail(Exception? error)
+    {
+        var text = FunctionJson.UnexpectedError;
+        if (error is HyperspaceException)
+        {
+            text = error.Message[..Math.Min(error.Message.Length, MaxErrorLength)];
+        }
+        else
+        {
+            _log.Error(error, "The offered actor {0} failed.", actor.Path);
+        }
+
+        connection.Tell(job.IsTask ? new RecursiveFail(job.Id, text) : new ToolRespond(job.Id, Error: text), ActorRefs.Nobody);
+        Context.Stop(Self);
+    }
+
+    // The constructor of a message and the properties of a result are the application's code.
+    private void FailOnError(Action convert)
+    {
+        try
+        {
+            convert();
+        }
+        catch (Exception e)
+        {
+            Fail(e);
+        }
+    }
+
+    /// <summary>A call or a task, and the function that creates the offered actor's message.</summary>
+    public sealed record Job(string Id, bool IsTask, Func<object> CreateMessage);
+}

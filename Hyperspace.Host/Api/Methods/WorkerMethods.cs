@@ -1,0 +1,181 @@
+using System.Text.Json;
+using Akka.Actor;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Implements the API methods with which a program serves tasks and tool calls while its connection is open.</summary>
+internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, WorkerLessons lessons)
+{
+    private const int DefaultConcurrency = 1;
+
+    // Applies to a worker that serves both strangers and circles.
+    private const int DefaultSharedConcurrency = 2;
+    private static readonly TimeSpan RegistrationTimeout = TimeSpan.FromSeconds(30);
+
+    private static string? TokenId => RequestScope.Caller.ProviderId;
+
+    public IEnumerable<ApiMethod> All() =>
+        [
+            ApiMethod.Create<Dto.RecursiveServe, Dto.ServedTaskType>(ServeTasksAsync),
+            ApiMethod.Create(
+                async (Dto.RecursiveProgress request, CancellationToken ct) =>
+                    new Dto.NotedTask(await ReportAsync(new WorkerCommands.ReportProgress(request.TaskId, request.Progress) { TokenId = TokenId }, ct))
+            ),
+            ApiMethod.Create(
+                async (Dto.RecursiveComplete request, CancellationToken ct) =>
+                    new Dto.NotedTask(await CompleteAsync(request.TaskId, request.Output.GetRawText(), error: null, request.Blocks, ct))
+            ),
+            ApiMethod.Create(
+                async (Dto.RecursiveFail request, CancellationToken ct) =>
+                    new Dto.NotedTask(await CompleteAsync(request.TaskId, output: null, request.Error, blocks: null, ct))
+            ),
+            ApiMethod.Create<Dto.ToolServe, Dto.ToolOffer>(ServeToolAsync),
+            ApiMethod.Create(
+                async (Dto.ToolRespond request, CancellationToken ct) =>
+                    new Dto.AnsweredCall(await CompleteAsync(request.CallId, request.Output?.GetRawText() ?? "\"\"", request.Error, request.Blocks, ct))
+            ),
+        ];
+
+    private async Task<Dto.ServedTaskType> ServeTasksAsync(Dto.RecursiveServe request, INotificationSink? client, CancellationToken cancellationToken)
+    {
+        var isShared = request.Audience == PeerDirectoryExtensions.PublicName && directory.Circles.Count > 0;
+        var concurrency = request.AtOnce ?? (isShared ? DefaultSharedConcurrency : DefaultConcurrency);
+        var serve = new WorkerCommands.Serve(request.TaskType, request.Description, (request.Price ?? 0).ToAmount(request.Currency), concurrency)
+        {
+            IsPriceOmitted = request.Price is null,
+        };
+        var offer = await ServeAsync(serve, request.Audience, client, cancellationToken);
+        return new(request.TaskType, offer.ToolId, offer.Audience, offer.Access);
+    }
+
+    private Task<Dto.ToolOffer> ServeToolAsync(Dto.ToolServe request, INotificationSink? client, CancellationToken cancellationToken)
+    {
+        var queue = WorkerQueues.ForTool(request.Name);
+        if (!WorkerQueues.HoldsCalls(queue))
+        {
+            throw JsonRpcException.BadParams($"The prefix '{WorkerTags.TypePrefix}' is reserved for workers. Choose another name, or call recursive.serve.");
+        }
+
+        var tool = new ToolDefinition(request.Name, request.Description, [], request.InputSchema.GetRawText(), (request.Price ?? 0).ToAmount(request.Currency));
+        var serve = new WorkerCommands.Serve(queue, tool.Description, tool.Price, request.AtOnce) { IsPriceOmitted = request.Price is null, Tool = tool };
+        return ServeAsync(serve, request.Audience, client, cancellationToken);
+    }
+
+    /// <summary>Registers a client for a queue. A second registration on the same connection replaces the first.</summary>
+    private async Task<Dto.ToolOffer> ServeAsync(WorkerCommands.Serve serve, string? audience, INotificationSink? client, CancellationToken cancellationToken)
+    {
+        if (client is null)
+        {
+            throw JsonRpcException.BadParams(
+                "Serving requires a streaming connection. Call this method on the WebSocket at /ws, or send 'Accept: application/x-ndjson'."
+            );
+        }
+
+        var workers = await actors.GetAsync<ActorKeys.Workers>(cancellationToken);
+        var command = serve with { Audience = Offers.ResolveAudience(directory, audience), TokenId = TokenId };
+        var served = new TaskCompletionSource<WorkerRegistered>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var topic = Topics.Tasks(serve.TaskType);
+        await client.Subscriptions.RemoveAsync(topic);
+        await client.Subscriptions.AddAsync(topic, async () =>
+        {
+            var props = ActorProps.Create(() => new WorkerRelay(workers, command, client, lessons, served));
+            var relay = new RelayHandle(system.StartTemporaryChild(Component.Api, props), client.Closed);
+            try
+            {
+                await served.Task.WaitAsync(RegistrationTimeout, system.GetClock(), cancellationToken);
+                return relay;
+            }
+            catch
+            {
+                relay.Dispose();
+                throw;
+            }
+        });
+        var worker = await served.Task;
+        return new(worker.ToolId.Value, directory.GetAudienceName(worker.Audience), directory.DescribeAccess(worker.Audience));
+    }
+
+    private Task<string> CompleteAsync(string id, string? output, string? error, IReadOnlyList<JsonElement>? blocks, CancellationToken cancellationToken) =>
+        ReportAsync(
+            new WorkerCommands.Complete(id, output, error) { Blocks = [.. (blocks ?? []).Select(block => block.GetRawText())], TokenId = TokenId },
+            cancellationToken
+        );
+
+    private async Task<string> ReportAsync(object report, CancellationToken cancellationToken) =>
+        (await actors.AskAsync<ActorKeys.Workers, WorkAcknowledged>(report, cancellationToken: cancellationToken)).WorkId;
+
+    /// <summary>Relays the work of one queue to one connected program.</summary>
+    private sealed class WorkerRelay : HandlerActor
+    {
+        private readonly IActorRef _workers;
+        private readonly INotificationSink _client;
+
+        public WorkerRelay(
+            IActorRef workers,
+            WorkerCommands.Serve serve,
+            INotificationSink client,
+            WorkerLessons lessons,
+            TaskCompletionSource<WorkerRegistered> served
+        )
+        {
+            _workers = workers;
+            _client = client;
+            Receive<WorkerRegistered>(serving => served.TrySetResult(serving));
+            Receive<Refusal>(refusal => served.TrySetException(JsonRpcException.FromRefusal(refusal)));
+
+            // Later messages wait, so that a cancellation cannot overtake its task.
+            Receive<TaskAssigned>(task =>
+                RunTask(async () =>
+                {
+                    var callers = served.Task.IsCompletedSuccessfully ? (await served.Task).Audience : Audience.Public;
+                    var assigned = new Dto.AssignedTask(
+                        task.WorkId,
+                        task.TaskType,
+                        task.Message,
+                        ApiResults.ToJsonElement(task.Data),
+                        task.SessionId.Value,
+                        task.Traceparent,
+                        task.ReplyTo,
+                        await lessons.FindAsync(task, callers)
+                    );
+                    Deliver(task.WorkId, assigned);
+                })
+            );
+            Receive<CallAssigned>(call =>
+            {
+                var parameters = ApiResults.ToJsonElement(call.Params)!.Value;
+                Deliver(call.WorkId, new Dto.AssignedCall(call.WorkId, serve.Tool!.Name, parameters, call.Caller, call.Traceparent));
+            });
+            Receive<TaskCanceled>(work => client.TryNotify(serve.Tool is null ? new Dto.CancelledTask(work.WorkId) : new Dto.CancelledCall(work.WorkId)));
+            workers.Tell(serve);
+        }
+
+        protected override void PostStop()
+        {
+            if (_client.HasLeft)
+            {
+                _workers.Tell(new WorkerCommands.Leave(), Self);
+            }
+        }
+
+        // Work for a closed connection waits for the program to reconnect.
+        private void Deliver(string workId, object notification)
+        {
+            if (!_client.TryNotify(notification) && !_client.Closed.IsCancellationRequested)
+            {
+                const string Error = "The request did not reach the provider's program, because it is too large or the program reads too slowly.";
+                _workers.Tell(new WorkerCommands.Complete(workId, Output: null, Error), ActorRefs.Nobody);
+            }
+        }
+    }
+}
