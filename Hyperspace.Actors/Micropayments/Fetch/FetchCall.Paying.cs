@@ -140,7 +140,9 @@ internal sealed partial class FetchCall
             await CommitAsync(GetReservation(signed), cost, response).ConfigureAwait(false);
         }
 
-        var reply = CreatePaidReply(known, response, verdict, failure);
+        // After an earlier rejection, a resend may have been submitted.
+        var isInDoubt = isResend && known.Outcome == FetchOutcome.Refused && verdict is not { IsRefunded: true };
+        var reply = CreatePaidReply(isInDoubt ? known with { Outcome = FetchOutcome.Unknown } : known, response, verdict, failure);
         return reply.Value is { } answered ? answered with { Reason = verdict?.Reason } : reply;
     }
 

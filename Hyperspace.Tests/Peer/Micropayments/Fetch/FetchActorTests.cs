@@ -155,8 +155,8 @@ public sealed class FetchActorTests : IAsyncLifetime
         Assert.Equal((402, FetchPayment.Refused), (refused.Status, refused.Payment));
         await AssertBudgetAsync(spent: 0, reserved: 1000);
 
-        // The server can still collect the payment, so a retry signs nothing.
-        Assert.Equal(FetchPayment.Refused, (await FetchedAsync("a")).Payment);
+        // The server can still collect the payment, so a retry signs nothing. It may also submit the resent payment, and still answer 402.
+        Assert.Equal(ErrorCodes.PaymentPending, (await RefusedAsync("a")).Code);
         _time.Advance(TimeSpan.FromMinutes(5));
         await CheckAuthorizationsAsync();
         Assert.Equal(ErrorCodes.PaymentPending, (await RefusedAsync("a")).Code);
