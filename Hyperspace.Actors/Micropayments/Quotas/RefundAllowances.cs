@@ -101,7 +101,8 @@ internal sealed class RefundAllowances(IReadOnlyActorRegistry registry, TimeProv
 
         lock (_gate)
         {
-            copy.RefundsAtLoad = stored is null ? copy.RefundsAtLoad : refunds;
+            // A stalled store must not delay every call, so a loaded copy waits for the next refund.
+            copy.RefundsAtLoad = stored is null && copy.RefundsAtLoad < 0 ? copy.RefundsAtLoad : refunds;
             if (stored?.FullAt > copy.Allowance.FullAt)
             {
                 copy.Allowance = copy.Allowance with { FullAt = stored.FullAt };

@@ -107,7 +107,7 @@ internal sealed class SharedSales
         private readonly HashSet<long> _members = [];
         private readonly SharedSales _shared;
         private Slots _slots = Slots.Empty;
-        private BackendCalls[] _published = [];
+        private BackendCalls[]? _published;
 
         public ReplicaActor(SharedSales shared)
         {
@@ -161,7 +161,7 @@ internal sealed class SharedSales
         {
             Volatile.Write(ref _shared._isSampling, 0);
             var calls = _shared.ListOwnCalls().ToArray();
-            if (!calls.SequenceEqual(_published))
+            if (_published is null || !calls.SequenceEqual(_published))
             {
                 var self = _cluster.SelfUniqueAddress;
                 var entry = KnownTypesHyperionSerializer.Serialize(new Sample(calls));
