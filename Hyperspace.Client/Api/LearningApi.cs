@@ -372,6 +372,7 @@ public sealed record PublicBullet(string Id, string Author, string UntrustedText
 /// <param name="AuthorName">The author's display name, or null if the author is not in one of this peer's circles.</param>
 /// <param name="Audience">The bullet's audience: "private", "public" or a circle's name.</param>
 /// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
+/// <param name="Subscribed">True if the bullet is an outside publisher's, and arrived through a subscription.</param>
 public sealed record Bullet(
     string Id,
     string Section,
@@ -385,7 +386,8 @@ public sealed record Bullet(
     string Author,
     string? AuthorName,
     string Audience,
-    string Origin = "agent"
+    string Origin = "agent",
+    bool? Subscribed = null
 );
 
 /// <summary>A task type that this peer, a circle member or a connected peer uses.</summary>

@@ -225,7 +225,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     {
         var sources = state
             .List(from)
-            .Where(lesson => lesson is { IsDelivered: true, Origin: < TextOrigin.Web })
+            .Where(lesson => lesson is { IsDelivered: true, IsSubscribed: false, Origin: < TextOrigin.Web })
             .Select(lesson => state.GetReports(lesson.Id).Find(report => scope.Includes(report.Audience, report.Lesson!.Project)))
             .OfType<SignedLesson>()
             .ToList();

@@ -247,7 +247,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         IsHeld(reports)
             ? reports[0].HeldReason == DerivedLesson.OutsideText
             : reports[0].Lesson!.Basis?.HeldReason == DerivedLesson.OutsideText
-                && lesson is { Origin: not TextOrigin.Person, Evidence.IsConfirmedByPerson: false };
+                && lesson is { IsSubscribed: false, Origin: not TextOrigin.Person, Evidence.IsConfirmedByPerson: false };
 
     // A lesson that several circles have belongs to the playbook of its first report.
     private static PlaybookKey GetPlaybookKey(SignedLesson record) => new PlaybookKey(record.TaskType, record.Audience).ToOwner();
@@ -270,7 +270,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         var checks = _playbookRecords.GetChecks(key);
         foreach (var id in Get(FeedbackKey + key.TaskType).Where(record => GetPlaybookKey(record) == key).Select(record => record.LessonId).Distinct())
         {
-            var reports = GetReports(id);
+            var reports = GetReports(id).FindAll(IsTrusted);
             var votes = GetVotes(id).FindAll(vote => vote.Audience.Owner == key.Audience.Owner);
             var isRejected = votes.Exists(IsRejection) || IsTakenDown(id);
             if (reports.Count == 0 && !isRejected)
@@ -283,7 +283,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             var first = reports.FirstOrDefault()?.Lesson;
             yield return new Contender(id, TokenCounter.Count(first?.Text ?? ""), new CheckEvidence(checks[id]))
             {
-                Replaces = [.. (first?.Basis?.Replaces ?? []).Where(old => MayReplace(reports[0], old))],
+                Replaces = first?.Basis?.Replaces ?? [],
                 HeldReason = reasons.FirstOrDefault(reason => reason is { Length: > 0 }),
                 IsApproved = reports.Exists(report => report.Lesson!.Origin == TextOrigin.Person) || votes.Exists(vote => vote.Vote!.IsConfirmedByPerson),
                 IsRejected = isRejected,
@@ -493,12 +493,15 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         var writer = GetWriter(reports);
         var isPending = reports.Exists(AwaitsReview) && reports.TrueForAll(report => report.Author == self);
         var projectReport = sent.Find(report => GetProject(report) is not null)?.Lesson;
-        var lesson = new BulletView(first.LessonId, content.Section, content.Text, Helpful: 0, Harmful: 0, PlaybookRules.GetScore(0, 0), sources, authors)
+
+        // A publisher's lesson is plain advice, so that it takes no part in the selection of this peer's playbook.
+        var section = IsTrusted(first) ? content.Section : PlaybookSections.Insights;
+        var lesson = new BulletView(first.LessonId, section, content.Text, Helpful: 0, Harmful: 0, PlaybookRules.GetScore(0, 0), sources, authors)
         {
             LearntAt = SignedLesson.ToDate(first.CreatedMs),
             Author = first.Author,
             TaskType = first.TaskType,
-            IsGenerated = PlaybookSections.IsDerived(content.Section),
+            IsGenerated = PlaybookSections.IsDerived(section),
             Location = content.Location,
             Source = content.Source,
             Origin = writer,
@@ -511,9 +514,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             Origins = GetOrigins(reports, writer),
             AppliesWhen = reports.SelectMany(report => report.Lesson!.AppliesWhen).Distinct().Take(PlaybookRules.MaxPhrases).ToArray(),
             Tools = GetTools(reports),
-            Stage = new(
-                When(isPending, StageReasons.AwaitsReview) | When(isPending && PlaybookSections.IsDerived(content.Section), StageReasons.DerivedAwaitsReview)
-            ),
+            Stage = new(When(isPending, StageReasons.AwaitsReview) | When(isPending && PlaybookSections.IsDerived(section), StageReasons.DerivedAwaitsReview)),
             Evidence = authors == 1 ? BulletEvidence.None : new() { Confirmations = authors - 1 },
         };
         return new LessonEntry(first.TaskType, IsHeld(reports) ? Hold(lesson, first) : lesson);
@@ -689,7 +690,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     }
 
     private bool IsSubscribed(SignedLesson record) =>
-        record is { Lesson: not null, Audience.IsPublic: true }
+        record is { Lesson: { Origin: < TextOrigin.Web, HeldReason: "" }, Audience.IsPublic: true }
         && Subscriptions.Contains(new(record.Author, record.TaskType))
         && directory.GetRelation(record.Author) != PeerRelation.Blocked
         && !IsTakenDown(record.LessonId);

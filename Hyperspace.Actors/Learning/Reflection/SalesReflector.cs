@@ -1,3 +1,4 @@
+using System.Text;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Learning.Lessons;
@@ -52,9 +53,11 @@ internal sealed class SalesReflector(IReadOnlyActorRegistry registry)
             return history.Refusal ?? known.Refusal;
         }
 
-        var repairs = FindRepairs(history.Value.Calls);
+        // The history cuts long arguments, which would then seem to lack all their names.
+        var calls = history.Value.Calls.Where(call => StrictJson.TryParseObject(Encoding.UTF8.GetBytes(call.Arguments)) is not null).ToList();
+        var repairs = FindRepairs(calls);
         var words = RunValues.Split($"{definition.Name} {definition.Description} {definition.InputSchema}").ToHashSet();
-        var successes = history.Value.Calls.Where(call => call.Ok).Select(call => RunValues.Read(call.Arguments));
+        var successes = calls.Where(call => call.Ok).Select(call => RunValues.Read(call.Arguments));
         var rules = ArgumentRules.Find(repairs, [.. successes], words).ToList();
         foreach (var cause in repairs.Except(rules.SelectMany(rule => rule.Repairs)).GroupBy(repair => repair.Failure.Cause))
         {
@@ -84,7 +87,7 @@ internal sealed class SalesReflector(IReadOnlyActorRegistry registry)
         );
     }
 
-    private static List<CallRepair> FindRepairs(IReadOnlyList<CallServed> newestFirst)
+    private static List<CallRepair> FindRepairs(List<CallServed> newestFirst)
     {
         var pairs = newestFirst
             .Where(call => call.Caller is { Value.Length: > 0 })
@@ -113,7 +116,7 @@ internal sealed class SalesReflector(IReadOnlyActorRegistry registry)
     /// <summary>Returns the reason that a model's lesson must not be offered to strangers, or null.</summary>
     private static string? FindFault(DerivedLesson lesson, Question question)
     {
-        var errors = new EchoFilter(EchoFilter.LongPassageLetters);
+        var errors = new EchoFilter();
         question.Repairs.ForEach(repair => errors.Add(repair.Failure.Error));
         if (errors.IsEchoedIn(lesson.Text))
         {

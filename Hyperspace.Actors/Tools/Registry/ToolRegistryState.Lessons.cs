@@ -104,7 +104,8 @@ internal sealed partial record ToolRegistryState
         return Save(lesson.Tool, others.Add(lesson with { Status = SellerLessonStatus.Approved, SchemaHash = HashSchema(lesson.Tool) }));
     }
 
-    private string HashSchema(string tool) => HashBriefly(Tools[tool].Definition.InputSchema);
+    // An approval covers one schema and one audience.
+    private string HashSchema(string tool) => HashBriefly($"{Tools[tool].Definition.Audience.Value}\n{Tools[tool].Definition.InputSchema}");
 
     private ImmutableList<SellerLesson> GetLessons(string tool) =>
         Lessons

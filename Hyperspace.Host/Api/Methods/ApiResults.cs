@@ -167,7 +167,8 @@ internal static class ApiResults
             bullet.Author,
             directory.GetDisplayName(bullet.Author),
             directory.GetAudienceName(bullet.Audience),
-            JsonRpc.OutsideText.GetName(bullet.Origin)
+            JsonRpc.OutsideText.GetName(bullet.Origin),
+            bullet.IsSubscribed ? true : null
         );
 
     public static Dto.Channel From(PayerChannelView channel) =>

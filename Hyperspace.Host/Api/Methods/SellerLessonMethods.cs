@@ -13,9 +13,15 @@ internal sealed class SellerLessonMethods(PeerActors actors)
         [
             ApiMethod.Create((Dto.ToolListLessons r, CancellationToken ct) => AskAsync(new SellerLessonCommands.List(r.Name), ct)),
             ApiMethod.Create((Dto.ToolAddLesson r, CancellationToken ct) => AskAsync(new SellerLessonCommands.Add(r.Name, r.Text), ct)),
-            ApiMethod.Create((Dto.ToolApproveLesson r, CancellationToken ct) => AskAsync(new SellerLessonCommands.Review(r.Id, IsApproved: true), ct)),
+            ApiMethod.Create((Dto.ToolApproveLesson r, CancellationToken ct) => ApproveAsync(r.Id, ct)),
             ApiMethod.Create((Dto.ToolRejectLesson r, CancellationToken ct) => AskAsync(new SellerLessonCommands.Review(r.Id, IsApproved: false), ct)),
         ];
+
+    private Task<IReadOnlyList<Dto.ProviderLesson>> ApproveAsync(string id, CancellationToken cancellationToken)
+    {
+        RequestScope.Caller.RequirePerson();
+        return AskAsync(new SellerLessonCommands.Review(id, IsApproved: true), cancellationToken);
+    }
 
     private async Task<IReadOnlyList<Dto.ProviderLesson>> AskAsync(object command, CancellationToken cancellationToken)
     {

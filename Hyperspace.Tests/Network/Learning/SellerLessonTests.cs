@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
@@ -42,7 +43,8 @@ public sealed class SellerLessonTests : VirtualTimeTest
         Assert.Contains((await seller.CallAsync(new NodeDiagnose())).Findings, finding => finding.Problem.EndsWith("approval: 1.", StringComparison.Ordinal));
         Assert.Equal(Description, (await FindAsync(peers[1])).Description);
 
-        await seller.CallAsync(new ToolApproveLesson(pending.Id));
+        await Assert.ThrowsAsync<CommandException>(() => seller.CallAsync(new ToolApproveLesson(pending.Id)));
+        await seller.CallAsPersonAsync(new ToolApproveLesson(pending.Id));
         await seller.CallAsync(new ToolUnregister("orders"));
         await seller.RestartAsync();
         await seller.CallAsync(offer);
@@ -109,6 +111,8 @@ public sealed class SellerLessonTests : VirtualTimeTest
         Assert.Empty(await AdviseAsync("billing"));
         Assert.All((await user.CallAsync(new LessonsList())).Lessons, lesson => Assert.Null(lesson.Before));
         Assert.Empty(await user.CallAsync(new TrustList()));
+        await user.CallAsPersonAsync(new PlaybookCopy("support", "sales"));
+        Assert.Equal("Quote the order number.", Assert.Single((await user.CallAsync(new LessonsList("sales"))).Lessons).Text);
 
         await publisher.StartAsync();
         await Network.UntilConnectedAsync();

@@ -441,6 +441,8 @@ class Bullet(Record):
     """The bullet's audience: "private", "public" or a circle's name."""
     origin: Optional[str]
     """"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger"."""
+    subscribed: Optional[bool]
+    """True if the bullet is an outside publisher's, and arrived through a subscription."""
 
 
 class CancelledCall(Record):

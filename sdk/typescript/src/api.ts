@@ -2556,6 +2556,8 @@ export interface Bullet {
   audience: string
   /** "person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger". */
   origin?: string
+  /** True if the bullet is an outside publisher's, and arrived through a subscription. */
+  subscribed?: boolean | null
 }
 
 /** Notifies a tool's program that a call was canceled or has timed out. */
